@@ -287,6 +287,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/cli-progress':
         specifier: 3.11.6
         version: 3.11.6

@@ -2,9 +2,10 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { reservePort } from '@dwcp/sim'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 
@@ -25,7 +26,7 @@ test('where this is judged, ssh is there to be tested with', () => {
 describe.skipIf(!isPossible)('over ssh', { timeout: 60_000 }, () => {
   beforeAll(async () => {
     home = mkdtempSync(join(tmpdir(), 'dwcp-ssh-'))
-    const port = await freePort()
+    const port = await reservePort()
     mkdirSync('/run/sshd', { recursive: true, mode: 0o755 })
     for (const key of ['host', 'user']) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, key)])
     writeFileSync(join(home, 'authorized'), readFileSync(join(home, 'user.pub')))
@@ -163,14 +164,6 @@ function ground(): string {
 }
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
-
-async function freePort(): Promise<number> {
-  const taken = createServer().listen(0, '127.0.0.1')
-  await once(taken, 'listening')
-  const address = taken.address()
-  await new Promise((resolve) => taken.close(resolve))
-  return address !== null && typeof address === 'object' ? address.port : 0
-}
 
 /** Connects repeatedly until a server listens, bounded by the time limit of the set-up. */
 async function answers(port: number): Promise<void> {

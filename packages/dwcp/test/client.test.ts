@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createTransport } from '@dwcp/amst'
 import { isDwcpError } from '@dwcp/interface'
+import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import {
   type ClientOptions,
@@ -49,13 +49,6 @@ const count = (user: WorkloadClient, workload: string, timeoutMs = TIMEOUT_MS): 
   )
 
 /** Returns a port on which nobody listens. */
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await new Promise((resolve) => server.once('listening', resolve))
-  const address = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  return address !== null && typeof address === 'object' ? address.port : 0
-}
 
 test('a client is told that a workload has ended or never was, once every node has said so', async () => {
   const [a, b] = [await node('a'), await node('b')]
@@ -75,7 +68,7 @@ test('a client is told that a workload has ended or never was, once every node h
 })
 
 test('a client waits for a node that is starting, and for one that may know of a workload', async () => {
-  const [a, port] = [await node('a'), await freePort()]
+  const [a, port] = [await node('a'), await reservePort()]
   const user = await client([formatAddress(a.address), `127.0.0.1:${port}`])
   expect(await count(user, 'w', 500)).toBe('ERR_CORE_NO_ANSWER')
   const b = await node('b', { listen: { port } })

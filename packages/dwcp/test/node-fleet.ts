@@ -1,11 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { reservePort } from '@dwcp/sim'
 import type { MigrationPhase, WorkloadStatus } from '../src/index.ts'
 
 /** A signal that one node sends to another process, or to itself, in the middle of a migration. */
@@ -191,7 +191,7 @@ export class NodeFleet implements AsyncDisposable {
     await this.#place(pairs.flat())
     const wires: { readonly port: number; readonly to: number | undefined }[] = []
     for (const [from, to] of pairs.flatMap(([one, other]) => [[one, other] as const, [other, one] as const])) {
-      const port = await freePort()
+      const port = await reservePort()
       this.#wires.set(`${from} ${to}`, port)
       wires.push({ port, to: this.#ports.get(to) })
     }
@@ -202,7 +202,7 @@ export class NodeFleet implements AsyncDisposable {
   }
 
   async #place(nodes: readonly string[]): Promise<void> {
-    for (const each of nodes) if (!this.#ports.has(each)) this.#ports.set(each, await freePort())
+    for (const each of nodes) if (!this.#ports.has(each)) this.#ports.set(each, await reservePort())
   }
 
   node(id: string): NodeProcess {
@@ -259,23 +259,4 @@ export class NodeFleet implements AsyncDisposable {
     await forked.loaded
     return forked
   }
-}
-
-/**
- * Finds a free port below the range that the kernel assigns to outgoing connections: one of those could take the port while the node is
- * down.
- */
-export async function freePort(): Promise<number> {
-  for (let attempt = 0; attempt < 100; attempt++) {
-    const port = 20_000 + Math.floor(Math.random() * 12_000)
-    const server = createServer()
-    const free = await new Promise<boolean>((resolve) => {
-      server.once('error', () => resolve(false))
-      server.listen(port, '127.0.0.1', () => resolve(true))
-    })
-    if (!free) continue
-    await new Promise((resolve) => server.close(resolve))
-    return port
-  }
-  throw new Error('no free port between 20000 and 32000')
 }

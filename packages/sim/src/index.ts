@@ -6,6 +6,7 @@ export { checkLinearizable, type LinearizabilityOptions, type LinearizabilityRep
 export { type Call, History, type Operation } from './linearizability/history.js'
 export { type KeyValueInput, type KeyValueOutput, keyValueModel, type SequentialModel } from './linearizability/key-value-model.js'
 export type { LinkOptions, Network } from './network.js'
+export { reservePort } from './reserve-port.js'
 export { SeededRandom } from './seeded-random.js'
 export { isTurnOf, shareOf } from './share.js'
 export type { SimClock } from './sim-clock.js'

@@ -2,9 +2,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { reservePort } from '@dwcp/sim'
 
 export const isInstalled: boolean = spawnSync('etcd', ['--version']).status === 0
 
@@ -27,7 +27,7 @@ export interface EtcdServer extends AsyncDisposable {
 /** Resolves when all members answer. */
 export async function startEtcd(amount: number, flags: readonly string[] = [], scheme: 'http' | 'https' = 'http'): Promise<EtcdServer> {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-etcd-'))
-  const ports = await freePorts(amount * 2)
+  const ports = await reservePorts(amount * 2)
   const members = Array.from({ length: amount }, (_, at) => ({
     name: `m${at}`,
     client: `${scheme}://127.0.0.1:${ports[at]}`,
@@ -44,7 +44,7 @@ export async function startEtcd(amount: number, flags: readonly string[] = [], s
   return {
     endpoints: members.map(({ client }) => client),
     async addLearner() {
-      const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+      const [client, peer] = (await reservePorts(2)).map((port) => `http://127.0.0.1:${port}`)
       if (client === undefined || peer === undefined) throw new RangeError('two ports')
       const body = JSON.stringify({ peerURLs: [peer], isLearner: true })
       const { status } = await fetch(`${members[0]?.client}/v3/cluster/member/add`, { method: 'POST', body })
@@ -85,13 +85,6 @@ async function ready({ stderr }: ChildProcess): Promise<void> {
   })
 }
 
-async function freePorts(amount: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: amount }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => once(server, 'listening')))
-  const ports = servers.map((server) => {
-    const address = server.address()
-    return typeof address === 'object' && address !== null ? address.port : 0
-  })
-  await Promise.all(servers.map((server) => once(server.close(), 'close')))
-  return ports
+function reservePorts(amount: number): Promise<readonly number[]> {
+  return Promise.all(Array.from({ length: amount }, () => reservePort()))
 }

@@ -7,9 +7,9 @@ import { fileURLToPath } from 'node:url'
 import type { GroupStatus, MemberChanges } from '@dwcp/acp'
 import type { TlsCredentials } from '@dwcp/interface'
 import type { KeyValueInput } from '@dwcp/sim'
+import { reservePort } from '@dwcp/sim'
 import { build } from 'tsup'
 import { onTestFinished } from 'vitest'
-import { freePort } from '../node-fleet.ts'
 import { SmallDisks } from './small-disks.ts'
 
 export interface Place {
@@ -128,7 +128,7 @@ export class GroupFleet {
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-group-'))
     const addresses: Record<string, { host: string; port: number }> = {}
     for (const [at, id] of [...ids, ...later].entries())
-      addresses[id] = { host: hosts?.address(sideOf(at)) ?? '127.0.0.1', port: await freePort() }
+      addresses[id] = { host: hosts?.address(sideOf(at)) ?? '127.0.0.1', port: await reservePort() }
     const place = { directory, addresses, first: ids, electionTimeoutMs: hosts ? 1000 : 300 }
     const fleet = new GroupFleet(ids, program, place, hosts)
     // A paused member does not notice that its parent has ended, so it is killed.

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Group, joinGroup, type Kv, openKv, openWal } from '@dwcp/acp'
 import { createTransport } from '@dwcp/amst'
+import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePort } from '../node-fleet.ts'
 import { openRelay, type Relay } from './relay.ts'
 
 const STORE_MIB = Number(process.env['DWCP_STORE_MIB'] ?? 64)
@@ -16,7 +16,7 @@ test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are
 }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-state-'))
   onTestFinished(() => rm(directory, { recursive: true }))
-  const ports: Record<string, number> = { a: await freePort(), b: await freePort() }
+  const ports: Record<string, number> = { a: await reservePort(), b: await reservePort() }
   let cuts = 0
   const relays: Record<string, Relay> = {}
   // The bytes of both relays count together, since either member may reconnect after a cut.

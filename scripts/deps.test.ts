@@ -29,7 +29,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/itp': [INTERFACE, TABLE],
   '@dwcp/compliance': [INTERFACE],
   '@dwcp/sim': [INTERFACE],
-  '@dwcp/core': [INTERFACE, NATIVE, '@dwcp/security', ...COMPONENTS, '@dwcp/hde/delta', '@dwcp/itp/optimal', '@dwcp/itp/trace'],
+  '@dwcp/core': [
+    INTERFACE,
+    NATIVE,
+    '@dwcp/security',
+    ...COMPONENTS,
+    '@dwcp/acp/swim',
+    '@dwcp/hde/delta',
+    '@dwcp/itp/optimal',
+    '@dwcp/itp/trace',
+  ],
   '@dwcp/cli': [
     INTERFACE,
     NATIVE,

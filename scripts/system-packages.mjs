@@ -65,6 +65,13 @@ const PACKAGES = [
     present: () => existsSync(`/usr/share/gocode/src/github.com/hashicorp/${name}`),
     without: 'the comparison with hashicorp/raft',
   })),
+  {
+    name: 'golang-github-hashicorp-memberlist-dev',
+    for: ['bench'],
+    present: () => existsSync('/usr/share/gocode/src/github.com/hashicorp/memberlist'),
+    without: 'the comparison with hashicorp/memberlist',
+  },
+  { name: 'chromium', for: ['test'], present: () => onPath('chromium'), without: 'the tests of web pages in a browser' },
   { name: 'linux-perf', for: ['bench'], present: () => onPath('perf'), without: 'the count of fsyncs per commit' },
   { name: 'iperf3', for: ['bench'], present: () => onPath('iperf3'), without: 'the comparison with iperf3' },
   { name: 'zstd', for: ['bench'], present: () => onPath('zstd'), without: 'the comparison with zstd --patch-from' },

@@ -42,6 +42,7 @@ export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } 
 export { type Logger, silentLogger } from './logger.js'
 export type { Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
+export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
 export {
   type Address,
   type ByteSource,

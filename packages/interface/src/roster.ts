@@ -1,0 +1,27 @@
+import type { NodeId, SignedItem, SigningDomain } from './identity.js'
+
+/** What the fleet believes of a member. A `suspect` one has missed its probes; one that is `gone` has left or is taken for dead. */
+export type MemberState = 'alive' | 'suspect' | 'gone'
+
+/** A member of the fleet. */
+export interface RosterEntry {
+  readonly id: NodeId
+  readonly state: MemberState
+  /** The member's region, which is empty if it names none. Frequent news such as heartbeats stays within a region. */
+  readonly region: string
+}
+
+/** Lists the other members of the fleet that take part in gossip. Members that are gone stay listed for a while. */
+export interface Roster {
+  /** Returns the same array until something changes. */
+  members(): readonly RosterEntry[]
+  onChange(listener: (member: RosterEntry) => void): Disposable
+}
+
+/** Signs in this node's name, and verifies what other nodes have signed, whoever has relayed it. Nodes without TLS have none. */
+export interface Signer {
+  /** A signature is opaque and has at most 4 KiB, since it may contain the signer's certificate. */
+  sign(domain: SigningDomain, message: Uint8Array): Promise<Uint8Array>
+  /** A signature fails too if its signer is not admitted here yet, was revoked, or has replaced its key since. */
+  verify(items: readonly SignedItem[]): Promise<readonly boolean[]>
+}

@@ -16,5 +16,6 @@ export {
   revokeMember,
   rotateAuthority,
 } from './operator.js'
+export { createReputation, type Reputation, type ReputationOptions } from './reputation.js'
 export { isStatement } from './statements.js'
 export { createTrustStore, hasTrustStore, openTrustStore } from './trust-store.js'

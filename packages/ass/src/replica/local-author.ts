@@ -1,0 +1,88 @@
+import { type AuthorKey, createAuthorKey, decodeIntroduction, type Introduction } from '../batch/author.js'
+import { idOf, MAX_RECORD_BYTES, signBatch } from '../batch/batch.js'
+import { type Body, decodeBody, encodeBody } from '../batch/body.js'
+import { costBytesOf, type Write } from '../crdt/write.js'
+import { REPLACED_AUTHOR_BYTES, type RecordSet } from './record-set.js'
+import type { HeldRecord, ReplicaOptions } from './replica-types.js'
+
+const USUAL_BATCH_BYTES = 2 ** 16
+/** This leaves room for the header. */
+export const MAX_BODY_BYTES: number = MAX_RECORD_BYTES - 256
+
+/** Signs the local node's writes as the links of one chain. */
+export class LocalAuthor {
+  readonly #set: RecordSet
+  readonly #key: AuthorKey
+  #introduction: Introduction | undefined
+  #sequence = 0
+  #previous = ''
+
+  constructor(set: RecordSet, { fleet, node, needsEndorsement }: ReplicaOptions) {
+    this.#set = set
+    this.#key = createAuthorKey(fleet, node, set.clock.next())
+    this.#introduction = needsEndorsement ? undefined : this.#key.claim
+  }
+
+  get claim(): Introduction {
+    return this.#key.claim
+  }
+
+  get isEndorsed(): boolean {
+    return this.#introduction !== undefined
+  }
+
+  endorse(signature: Uint8Array): void {
+    this.#introduction ??= decodeIntroduction(new Uint8Array([...this.claim.bytes, ...signature]))
+  }
+
+  /** Adds as many batches to the set as the writes need. With `replaced`, they are a checkpoint. */
+  append({ writes, replaced }: Body): HeldRecord[] {
+    const parts = split(
+      writes.toSorted((a, b) => a.stamp - b.stamp),
+      REPLACED_AUTHOR_BYTES * (replaced?.size ?? 0),
+    )
+    return parts.map((part, index) =>
+      this.#sign({ writes: part, replaced: index === parts.length - 1 ? replaced : undefined }, index === 0 && replaced !== undefined),
+    )
+  }
+
+  #sign(body: Body, opensCheckpoint: boolean): HeldRecord {
+    const { author, node } = this.claim
+    const chain = this.#set.chains.get(author) ?? this.#set.introduce(this.#introduction ?? this.claim)
+    const stamp = this.#set.clock.next()
+    this.#sequence += 1
+    const header = {
+      author,
+      sequence: this.#sequence,
+      previous: this.#previous,
+      stamp,
+      writes: body.writes.length,
+      opensCheckpoint,
+      closesCheckpoint: body.replaced !== undefined,
+    }
+    const batch = signBatch(header, encodeBody(body, stamp), this.#key.privateKey)
+    this.#previous = idOf(batch)
+    return this.#set.add(chain, batch, this.#previous, decodeBody(batch, node))
+  }
+}
+
+/** The fields of one update share a stamp, and stay in one batch so that nobody sees half of it. */
+function split(writes: readonly Write[], trailerBytes: number): Write[][] {
+  const updates = new Map<number, Write[]>()
+  for (const write of writes) {
+    if (!updates.has(write.stamp)) updates.set(write.stamp, [])
+    updates.get(write.stamp)?.push(write)
+  }
+  const parts: Write[][] = [[]]
+  let partBytes = 0
+  for (const update of updates.values()) {
+    const updateBytes = update.reduce((sum, write) => sum + costBytesOf(write, write), 0)
+    if (partBytes > 0 && partBytes + updateBytes > USUAL_BATCH_BYTES) {
+      parts.push([])
+      partBytes = 0
+    }
+    parts.at(-1)?.push(...update)
+    partBytes += updateBytes
+  }
+  return partBytes + trailerBytes > MAX_BODY_BYTES ? [...parts, []] : parts
+}

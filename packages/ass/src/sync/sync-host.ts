@@ -1,0 +1,18 @@
+import type { NodeId, Random, SignedItem } from '@dwcp/interface'
+import type { Replica } from '../replica/replica.js'
+
+/** The part of a replica that travels. */
+export type SyncedReplica = Pick<Replica, 'records' | 'onRecord' | 'introduction' | 'receive' | 'excluded' | 'onExcluded'>
+
+/** Everything that the core needs of the world. A simulator passes its own. No callback may be called before its method has returned. */
+export interface SyncHost {
+  readonly random: Random
+  monotonicMs(): number
+  after(delayMs: number, run: () => void): Disposable
+  send(to: NodeId, bytes: Uint8Array): void
+  /** Calls `onSaved` once all that the replica holds now is on disk, and never if that fails. */
+  save(onSaved: () => void): void
+  verify(items: readonly SignedItem[], done: (results: readonly boolean[]) => void): void
+  suspect(peer: NodeId, reason: string): void
+  pushesEverything(): boolean
+}

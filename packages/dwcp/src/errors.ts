@@ -1,5 +1,6 @@
 import type { ConfigurationErrorCode, GroupErrorCode, KvErrorCode, WalErrorCode } from '@dwcp/acp'
 import type { AmstErrorCode } from '@dwcp/amst'
+import type { AssErrorCode } from '@dwcp/ass'
 import type { HdeErrorCode } from '@dwcp/hde'
 import type { ItpErrorCode } from '@dwcp/itp'
 import type { MigrationErrorCode, WasmErrorCode } from '@dwcp/migration'
@@ -30,6 +31,7 @@ export type CoreErrorCode =
  */
 export type DwcpErrorCode =
   | AmstErrorCode
+  | AssErrorCode
   | ConfigurationErrorCode
   | CoreErrorCode
   | GroupErrorCode

@@ -1,3 +1,22 @@
+export type {
+  Consistency,
+  DocumentPath,
+  FieldRule,
+  FlushOptions,
+  MapChange,
+  MapOptions,
+  OwnedEntry,
+  OwnedMap,
+  RefusedChange,
+  SharedCounter,
+  SharedDocument,
+  SharedMap,
+  SharedRegister,
+  SharedSet,
+  State,
+  StateStatus,
+  WrittenValue,
+} from '@dwcp/ass'
 export { DwcpError, type DwcpErrorOptions, isDwcpError } from '@dwcp/interface'
 export type {
   MigrateOptions,

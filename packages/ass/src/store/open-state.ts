@@ -1,0 +1,106 @@
+import { setMaxListeners } from 'node:events'
+import { LinkedAbort, unlessAborted } from '@dwcp/base'
+import { silentLogger, systemClock } from '@dwcp/interface'
+import { Documents } from '../documents/documents.js'
+import { stateError } from '../errors.js'
+import { Replica } from '../replica/replica.js'
+import { RecordLog } from '../storage/record-log.js'
+import { StateSync } from '../sync/state-sync.js'
+import { changeLog, ownedMap, sharedCounter, sharedRegister, sharedSet } from './handles.js'
+import { inherit } from './inherit.js'
+import { MapHandle } from './map-handle.js'
+import { Maps } from './maps.js'
+import { spaceOf } from './spaces.js'
+import type { OpenedState, StateOptions } from './state-options.js'
+import { Store } from './store.js'
+
+const TIMEOUT_MS = 30_000
+/** How long `close` waits for the group to confirm writes of strong maps. */
+const CLOSE_MS = 2000
+const NAME_BYTES_MAX = 200
+
+/**
+ * Loads this node's copy of a fleet's state, and keeps it in step with the nodes of the roster. A node of `@dwcp/core` has it as
+ * `node.state`.
+ *
+ * @throws `ERR_ASS_STORAGE`
+ */
+export async function openState(options: StateOptions): Promise<OpenedState> {
+  const { transport, roster, directory, formerDirectory, group, signer, limits, onExcluded } = options
+  const { fleet = 'dwcp', timeoutMs = TIMEOUT_MS, clock = systemClock, logger = silentLogger } = options
+  const { self } = transport
+  const newReplica = (): Replica =>
+    new Replica({ node: self, fleet, now: () => clock.nowMs(), needsEndorsement: signer !== undefined, limits })
+  const replica = newReplica()
+  const disk = directory === undefined ? undefined : new RecordLog(directory, replica, { fleet, clock, logger })
+  await disk?.load()
+  if (formerDirectory !== undefined && replica.storedBytes === 0) {
+    const former = newReplica()
+    await new RecordLog(formerDirectory, former, { fleet, clock, logger }).load()
+    inherit(former, replica)
+  }
+  replica.onStored((record) => disk?.append(record))
+  for (const [node, proof] of replica.excluded()) onExcluded?.(node, proof)
+  replica.onExcluded((node, proof) => onExcluded?.(node, proof))
+
+  const sync = new StateSync(replica, { ...options, fleet, persist: async () => disk?.persist() })
+  replica.onChange((_space, _key, author) => {
+    if (author === self) sync.written()
+  })
+  if (replica.hasPending) sync.written()
+  const closing = new AbortController()
+  // Each watch and each waiting call listens.
+  setMaxListeners(0, closing.signal)
+  const store = new Store(replica, { self, timeoutMs, clock, logger, closing: closing.signal })
+  const maps = new Maps(store, { sync, roster, group })
+  const documents = new Documents(self, (name) => changeLog(store, spaceOf('document', name)), options.documentLimits)
+
+  let closed: Promise<void> | undefined
+  const close = async (): Promise<void> => {
+    await documents.close()
+    using late = new LinkedAbort().abortAfter(clock, CLOSE_MS, () => undefined)
+    // The member logs a write that stays unconfirmed.
+    if (maps.member) await unlessAborted(late.signal, maps.member.flush(late.signal)).catch(() => undefined)
+    closing.abort(stateError('ERR_ASS_CLOSED', 'the state is closed'))
+    maps.member?.[Symbol.dispose]()
+    try {
+      await sync.close()
+    } finally {
+      await disk?.close()
+    }
+  }
+  return {
+    map(name, { rules } = {}) {
+      checkName(name)
+      if (rules !== undefined) maps.setRules(name, rules)
+      return new MapHandle(store, maps, name)
+    },
+    ownedMap: (name) => ownedMap(store, spaceOf('owned', checkName(name))),
+    set: (name) => sharedSet(store, spaceOf('set', checkName(name))),
+    counter: (name) => sharedCounter(store, spaceOf('counter', checkName(name))),
+    register: (name) => sharedRegister(store, spaceOf('register', checkName(name))),
+    document: (name) => documents.open(checkName(name)),
+    maps: () => maps.names(),
+    flush: ({ copies, signal } = {}) =>
+      store.wait(signal, 'too few nodes have confirmed the writes, which this node keeps and goes on sending', async (waiting) => {
+        await maps.member?.flush(waiting)
+        return { copies: await sync.flush({ signal: waiting, copies }) }
+      }),
+    status: () => ({ storedBytes: replica.storedBytes, excluded: [...replica.excluded().keys()], problem: disk?.problem }),
+    system: {
+      ownedMap: (name) => ownedMap(store, spaceOf('system', checkName(name))),
+      setHeartbeat: (bytes) => sync.setHeartbeat(bytes),
+      heartbeats: () => sync.heartbeats(),
+    },
+    close: () => (closed ??= close()),
+    [Symbol.asyncDispose]: () => (closed ??= close()),
+  }
+}
+
+function checkName(name: string): string {
+  if (typeof name !== 'string' || name === '' || /\p{Surrogate}/u.test(name))
+    throw new TypeError(`a name is a text that is not empty, not ${JSON.stringify(name)}`)
+  const bytes = Buffer.byteLength(name)
+  if (bytes > NAME_BYTES_MAX) throw stateError('ERR_ASS_TOO_LARGE', `a name has ${bytes} bytes, and the limit is ${NAME_BYTES_MAX}`)
+  return name
+}

@@ -3,6 +3,7 @@ import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
+import { addFleetCommand } from './fleet/fleet-command.js'
 import { addForecastCommand } from './forecast/forecast-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
@@ -34,6 +35,7 @@ export function createProgram(version: string): Command {
   addStartCommand(program)
   addMigrateCommand(program)
   addPsCommand(program)
+  addFleetCommand(program)
   addRequestCommand(program)
   addEndCommand(program)
   addClusterCommand(program)

@@ -84,6 +84,24 @@ describe.skipIf(RELEASED === '')('with nodes of the release', () => {
     },
   )
 
+  test('the fleet lists a node of the release, moves a workload to it, and leads its clients', { timeout: 120_000 }, async () => {
+    const a = await start('today', 'a', ['node', '--capacity', 'cpu=0'])
+    const old = await start('released', 'old', ['node'])
+    await start('today', 'b', ['node', '--join', a.address, '--peer', `old=${old.address}`])
+    const onA = (...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', join(home, 'a'))
+    const listed = async (): Promise<unknown> => JSON.parse(await onA('fleet', '--json')).nodes
+    const members = ['a', 'b'].map((id) => ({ id, state: 'alive' }))
+    await expect.poll(listed, { timeout: 30_000 }).toMatchObject([...members, { id: 'old', state: 'alive', gossips: false }])
+    expect(await onA('start', 'kv', '--id', 'store', '--on', 'auto')).toContain('store runs on b')
+    expect(await ask('released', a.address, 'first', 'one')).toBe('one')
+    await expect(onA('migrate', 'store', '--to', 'auto')).rejects.toThrow('old: its version does not report its room')
+    await onA('migrate', 'store', '--to', 'old')
+    expect(await ask('today', old.address, 'first')).toBe('one')
+    await expect(dwcp('today', 'fleet', '--dir', join(home, 'old'))).rejects.toThrow('another version')
+    old.child.kill('SIGTERM')
+    await expect.poll(listed, { timeout: 30_000 }).toMatchObject([...members, { id: 'old', state: 'gone' }])
+  })
+
   test('a group is upgraded member by member, and one goes back', { timeout: 300_000 }, async () => {
     const ids = ['a', 'b', 'c']
     const ports = new Map<string, number>()

@@ -6,7 +6,7 @@ import '@dwcp/core'
 import { hashChain, simulation } from '@dwcp/core/samples'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { callNode } from '../src/control/control-socket.ts'
-import { runForeground } from '../src/node/foreground.ts'
+import { type ForegroundOptions, runForeground } from '../src/node/foreground.ts'
 import { createOutput } from '../src/output.ts'
 import { lastObject, run } from './command-line.ts'
 
@@ -30,7 +30,7 @@ afterEach(async () => {
 })
 
 /** Starts a node in this process in the same way as `dwcp run` and `dwcp node`. */
-async function start(id: string, program?: string): Promise<Started> {
+async function start(id: string, program?: string, fleet: ForegroundOptions['fleet'] = {}): Promise<Started> {
   const directory = join(home, 'dwcp', id)
   const said: Record<string, unknown>[] = []
   const end = new AbortController()
@@ -49,6 +49,7 @@ async function start(id: string, program?: string): Promise<Started> {
     directory,
     preferredPort: 0,
     peers: {},
+    fleet,
     mode: 'auto',
     security: { plaintext: true },
     output,
@@ -191,4 +192,28 @@ test('a program is started on a node that runs, and on which one must be said wh
     status: 2,
     stderr: expect.stringContaining(join(process.cwd(), 'missing.wasm')),
   })
+})
+
+test('a fleet is listed and watched, and auto starts and moves a workload from any of its nodes', { timeout: 90_000 }, async () => {
+  const patience = { timeout: 30_000 }
+  const a = await start('a', undefined, { capacity: { cpuMilli: 1000 }, labels: { note: 'x\u001by' } })
+  const watcher = await callNode(a.directory)
+  let watched: unknown
+  const watching = watcher.call('fleet-watch', {}, { onEvent: (view) => (watched = view) }).catch(() => undefined)
+  await start('b', undefined, { join: [a.address] })
+  await expect.poll(() => watched, patience).toMatchObject({ nodes: ['a', 'b'].map((id) => ({ id, state: 'alive' })) })
+  expect((await run('start', 'kv', '--on', 'auto', '--node-labels', 'disk=ssd')).stderr).toContain('lacks the label disk=ssd')
+  expect((await run('start', 'kv', '--on', 'b', '--demand', 'cpu=0.25,memory=1MiB')).stdout).toBe('kv runs on b\n')
+  await expect.poll(() => watched, patience).toMatchObject({ workloads: [{ id: 'kv', node: 'b' }] })
+  expect((await run('migrate', 'kv', '--to', 'auto', '--dir', a.directory)).stdout).toMatch(/kv runs on a .*\n +a is the only node/)
+  const { stdout } = await run('fleet', '--dir', a.directory)
+  expect(stdout).toMatch(/^a .* alive .* 0\.75 of 1 .* note=x\?y$/m)
+  expect(stdout).toMatch(/^kv +a +0\.25 /m)
+  watcher.close()
+  await watching
+
+  const other = await start('other', undefined, { join: [a.address], cluster: 'lab' })
+  await expect.poll(() => other.said.find(({ event }) => event === 'log')?.['message'], patience).toContain('never merge')
+  expect(other.said[0]).toMatchObject({ event: 'listening' })
+  expect((await run('fleet')).stderr).toContain('not in one fleet')
 })

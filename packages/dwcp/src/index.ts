@@ -117,11 +117,23 @@ export {
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
+export type {
+  FleetChange,
+  FleetLinkStatus,
+  FleetMember,
+  FleetMigrateOptions,
+  FleetMigrationReport,
+  FleetWorkload,
+  NodeFleet,
+  NodeMigrationReport,
+  NodeResources,
+  PlacementChoice,
+} from './fleet/fleet-types.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { NodeGroupOptions } from './node/node-group.js'
-export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload } from './node/node-options.js'
+export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export { startNode } from './node/start-node.js'
 export {
   /** @deprecated Import it from `@dwcp/core/samples`. */

@@ -10,14 +10,20 @@ export interface ClusterMember {
   readonly trust: NodeTrust
 }
 
-/** Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it. */
+/**
+ * Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it.
+ * All but "guest" are in the trusted domain.
+ */
 export async function createCluster(lifetimeMs: number, ...names: readonly string[]): Promise<readonly ClusterMember[]> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-membership-'))
   onTestFinished(() => rm(root, { recursive: true, force: true }))
   await foundCluster(join(root, 'op'), { cluster: 'lab', nodeId: 'op' })
   for (const nodeId of names) {
     using identity = await openIdentity(join(root, nodeId), { nodeId })
-    const { bundle } = await enroll(join(root, 'op'), await identity.request(), { lifetimeMs })
+    const { bundle } = await enroll(join(root, 'op'), await identity.request(), {
+      lifetimeMs,
+      domain: nodeId === 'guest' ? 'untrusted' : 'trusted',
+    })
     await installBundle(join(root, nodeId), bundle)
   }
   return Promise.all(

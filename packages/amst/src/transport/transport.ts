@@ -42,8 +42,8 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateO
   readonly directory: PeerDirectory
   /** Where to listen. Leave it out for a client, which others cannot dial. */
   readonly listen?: Pick<ListenOptions, 'host' | 'port' | 'addresses' | 'accept' | 'enroll'>
-  /** How many streams each session has, as for `connect`. Called again every second. @defaultValue 'auto' */
-  readonly streams?: () => StreamCount
+  /** How many streams the session with a peer has, as for `connect`. Called again every second. @defaultValue 'auto' */
+  readonly streams?: (peer: NodeId) => StreamCount
   /**
    * Gets measurements and the backlog of each link. Ten times a second it is asked for the caps and floors of the link's traffic classes.
    */
@@ -247,6 +247,7 @@ class SessionTransport implements AmstTransport {
     if (peer === this.self) throw new RangeError(`"${peer}" is this node: a transport carries to others only`)
     const existing = this.#links.get(peer)
     if (existing) return existing
+    const { streams } = this.#options
     const link = new PeerConnection(peer, {
       self: this.self,
       clock: this.#clock,
@@ -261,7 +262,7 @@ class SessionTransport implements AmstTransport {
             ...this.#security,
             ...this.#shared,
             expect: peer,
-            ...(this.#options.streams ? { streams: this.#options.streams } : {}),
+            ...(streams ? { streams: () => streams(peer) } : {}),
             signal,
             limits: this.#limits,
             clock: this.#clock,

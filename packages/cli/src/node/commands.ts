@@ -1,10 +1,12 @@
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import type { NetworkMode } from '@dwcp/interface'
+import type { NodeOptions } from '@dwcp/core'
+import type { Address, NetworkMode } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
+import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { openInvitation } from '../security/open-invitation.js'
@@ -17,7 +19,7 @@ const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'interne
 const NODE_PORT = 7400
 const MAX_SEED = Number.MAX_SAFE_INTEGER
 
-interface NodeFlags extends SecurityFlags {
+interface NodeFlags extends SecurityFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels'> {
   readonly nodeId?: string
   readonly listen?: string
   readonly dir?: string
@@ -53,7 +55,7 @@ export function addNodeCommands(program: Command): void {
   nodeFlags(program.command('node'))
     .summary('run a node in the foreground that waits for workloads')
     .description(
-      `Runs a node in the foreground and waits for workloads to arrive. It listens on 127.0.0.1:${NODE_PORT}, or on any free port if that one is in use.`,
+      `Runs a node in the foreground and waits for workloads to arrive. It listens on 127.0.0.1:${NODE_PORT}, or on any free port if that one is in use. If --join or --advertise names another host, it listens on all addresses.`,
     )
     .action((flags: NodeFlags) => start(flags, NODE_PORT))
 }
@@ -66,13 +68,29 @@ function nodeFlags(command: Command): Command {
       '--dir <directory>',
       'the directory for its state and control socket (default: ${XDG_STATE_HOME:-~/.local/state}/dwcp/<node id>)',
     )
+    .option(
+      '--join <host:port>',
+      'join the fleet of the node at this address; can be repeated',
+      (text, before: readonly Address[] = []) => [...before, parseAddress(text, '--join')],
+    )
+    .option('--advertise <host[:port]>', 'where other nodes reach this one (default: where it listens, or the address of this host)')
+    .option('--capacity <resources>', 'what workloads may reserve, such as cpu=4,memory=8GiB (default: all of this host)', (text) =>
+      parseResources(text, '--capacity'),
+    )
+    .option('--labels <pairs>', 'describe this node, such as region=eu,disk=ssd; can be repeated', (text, before: object = {}) => ({
+      ...before,
+      ...parsePairs(text, '--labels'),
+    }))
     .option('--peer <id=host:port>', 'the name and address of a peer; can be repeated', addPeer, {})
     .option(
       '--group <names>',
       'join a replicated group: the comma-separated names of its first members, the same at each start; - if the members will add this node later',
       parseMembers,
     )
-    .option('--cluster <name>', 'the name of the group’s cluster; with a new name the group starts with an empty log (default: dwcp)')
+    .option(
+      '--cluster <name>',
+      'the name of the fleet, unless --identity gives it, and of the group, which starts with an empty log under a new name (default: dwcp)',
+    )
     .option('--successor-of <cluster>', 'start the log with this node’s data of that cluster, if the majority of its members is lost')
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
     .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
@@ -82,7 +100,7 @@ function nodeFlags(command: Command): Command {
 }
 
 async function start(flags: NodeFlags, preferredPort: number, program?: { source: string; id?: string; seed?: number }): Promise<void> {
-  if (flags.cluster !== undefined && flags.group === undefined) throw usageError('--cluster is of a group: add --group')
+  const { join, advertise, capacity, labels } = flags
   using interruption = listenForInterruption()
   const security = await readSecurity(flags)
   const id = checkNodeId(
@@ -102,6 +120,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: { source
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
     preferredPort,
     peers: flags.peer,
+    fleet: withoutUndefined({ join, advertise, capacity, labels, cluster: flags.group === undefined ? flags.cluster : undefined }),
     mode: MODES.find((mode) => mode === flags.mode) ?? 'auto',
     security,
     output,

@@ -1,8 +1,10 @@
 import { once } from 'node:events'
-import { isAddressInUse, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DwcpNode } from '@dwcp/core'
-import type { Address, NetworkMode } from '@dwcp/interface'
+import { Deferred, isAddressInUse, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
+import type { DwcpNode, NodeOptions } from '@dwcp/core'
+import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { openControlSocket, requireNoLiveNode } from '../control/control-socket.js'
+import { usageError } from '../errors.js'
+import { fleetOperations } from '../fleet/operations.js'
 import { type GroupWatch, watchGroup } from '../group/group-watch.js'
 import { groupOperations } from '../group/operations.js'
 import type { Output } from '../output.js'
@@ -16,10 +18,11 @@ import { workloadText } from './workload-text.js'
 export interface ForegroundOptions {
   readonly id: string
   readonly directory: string
-  /** The address to listen on. By default it is 127.0.0.1 with `preferredPort`, or with any free port if that one is taken. */
+  /** The address to listen on. By default the node chooses the host, and takes `preferredPort`, or any free port if that one is taken. */
   readonly listen?: Address
   readonly preferredPort: number
   readonly peers: Readonly<Record<string, string>>
+  readonly fleet?: Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'cluster'>
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
   readonly security: Security
@@ -45,10 +48,21 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const loaded = program === undefined ? undefined : await loadProgram(program.source)
   const { warnAboutMissingAddon: tellMissingAddon } = await import('../missing-addon.js')
   tellMissingAddon()
-  await using node = await startListening(options)
+  // Programs take the first line for the node's address, so the warnings of the start are printed after it.
+  const listening = new Deferred()
+  const log = workloadLog({
+    ...output,
+    line: (text) => void listening.promise.then(() => output.line(text)),
+    record: (record) => void listening.promise.then(() => output.record(record)),
+  })
+  await using node = await startListening(options, log)
   const tell = createEventPrinter(output)
   let watch: GroupWatch | undefined
-  const operations = { ...nodeOperations(node), ...groupOperations(node, { contact: () => watch?.contact ?? 'in touch', ending: signal }) }
+  const operations = {
+    ...nodeOperations(node),
+    ...fleetOperations(node),
+    ...groupOperations(node, { contact: () => watch?.contact ?? 'in touch', ending: signal }),
+  }
   await using _control = await openControlSocket(directory, operations, { maxLineBytes: MAX_LINE_BYTES })
   const following = printChanges(node, tell, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
@@ -61,6 +75,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     pid: process.pid,
     ...invitationRecord(options.invitation),
   })
+  listening.resolve()
   if (options.group) watch = watchGroup(node, signal, (text, record) => tell('group', text, record))
   if (loaded !== undefined && program !== undefined) {
     const running = node.run(loaded.module, {
@@ -79,26 +94,29 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   output.record({ event: 'closing', ends: lost.map(({ id }) => id) })
 }
 
-async function startListening(options: ForegroundOptions): Promise<DwcpNode> {
+async function startListening(options: ForegroundOptions, logger: Logger): Promise<DwcpNode> {
   const { startNode } = await import('@dwcp/core')
-  const { id, directory, flags, group, invitation, listen, membership, mode, output, peers, preferredPort, security } = options
-  const start = (address: Address): Promise<DwcpNode> =>
+  const { id, directory, flags, group, invitation, listen, membership, mode, peers, preferredPort, security } = options
+  const start = (address: Partial<Address>): Promise<DwcpNode> =>
     startNode({
       id,
       dataDirectory: directory,
       listen: { ...address, ...withoutUndefined({ enroll: invitation?.enroll }) },
       peers,
       mode,
-      logger: workloadLog(output),
+      logger,
       ...withoutUndefined({ flags, group, membership }),
+      ...options.fleet,
       ...security,
+    }).catch((error: unknown) => {
+      throw error instanceof RangeError ? usageError(error.message, error) : error
     })
   if (listen !== undefined) return start(listen)
   try {
-    return await start({ host: '127.0.0.1', port: preferredPort })
+    return await start({ port: preferredPort })
   } catch (error) {
     if (preferredPort === 0 || !isAddressInUse(error)) throw error
-    return start({ host: '127.0.0.1', port: 0 })
+    return start({ port: 0 })
   }
 }
 

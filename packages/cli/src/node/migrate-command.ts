@@ -1,11 +1,14 @@
+import type { FleetMigrationReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from 'commander'
+import { answerWith, type ControlCaller } from '../control/call.js'
 import { cliError } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
 import { migrationLines, roundLines } from '../migration-text.js'
-import { outputFor } from '../output.js'
+import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
-import { parseDuration } from '../units.js'
+import { formatDuration, parseDuration } from '../units.js'
 import { addDirectoryFlag } from './node-flags.js'
 import { callMigrate, findWorkload, statusOf } from './running-node.js'
 import { workloadText } from './workload-text.js'
@@ -24,10 +27,10 @@ export function addMigrateCommand(program: Command): void {
   addDirectoryFlag(program.command('migrate'))
     .summary('move a running workload to another node')
     .description(
-      'Moves a running workload from a node of this user to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is.',
+      'Moves a running workload from a node of this user, or of its fleet, to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is.',
     )
     .argument('<workload>')
-    .requiredOption('--to <host:port>', 'the address of the target, or the name of a peer that the node knows')
+    .requiredOption('--to <host:port>', 'the address or the name of the target, or auto for the best node of the fleet')
     .option(
       '--downtime <duration>',
       'how long the workload may be stopped',
@@ -39,12 +42,17 @@ export function addMigrateCommand(program: Command): void {
     .action(async (workload: string, flags: MigrateFlags) => {
       using interruption = listenForInterruption()
       const output = outputFor(flags.json)
-      const { caller } = await findWorkload(workload, flags.dir)
+      const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
+      const { caller, isRemote } = await findSource(workload, flags.dir)
+      if (isRemote) {
+        const answer = await caller.call('fleet-migrate', args, { signal: interruption.signal }).finally(() => caller.close())
+        return printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+      }
       using display = await createProgressDisplay(output)
       try {
         display.begin(`${workload} → ${flags.to}`)
         const report = await callMigrate(caller, {
-          args: { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false },
+          args,
           signal: interruption.signal,
           onProgress(progress) {
             display.migration(progress)
@@ -55,6 +63,7 @@ export function addMigrateCommand(program: Command): void {
         output.line(
           `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
         )
+        if (report.placement) output.line(`  ${report.placement.reason}`)
         for (const line of [...roundLines(report), ...migrationLines(report)]) output.line(`  ${line}`)
         output.record({ event: 'migrated', ...report })
       } catch (error) {
@@ -67,4 +76,27 @@ export function addMigrateCommand(program: Command): void {
         caller.close()
       }
     })
+}
+
+/** Finds the node of this user that runs the workload, or else one in whose fleet it runs. */
+async function findSource(
+  workload: string,
+  directories: readonly string[],
+): Promise<{ readonly caller: ControlCaller; readonly isRemote: boolean }> {
+  try {
+    return { ...(await findWorkload(workload, directories)), isRemote: false }
+  } catch (error) {
+    const member = await reachFleet(directories).catch(() => undefined)
+    if (member?.view.workloads.some(({ id }) => id === workload)) return { ...member, isRemote: true }
+    member?.caller.close()
+    throw error
+  }
+}
+
+function printRemote(report: FleetMigrationReport, output: Output): void {
+  const { workload, from, to, epoch, placement, totalMs, pausedMs } = report
+  output.line(`${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(to)} (epoch ${epoch})`)
+  if (placement) output.line(`  ${placement.reason}`)
+  output.line(`  it came from ${from} in ${formatDuration(totalMs)}, and stood still for ${formatDuration(pausedMs)}`)
+  output.record({ event: 'migrated', ...report })
 }

@@ -1,8 +1,8 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { DwcpNode, MigrateOptions } from '@dwcp/core'
 import { parseAddress } from '../address.js'
-import { isAmount, isCount, isFlag, isText, optionalArgument, text } from '../control/arguments.js'
-import type { ControlHandler } from '../control/serve.js'
+import { isAmount, isCount, isFlag, isString, isText, optionalArgument, text } from '../control/arguments.js'
+import { type ControlHandler, isRecord } from '../control/serve.js'
 import { loadProgram } from '../program-source.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
@@ -26,7 +26,10 @@ export function nodeOperations(node: DwcpNode): Readonly<Record<string, ControlH
     async run(args) {
       const { module, name } = await loadProgram(text(args, 'program'))
       const seed = optionalArgument(args, 'seed', isCount)
-      return node.run(module, { id: optionalArgument(args, 'id', isText) ?? name, ...withoutUndefined({ seed }) })
+      const on = optionalArgument(args, 'on', isText)
+      const demand = optionalArgument(args, 'demand', isRecordOf(isAmount))
+      const nodeLabels = optionalArgument(args, 'nodeLabels', isRecordOf(isString))
+      return node.run(module, { id: optionalArgument(args, 'id', isText) ?? name, ...withoutUndefined({ seed, on, demand, nodeLabels }) })
     },
 
     async migrate(args, { signal, emit }) {
@@ -54,4 +57,8 @@ export function nodeOperations(node: DwcpNode): Readonly<Record<string, ControlH
       await node.end(text(args, 'workload'), optionalArgument(args, 'reason', isText) ?? 'ended by its operator')
     },
   }
+}
+
+function isRecordOf<T>(is: (value: unknown) => value is T): (value: unknown) => value is Readonly<Record<string, T>> {
+  return (value): value is Readonly<Record<string, T>> => isRecord(value) && Object.values(value).every(is)
 }

@@ -1,4 +1,4 @@
-import type { FlagsStatus, LinkStatus, MigrationProgress, MigrationReport, WorkloadStatus } from '@dwcp/core'
+import type { FlagsStatus, LinkStatus, MigrationProgress, NodeMigrationReport, WorkloadStatus } from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import type { ControlArguments } from '../control/serve.js'
@@ -44,10 +44,10 @@ export async function findWorkload(workload: string, directories: readonly strin
 export async function callMigrate(
   caller: ControlCaller,
   order: { readonly args: ControlArguments; readonly signal: AbortSignal; readonly onProgress: (progress: MigrationProgress) => void },
-): Promise<MigrationReport> {
+): Promise<NodeMigrationReport> {
   const { args, signal, onProgress } = order
   const onEvent = (event: object): void => {
     if (hasFields<MigrationProgress>(event, 'phase', 'round', 'roundRawBytes')) onProgress(event)
   }
-  return answerWith<MigrationReport>(await caller.call('migrate', args, { signal, onEvent }), 'rounds', 'totalMs', 'wireBytes')
+  return answerWith<NodeMigrationReport>(await caller.call('migrate', args, { signal, onEvent }), 'rounds', 'totalMs', 'wireBytes')
 }

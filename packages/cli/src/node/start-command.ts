@@ -1,12 +1,16 @@
 import { resolve } from 'node:path'
+import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from 'commander'
+import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
+import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
 import { outputFor } from '../output.js'
 import { BUNDLED } from '../program-source.js'
 import { type ReachedNode, reachNodes } from '../state-directory.js'
 import { addDirectoryFlag } from './node-flags.js'
 
-interface StartFlags {
+interface StartFlags extends Pick<RunOptions, 'on' | 'demand' | 'nodeLabels'> {
   readonly dir: readonly string[]
   readonly id?: string
   readonly json?: boolean
@@ -16,20 +20,26 @@ export function addStartCommand(program: Command): void {
   addDirectoryFlag(program.command('start'))
     .summary('start a WebAssembly program on a running node')
     .description(
-      'Starts a WebAssembly program on a running node of this user. The program is a file that the node can read, or one of hash-chain, kv, simulation.',
+      'Starts a WebAssembly program on a running node of this user, or with --on anywhere in its fleet. The program is a file that the node can read, or one of hash-chain, kv, simulation.',
     )
     .argument('<file.wasm>', 'the program')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')
+    .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
+    .option('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', (text) =>
+      parseResources(text, '--demand'),
+    )
+    .option('--node-labels <pairs>', 'the labels that its node must have, such as region=eu', (text) => parsePairs(text, '--node-labels'))
     .option('--json', 'print one JSON object')
-    .action(async (source: string, { dir, id, json = false }: StartFlags) => {
-      const { caller, directory } = await findOnlyNode(dir)
+    .action(async (source: string, { dir, id, on, demand, nodeLabels, json = false }: StartFlags) => {
+      const { caller, directory } = await (on === undefined ? findOnlyNode(dir) : reachFleet(dir))
       try {
         // The node may have another working directory, so it gets the absolute path.
         const file = BUNDLED.some((name) => name === source) ? source : resolve(source)
-        const status = await caller.call('run', { program: file, id })
+        const status = answerWith<StartedWorkload>(await caller.call('run', { program: file, id, on, demand, nodeLabels }), 'id')
         const output = outputFor(json)
-        output.line(`${nameOf(status)} runs on the node in ${directory}`)
-        output.record({ ...(typeof status === 'object' ? status : {}), directory })
+        output.line(`${status.id} runs on ${on === undefined ? `the node in ${directory}` : status.owner}`)
+        if (status.placement) output.line(`  ${status.placement.reason}`)
+        output.record({ ...status, directory })
       } finally {
         caller.close()
       }
@@ -46,6 +56,3 @@ async function findOnlyNode(directories: readonly string[]): Promise<ReachedNode
   const known = [node, ...others].map(({ directory }) => directory).join(', ')
   throw usageError(`several nodes of this user run: say with --dir on which one to start it; there are ${known}`)
 }
-
-const nameOf = (status: unknown): string =>
-  typeof status === 'object' && status !== null && 'id' in status ? String(status.id) : 'the program'

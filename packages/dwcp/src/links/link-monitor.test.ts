@@ -3,12 +3,11 @@ import type { AmstTransport } from '@dwcp/amst'
 import { type Clock, type NetworkMode, type PeerChange, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLinks, type Links } from './link-monitor.ts'
-import { createPeerList } from './peer-directory.ts'
 
 /** Links to one peer, on which `tookMs` says how long each probe takes. */
 function near(
   tookMs: (probe: number) => number,
-  directory = createPeerList({ b: '127.0.0.1:1' }),
+  isUsed = true,
 ): {
   readonly links: Links
   readonly steered: NetworkMode[]
@@ -33,12 +32,12 @@ function near(
   const links = createLinks({
     forced: undefined,
     isV1: () => false,
-    directory,
     clock: { monotonicMs: () => nowMs } as Clock,
     logger: silentLogger,
     onChange: () => undefined,
   })
   onTestFinished(() => links[Symbol.dispose]())
+  if (isUsed) links.use('b')
   links.watchSessions(transport as unknown as AmstTransport)
   return { links, steered, probes: () => probes }
 }
@@ -56,11 +55,10 @@ test('a near link that is slow is probed ten times', async () => {
   expect([probes(), links.mode('b')]).toEqual([10, 'internet'])
 })
 
-test('a client is not probed, and a node that calls is once it has said where it listens', async () => {
-  const directory = createPeerList()
-  const { links, steered, probes } = near(() => 1, directory)
+test('a link is not probed until it is used', async () => {
+  const { links, steered, probes } = near(() => 1, false)
   await expect.poll(() => links.status('b')[0]?.up).toBe(true)
   expect([probes(), steered]).toEqual([0, []])
-  directory.set('b', { host: '127.0.0.1', port: 1 })
+  links.use('b')
   await expect.poll(() => links.mode('b')).toBe('datacenter')
 })

@@ -1,7 +1,7 @@
 import { randomFillSync } from 'node:crypto'
 import type { AmstTransport, SessionStats } from '@dwcp/amst'
-import { LinkedAbort, Notifier, unlessAborted, untilAborted, withoutUndefined } from '@dwcp/base'
-import type { Clock, LinkSample, Logger, NetworkMode, NodeId, PeerDirectory } from '@dwcp/interface'
+import { LinkedAbort, Notifier, unlessAborted, withoutUndefined } from '@dwcp/base'
+import type { Clock, LinkSample, Logger, NetworkMode, NodeId } from '@dwcp/interface'
 import { setBounded } from './bounded-map.js'
 import { DATACENTER_BYTES_PER_SECOND, LinkClassifier } from './link-classifier.js'
 
@@ -24,6 +24,9 @@ export interface LinkStatus {
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
   mode(peer: NodeId): NetworkMode
+  /** Measures the link to a node from now on. The others carry only gossip or requests, which are not worth probes and parallel streams. */
+  use(peer: NodeId): void
+  isUsed(peer: NodeId): boolean
   /** Resolves when the class of the link is certain, or after `withinMs`. */
   classified(peer: NodeId, withinMs: number): Promise<void>
   /** The status of all links, or only of the one to `peer`. */
@@ -49,15 +52,14 @@ export function createLinks(parts: {
   readonly forced: NetworkMode | undefined
   /** Whether sessions have to behave as in v1, whatever their links are. */
   readonly isV1: () => boolean
-  /** Peers with an address in this directory are nodes. The others are clients. */
-  readonly directory: PeerDirectory
   readonly clock: Clock
   readonly logger: Logger
   readonly onChange: (peer: NodeId) => void
 }): Links {
-  const { forced, isV1, directory, clock, logger, onChange } = parts
+  const { forced, isV1, clock, logger, onChange } = parts
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
+  const used = new Map<NodeId, true>()
   const probing = new Set<NodeId>()
   const closing = new AbortController()
   /** Notified when the class of a link has become certain. */
@@ -125,7 +127,6 @@ export function createLinks(parts: {
     }
   }
 
-  /** Begins to classify the link to a node. Clients are left out, since no workload moves to them. */
   const startMeasuring = (transport: AmstTransport, peer: NodeId): void => {
     applyMode(peer)
     void measure(transport, peer)
@@ -142,15 +143,10 @@ export function createLinks(parts: {
         if (peer.startsWith(CLIENT_NAME_PREFIX)) classifiers.delete(peer)
       } else {
         up.add(peer)
-        if (directory.lookup(peer).length > 0) startMeasuring(transport, peer)
+        if (used.has(peer)) startMeasuring(transport, peer)
       }
       onChange(peer)
     }
-  }
-
-  /** Classifies links to nodes whose address becomes known later: a node sends it only after it has connected. */
-  const watchDirectory = async (transport: AmstTransport): Promise<void> => {
-    for await (const peer of untilAborted(directory.changes(), closing.signal)) if (up.has(peer)) startMeasuring(transport, peer)
   }
 
   const classified = async (peer: NodeId, withinMs: number): Promise<void> => {
@@ -164,17 +160,21 @@ export function createLinks(parts: {
   return {
     observe,
     mode,
+    use(peer) {
+      if (used.has(peer)) return
+      setBounded(used, peer, true)
+      if (watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
+    },
+    isUsed: (peer) => used.has(peer),
     classified,
-    applyModes: () => up.forEach(applyMode),
+    applyModes: () => [...used.keys()].forEach(applyMode),
     watchSessions(transport) {
       watched = transport
       const receiver = transport.receiveObject(PROBE_CHANNEL, async (_from, object) => {
         for await (const _ of object.stream) closing.signal.throwIfAborted()
       })
       closing.signal.addEventListener('abort', () => receiver[Symbol.dispose](), { once: true })
-      Promise.all([watch(transport), watchDirectory(transport)]).catch(
-        (error: unknown) => closing.signal.aborted || logger.error({ error }, 'links are no longer classified'),
-      )
+      watch(transport).catch((error: unknown) => closing.signal.aborted || logger.error({ error }, 'links are no longer classified'))
     },
     status: (only) =>
       (only === undefined ? [...new Set([...up, ...classifiers.keys()])] : up.has(only) || classifiers.has(only) ? [only] : []).map(

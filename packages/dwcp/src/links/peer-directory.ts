@@ -4,6 +4,8 @@ import { type Address, DwcpError, type NodeId, type PeerDirectory } from '@dwcp/
 /** The addresses of peers: those of the configuration, and those that were learned. */
 export interface PeerList extends PeerDirectory {
   set(node: NodeId, address: Address): void
+  /** Sets an address that another node has told, unless the configuration has one. */
+  learn(node: NodeId, address: Address): void
   nodes(): readonly NodeId[]
 }
 
@@ -22,6 +24,9 @@ export function createPeerList(initial: Readonly<Record<NodeId, Address | string
       if (before?.host === address.host && before.port === address.port) return
       addresses.set(node, address)
       for (const watcher of watchers) watcher.push(node, node)
+    },
+    learn(node, address) {
+      if (!Object.hasOwn(initial, node)) this.set(node, address)
     },
     changes() {
       const watcher = new LatestQueue<NodeId>(() => watchers.delete(watcher))

@@ -5,7 +5,7 @@ import { createLastValueAdvisor } from './last-value-advisor.js'
 /** Forecasts links with @dwcp/pba, or as v1 did. Both get all measurements, so that neither starts from nothing when the flags change. */
 export function createAdvisor(parts: {
   readonly isV1: () => boolean
-  /** Clients are neither measured nor limited. */
+  /** Links to clients, and those that carry only gossip, are neither measured nor limited. */
   readonly isNode: (link: LinkId) => boolean
   readonly mode: (link: LinkId) => NetworkMode
   readonly onSample: (sample: LinkSample) => void

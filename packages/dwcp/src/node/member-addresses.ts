@@ -1,7 +1,9 @@
 import type { Group } from '@dwcp/acp'
 import { untilAborted } from '@dwcp/base'
-import type { Address, Logger, MessageTransport, NodeId } from '@dwcp/interface'
+import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { isLoopback } from '../links/advertised-address.js'
+import type { Network } from '../links/network.js'
 import { formatAddress, type PeerList, parseAddress } from '../links/peer-directory.js'
 import { membersOf } from './node-group.js'
 
@@ -13,12 +15,9 @@ const AddressesSchema = v.record(v.string(), v.string())
 /**
  * Lets members of a group tell each other where the other members listen. A member that was added later knows only the addresses that
  * it was started with, and could not reach the others when those nodes are gone. An address from the configuration or from the member
- * itself takes precedence.
+ * itself takes precedence. Members that gossip learn each other's addresses that way, so this serves only those of former versions.
  */
-export function shareMemberAddresses(
-  group: Group,
-  { transport, peers, logger }: { readonly transport: MessageTransport; readonly peers: PeerList; readonly logger: Logger },
-): Disposable {
+export function shareMemberAddresses(group: Group, { fleet, greetings, links, transport, peers }: Network, logger: Logger): Disposable {
   const closing = new AbortController()
   const { signal } = closing
   const linked = new Set<NodeId>()
@@ -27,14 +26,19 @@ export function shareMemberAddresses(
   /** Received addresses of nodes whose address is not known here otherwise. They may become members later. */
   let heard: ReadonlyMap<NodeId, Address> = new Map()
 
+  const gossips = (member: NodeId): boolean => greetings.fleets.get(member) === fleet
   const exchange = (): void => {
     const others = membersOf(group).filter((member) => member !== group.id)
     for (const member of others) {
+      // The log and its snapshots travel over these links.
+      links.use(member)
       const address = heard.get(member)
       if (address !== undefined && peers.lookup(member).length === 0) peers.set(member, address)
     }
-    for (const member of others.filter((one) => linked.has(one))) {
-      const text = JSON.stringify(Object.fromEntries(addressesFor(member, others, peers)))
+    for (const member of others.filter((one) => linked.has(one) && greetings.fleets.has(one))) {
+      const untold = gossips(member) ? others.filter((other) => !gossips(other)) : others
+      if (untold.length === 0) continue
+      const text = JSON.stringify(Object.fromEntries(addressesFor(member, untold, peers)))
       if (told.get(member) !== text && transport.send(member, CHANNEL, new TextEncoder().encode(text))) told.set(member, text)
     }
   }
@@ -44,6 +48,7 @@ export function shareMemberAddresses(
     heard = new Map(news.slice(-ADDRESSES_MAX))
     exchange()
   })
+  greetings.follow(() => signal.aborted || exchange())
   const followLinks = async (): Promise<void> => {
     for await (const { kind, peer } of transport.peers({ signal })) {
       if (kind === 'path') continue
@@ -80,8 +85,6 @@ function addressesFor(member: NodeId, others: readonly NodeId[], peers: PeerList
       .map((address) => [other, formatAddress(address)] as const),
   )
 }
-
-const isLoopback = ({ host }: Address): boolean => host === 'localhost' || host === '::1' || host.startsWith('127.')
 
 /** Returns an empty list if the payload is not in the format of this version. */
 function parse(payload: Uint8Array): readonly (readonly [NodeId, Address])[] {

@@ -1,5 +1,6 @@
 import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
 import type { ListenOptions } from '@dwcp/amst'
+import type { State } from '@dwcp/ass'
 import type {
   Address,
   Clock,
@@ -13,8 +14,9 @@ import type {
   TrafficClass,
   WorkloadId,
 } from '@dwcp/interface'
-import type { MigrateOptions, MigrationLimits, MigrationReport, WasmDriverOptions, WasmWorkload } from '@dwcp/migration'
+import type { MigrateOptions, MigrationLimits, WasmDriverOptions, WasmWorkload } from '@dwcp/migration'
 import type { FlagsStatus } from '../flags/flags-file.js'
+import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { LinkStatus } from '../links/link-monitor.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { NodeGroupOptions } from './node-group.js'
@@ -25,10 +27,29 @@ export interface NodeOptions {
   readonly id: NodeId
   /** The directory for the ownership journal and the baselines. Each node needs its own. It is created if it is missing. */
   readonly dataDirectory: string
-  /** @defaultValue 127.0.0.1 and any free port: the one that it had last, where that is free */
+  /**
+   * @defaultValue 127.0.0.1, or 0.0.0.0 if `join` or `advertise` names another host; any free port: the one that it had last, where that
+   * is free
+   */
   readonly listen?: Pick<ListenOptions, 'host' | 'port' | 'addresses' | 'enroll'>
   /** The addresses of peers, as `host:port`. Other peers are learned when they connect. */
   readonly peers?: Readonly<Record<NodeId, Address | string>>
+  /**
+   * The addresses of nodes of a fleet, as `host:port`. One is enough to find all others. `startNode` waits up to 3 s for the fleet, and
+   * the node goes on trying after that.
+   */
+  readonly join?: readonly (Address | string)[]
+  /**
+   * Where other nodes reach this one, as `host` or `host:port`. @defaultValue where it listens; for 0.0.0.0, this host's address in the
+   * network of `join` or `peers`, or its only one
+   */
+  readonly advertise?: Address | string
+  /** What the demands of this node's workloads may add up to. @defaultValue the cores and the memory that this process may use */
+  readonly capacity?: Partial<NodeResources>
+  /** Describes the node to people and to `nodeLabels` of `run`, in at most 512 bytes. The label `region` names its region. */
+  readonly labels?: Readonly<Record<string, string>>
+  /** The name of the fleet. Fleets of different names never merge. @defaultValue the cluster of `trust`, or that of `group`, or 'dwcp' */
+  readonly cluster?: string
   /** Forces the class of every link instead of measuring it. @defaultValue 'auto' */
   readonly mode?: NetworkMode | 'auto'
   /** The path of the flags file (JSON), which is read again when it changes. */
@@ -84,16 +105,43 @@ export type NodeChange =
   | { readonly kind: 'link'; readonly peer: NodeId }
   | { readonly kind: 'flags'; readonly status: FlagsStatus }
 
+/** The name of a new workload, where it runs, and what it needs there. */
+export interface RunOptions {
+  /** @defaultValue a random name */
+  readonly id?: WorkloadId
+  readonly seed?: number
+  /** The name of a node of the fleet, or `auto` for the best one. A node that is named "auto" takes precedence. @defaultValue this node */
+  readonly on?: NodeId
+  /**
+   * What the workload reserves of a node's capacity, wherever it moves. It does not limit what the workload uses.
+   * @defaultValue nothing; with `auto`, a tenth of a core and 64 MiB
+   */
+  readonly demand?: Partial<NodeResources>
+  /** The labels that its node must have, wherever it moves. */
+  readonly nodeLabels?: Readonly<Record<string, string>>
+  /** Ends the wait. If another node has the module by then, the workload may start all the same. */
+  readonly signal?: AbortSignal
+}
+
+/** A workload that has begun to run on `owner`. It has a `placement` if `auto` chose the node. */
+export interface StartedWorkload extends WorkloadStatus {
+  readonly placement?: PlacementChoice
+}
+
 /** A workload that is on a node. */
 export interface NodeWorkload extends WasmWorkload {
   /** The same as `migrate` of its node. */
-  migrate(to: NodeId | Address, options?: MigrateOptions): Promise<MigrationReport>
+  migrate(to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
 }
 
 /** A node. It runs workloads, moves them to other nodes and accepts workloads from them. */
 export interface DwcpNode extends AsyncDisposable {
   readonly id: NodeId
   readonly address: Address
+  /** The nodes, workloads and links of the whole fleet. */
+  readonly fleet: NodeFleet
+  /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
+  readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */
   readonly group: Group
   /** Which node runs which workload, as the group has agreed. @throws `ERR_CORE_NO_GROUP` */
@@ -102,16 +150,17 @@ export interface DwcpNode extends AsyncDisposable {
   readonly kv: Promise<Kv>
   /**
    * Runs a WebAssembly program that follows docs/reference/wasm-abi.md, under a name that no other workload has.
-   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`.
+   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`, `ERR_CORE_NO_ROOM`; with `on` also `ERR_CORE_UNKNOWN_NODE`,
+   * `ERR_CORE_DENIED` and `ERR_CORE_NO_ANSWER`.
    */
-  run(module: Uint8Array, options?: { readonly id?: WorkloadId; readonly seed?: number }): Promise<WorkloadStatus>
+  run(module: Uint8Array, options?: RunOptions): Promise<StartedWorkload>
   /** The workload of that name, while it is on this node. */
   workload(id: WorkloadId): NodeWorkload | undefined
   /**
-   * Moves a workload that runs here. `to` is a peer's name or address.
-   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`; otherwise as `migrate` of @dwcp/migration.
+   * Moves a workload that runs here. `to` is a peer's name or address, or `auto` for the best other node of the fleet.
+   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NO_ROOM`; otherwise as `migrate` of @dwcp/migration.
    */
-  migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<MigrationReport>
+  migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
   /** Ends a workload that is here; its name is free again. */
   end(workload: WorkloadId, reason?: string): Promise<void>
   workloads(): readonly WorkloadStatus[]

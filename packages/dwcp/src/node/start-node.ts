@@ -1,41 +1,30 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { connect, createTransport } from '@dwcp/amst'
-import { withoutUndefined } from '@dwcp/base'
-import { type BaselineStore, createCodec, openDiskStore } from '@dwcp/hde'
-import { type Address, type LinkId, type Logger, type NodeId, silentLogger, systemClock, type WorkloadId } from '@dwcp/interface'
-import { createJournalOwnership, createMigrator, createWasmDriver, openJournal } from '@dwcp/migration'
+import { disposable, withoutUndefined } from '@dwcp/base'
+import { silentLogger, systemClock } from '@dwcp/interface'
+import { openJournal } from '@dwcp/migration'
+import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
-import { usesV3 } from '../flags/flags.js'
+import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import { type FlagsStatus, watchFlags } from '../flags/flags-file.js'
-import { exchangeAddresses, sendAddress } from '../links/address-exchange.js'
-import { createLinks } from '../links/link-monitor.js'
-import { createPeerList, formatAddress } from '../links/peer-directory.js'
-import { createAdvisor } from '../links/rate-advisor.js'
+import { startGossip } from '../fleet/gossip.js'
+import { Room } from '../fleet/room.js'
+import { openAddressBook } from '../links/address-book.js'
+import { openNetwork } from '../links/network.js'
+import { nodeSigner } from '../membership/node-signer.js'
 import { keepMembership } from '../membership/sync-membership.js'
-import { openAddressBook } from '../workloads/address-book.js'
-import { nodesIn, recoverFromCrash } from '../workloads/crash-recovery.js'
-import { openPausedCopies } from '../workloads/paused-copies.js'
-import { openRequestServer } from '../workloads/request-server.js'
-import { WorkloadTable } from '../workloads/workload-table.js'
+import { Owned } from '../owned.js'
+import { openNodeState } from '../state/node-state.js'
+import { nodesIn } from '../workloads/crash-recovery.js'
 import { shareMemberAddresses } from './member-addresses.js'
-import { createNode, dispose } from './node.js'
+import { createNode } from './node.js'
+import { type FleetParts, fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { membersOf, openNodeGroup } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
+import { openRuntime } from './runtime.js'
 
-/** The number of parallel streams of a v1 session, which always opened 16. */
-const V1_STREAMS = 16
-const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
-/**
- * How long a first migration waits until its link is classified. On a link that is not, the pages would be packed and an image kept,
- * which slows a fast link down.
- */
-const CLASSIFY_TIMEOUT_MS = 200
-/**
- * An encoded batch of 1 MiB of pages fits into one chunk, so that nobody has to join its parts. The window grows if a path holds more.
- * On other paths a larger window would only make V8 collect garbage for each 16 MiB that come and go.
- */
-const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
+/** How many of the nodes that it knew a restarted node dials, to find its fleet again. */
+const FORMER_CONTACTS = 8
 
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
@@ -53,172 +42,85 @@ const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 2
  * @throws `ERR_MIGRATION_JOURNAL_LOCKED`, `ERR_MIGRATION_JOURNAL_CORRUPT`, `ERR_CORE_FLAGS`, `ERR_AMST_PLAINTEXT_REFUSED`.
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
-  const { clock = systemClock, logger = silentLogger, id } = options
-  const owned: (Disposable | AsyncDisposable)[] = []
-  const own = <T extends Disposable | AsyncDisposable>(thing: T): T => {
-    owned.unshift(thing)
-    return thing
-  }
+  const owned = new Owned()
   try {
-    await mkdir(options.dataDirectory, { recursive: true })
-    const changes = createBroadcast<NodeChange>()
-    // The journal is opened in a group too, since it locks the directory against other processes.
-    const ownershipDirectory = join(options.dataDirectory, 'ownership')
-    const journal = own(await openJournal(ownershipDirectory))
-    const flagsChanged = (status: FlagsStatus): void => {
-      links.applyModes()
-      changes.send({ kind: 'flags', status })
-    }
-    const flags = own(await watchFlags(options.flags, flagsChanged, logger))
-    const isV1 = (): boolean => !usesV3(flags.status.flags, 'transport', id)
-    const peers = createPeerList(options.peers)
-    const forced = options.mode === undefined || options.mode === 'auto' ? undefined : options.mode
-    const links = own(
-      createLinks({ forced, isV1, directory: peers, clock, logger, onChange: (peer) => changes.send({ kind: 'link', peer }) }),
-    )
-    const advisor = createAdvisor({
-      isV1: () => !usesV3(flags.status.flags, 'prediction', id),
-      isNode: (link) => peers.lookup(link).length > 0,
-      mode: (link) => links.mode(link),
-      onSample: (sample) => links.observe(sample),
-      clock,
-    })
-    const security = withoutUndefined({ tls: options.tls, trust: options.trust, plaintext: options.plaintext })
-    const addresses = own(await openAddressBook(ownershipDirectory, logger))
-    const transport = own(
-      await addresses.listenAgain(options.listen, (port) =>
-        createTransport({
-          self: id,
-          directory: peers,
-          listen: { host: '127.0.0.1', ...options.listen, ...port },
-          streams: () => (isV1() ? V1_STREAMS : 'auto'),
-          advisor,
-          limits: TRANSPORT_LIMITS,
-          clock,
-          logger,
-          ...security,
-          ...(options.group && !options.trust ? { domainOf: () => 'trusted' } : {}),
-        }),
-      ),
-    )
-    // This comes before any further `await`: a peer that connects at once sends its address only once.
-    own(exchangeAddresses(transport, peers))
-    if (!options.group) addresses.saveFrom(peers, nodesIn(journal), transport.address)
-    if (options.membership !== undefined) own(await keepMembership({ directory: options.membership, transport, clock, logger }))
-    const { dataDirectory } = options
-    const group = options.group && own(await openNodeGroup(options.group, { dataDirectory, transport, clock, logger }))
-    if (group) {
-      addresses.saveFrom(peers, membersOf(group.group), transport.address)
-      own(shareMemberAddresses(group.group, { transport, peers, logger }))
-    }
-    const ownership = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, clock, logger }))
-    const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
-    const table = new WorkloadTable({
-      self: id,
-      ownership,
-      address: (node) => peers.lookup(node)[0],
-      phase: (workload) => migrator.phase(workload),
-      onChange,
-      clock,
-      logger,
-    })
-    const crashRecovery = group ? undefined : own(await recoverFromCrash({ self: id, journal, ownership, clock, logger, onChange }))
-    const shareBytesPerSecond = (link: LinkId | undefined): number | undefined =>
-      link === undefined ? undefined : advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
-    const store = await openBaselines(options, logger)
-    if (store !== undefined) own(store)
-    const codec = own(
-      createCodec({
-        ...withoutUndefined({ store }),
-        profile: (link) => (usesV3(flags.status.flags, 'compression', id) ? links.mode(link ?? '') : 'v1'),
-        ...(options.encodingChoice === 'profile' ? {} : { shareBytesPerSecond }),
-        sharedBaselines: options.sharedBaselines ?? options.siblingBaselines ?? 0,
-        logger,
-      }),
-    )
-    const driver = own(createWasmDriver({ logger, ...options.wasm }))
-    const migrator = own(
-      createMigrator({
-        transport,
-        codec,
-        ownership,
-        drivers: [driver],
-        onArrived: async ({ workload, grant }) => table.add(workload, grant),
-        onPhase: (workload, phase) => {
-          if (phase === undefined) table.settle(workload)
-          else onChange(workload)
-          // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
-          if (phase === undefined || phase === 'done') requestServer.notifyMoved(workload)
-        },
-        ...(group ? { admit: (_workload, from) => group.admit(from) } : {}),
-        advisor,
-        linkNamed: (peer) => links.classified(peer, CLASSIFY_TIMEOUT_MS),
-        clock,
-        logger,
-        ...withoutUndefined({ limits: options.limits }),
-      }),
-    )
-    const requestServer = own(
-      openRequestServer({
-        transport,
-        find: (workload) => table.find(workload),
-        location: (workload) => table.location(workload),
-        incoming: (workload) => migrator.arrival(workload),
-        migratingTo: (workload) => migrator.destination(workload),
-        address: (node) => peers.lookup(node)[0],
-        ownership,
-        isAgreed: group !== undefined,
-      }),
-    )
-    const pausedCopies = own(openPausedCopies(transport, (workload) => migrator.phase(workload) !== undefined))
-    crashRecovery?.settle(pausedCopies)
-    links.watchSessions(transport)
-    // The members learn from this where a node listens that is to be added to the group.
-    if (group) for (const peer of peers.nodes()) if (peer !== id) sendAddress(transport, peer)
-    // A known peer is not dialled for its name, since the new session would replace the present one.
-    const findConnectedPeer = (named: string): NodeId | undefined =>
-      peers.nodes().find((node) => transport.sessionStats(node) && peers.lookup(node).some((known) => formatAddress(known) === named))
-    const resolve = async (address: Address): Promise<NodeId> =>
-      findConnectedPeer(formatAddress(address)) ?? askNodeName(address, id, security)
-    return createNode({
-      id,
-      crashRecovery,
-      owned,
-      changes,
-      flags,
-      links,
-      advisor,
-      peers,
-      transport,
-      group,
-      ownership,
-      table,
-      driver,
-      migrator,
-      resolve,
-    })
+    return await openParts(options, owned)
   } catch (error) {
-    for (const thing of owned) await dispose(thing)
+    await owned.close()
     throw error
   }
 }
 
-/** Opens the store of baselines. They only save bytes, so a node runs without them if the store cannot be opened. */
-async function openBaselines(
-  { dataDirectory, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES }: NodeOptions,
-  logger: Logger,
-): Promise<BaselineStore | undefined> {
-  if (baselineStoreBytes === 0) return undefined
-  try {
-    return await openDiskStore(join(dataDirectory, 'baselines'), { bytes: baselineStoreBytes })
-  } catch (error) {
-    if (error instanceof RangeError) throw error
-    logger.warn({ error }, 'the store of baselines could not be opened; this node keeps none on disk')
-    return undefined
+async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> {
+  const { clock = systemClock, logger = silentLogger, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
+  const { own } = owned
+  /** Empty until all parts are open. The first ones answer their peers before that. */
+  const late: { fleet?: FleetParts } = {}
+  const name = fleetNameOf(options)
+  const room = new Room({ self: id, capacity, labels, clock, isPresent: (workload) => late.fleet?.isPresent(workload) ?? false })
+  const changes = createBroadcast<NodeChange>()
+  own(disposable(() => changes.close()))
+  const report = (change: NodeChange): void => {
+    changes.send(change)
+    late.fleet?.publisher.publishSoon()
   }
-}
 
-async function askNodeName(address: Address, self: NodeId, security: Pick<NodeOptions, 'tls' | 'trust' | 'plaintext'>): Promise<NodeId> {
-  await using session = await connect(address, { nodeId: self, streams: 1, ...security })
-  return session.peer.nodeId
+  await mkdir(dataDirectory, { recursive: true })
+  // The journal is opened in a group too, since it locks the directory against other processes.
+  const ownershipDirectory = join(dataDirectory, 'ownership')
+  const journal = own(await openJournal(ownershipDirectory))
+  const flagsChanged = (status: FlagsStatus): void => {
+    if (late.fleet !== undefined) network.links.applyModes()
+    report({ kind: 'flags', status })
+  }
+  const flags = own(await watchFlags(options.flags, flagsChanged, logger))
+  const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)
+
+  const addresses = own(await openAddressBook(ownershipDirectory, logger))
+  const network = await openNetwork(options, {
+    fleet: name,
+    security: { ...withoutUndefined({ tls, trust, plaintext }), ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}) },
+    addresses,
+    isV1,
+    onLinkChange: (peer) => report({ kind: 'link', peer }),
+    own,
+    clock,
+    logger,
+  })
+  const { peers, transport } = network
+  if (options.membership !== undefined) own(await keepMembership({ directory: options.membership, transport, clock, logger }))
+  const group = options.group && own(await openNodeGroup(options.group, { dataDirectory, transport, clock, logger }))
+  const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
+  addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
+  if (group) own(shareMemberAddresses(group.group, network, logger))
+
+  const context = { options, network, group, room, isV1, own, clock, logger }
+  const reputation = createReputation({ clock })
+  const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
+  const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
+  const shared = own(
+    await openNodeState({
+      ...gossip,
+      dataDirectory,
+      transport,
+      roster: membership,
+      fleet: name,
+      group: group?.group,
+      formerFleet: options.group?.recoverFromCluster ?? options.group?.successorOf,
+      isV1: () => isV1('stateSync'),
+    }),
+  )
+
+  const runtime = await openRuntime(context, journal, {
+    onChange: (workload) => report({ kind: 'workload', workload }),
+    isOutdated: (workload, owner) =>
+      late.fleet !== undefined && !late.fleet.view.isAlive(owner) && late.fleet.view.holders(workload).some(({ node }) => node !== owner),
+    search: async (workload) => late.fleet?.locate(workload),
+  })
+  const fleet = openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), node: () => node })
+  late.fleet = fleet
+  const node: DwcpNode = createNode(context, { runtime, fleet, state: shared.state, flags, changes, owned })
+  network.links.watchSessions(transport)
+  await fleet.join(formerContacts)
+  return node
 }

@@ -32,7 +32,7 @@ export async function freeName(
   await ownership.end(given, now.ended ?? `lost: ${given.owner} gave it back to a process that had ended`)
 }
 
-function nameTaken(workload: WorkloadId, why: string, cause?: unknown): DwcpError {
+export function nameTaken(workload: WorkloadId, why: string, cause?: unknown): DwcpError {
   const message = `there is a workload named ${workload} already: ${why}, or choose another name`
   return new DwcpError('ERR_OWNERSHIP_EPOCH', message, { cause, details: { workload } })
 }

@@ -52,7 +52,7 @@ const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const Bytes = v.instance(Uint8Array)
 const Text = v.pipe(v.string(), v.maxLength(4096))
 const subject = { workload: Name, sequence: Count }
-const AddressSchema = v.strictObject({
+export const AddressSchema: v.GenericSchema<Address> = v.strictObject({
   host: v.pipe(v.string(), v.maxLength(255)),
   port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
 })

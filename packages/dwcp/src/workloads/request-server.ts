@@ -29,6 +29,8 @@ export function openRequestServer(parts: {
   readonly transport: MessageTransport
   readonly find: (workload: WorkloadId) => Pick<WasmWorkload, 'request'> | undefined
   readonly location: (workload: WorkloadId) => WorkloadLocation | undefined
+  /** Asks the fleet for a workload of which this node has no record. Never rejects. */
+  readonly search: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Settles when an incoming workload runs here, or will not. Undefined if none is on its way. */
   readonly incoming: (workload: WorkloadId) => Promise<void> | undefined
   /** The node to which a workload is migrating. */
@@ -38,7 +40,7 @@ export function openRequestServer(parts: {
   /** Whether a group decides about ownership. */
   readonly isAgreed: boolean
 }): RequestServer {
-  const { transport, find, location, incoming, migratingTo, address, ownership, isAgreed } = parts
+  const { transport, find, location, search, incoming, migratingTo, address, ownership, isAgreed } = parts
   let held = 0
   const waiting = new Map<WorkloadId, Set<NodeId>>()
   const reply = (to: NodeId, message: WorkloadReply): boolean =>
@@ -58,6 +60,9 @@ export function openRequestServer(parts: {
       }
       const there = location(workload)
       reply(client, there === undefined ? { kind: 'unknown', workload, sequence } : { kind: 'moved', workload, ...there })
+      // After `unknown` a client accepts any epoch. It may remember a higher one from an earlier workload of this name.
+      const found = there === undefined ? await search(workload) : undefined
+      if (found !== undefined) reply(client, { kind: 'moved', workload, ...found })
       return
     }
     try {
@@ -85,6 +90,7 @@ export function openRequestServer(parts: {
   /** What is known of a workload that nobody runs. Undefined while it may still run somewhere, or run again. */
   const fateOf = async (workload: WorkloadId): Promise<Fate | undefined> => {
     const isOver = (grant: Grant | undefined): boolean => grant === undefined || grant.ended !== undefined
+    if ((await search(workload)) !== undefined) return undefined
     if (find(workload) !== undefined || incoming(workload) !== undefined || !isOver(ownership.known(workload))) return undefined
     // A member may not yet know all that its group has agreed on.
     const grant = await ownership.current(workload)

@@ -3,10 +3,12 @@ import { join } from 'node:path'
 import { isAddressInUse } from '@dwcp/base'
 import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { formatAddress, type PeerList, parseAddress } from '../links/peer-directory.js'
+import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** Remembers where this node and its peers listened last, so that nodes can still reach each other after all were restarted. */
 export interface AddressBook extends AsyncDisposable {
+  /** The nodes that the former process knew. */
+  readonly formerNodes: readonly NodeId[]
   /** Calls `open` with the former port if `listen` names none and that port is free. */
   listenAgain<T>(listen: { readonly port?: number } | undefined, open: (port: { readonly port?: number }) => Promise<T>): Promise<T>
   /** Adds the former addresses of `nodes` that `peers` does not know, and saves all addresses of `peers` from now on. */
@@ -37,6 +39,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     }
   }
   return {
+    formerNodes: Object.keys(former.peers),
     async listenAgain(listen, open) {
       if (!listen?.port && former.port !== undefined) {
         try {

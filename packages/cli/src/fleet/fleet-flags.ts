@@ -1,0 +1,25 @@
+import type { NodeResources } from '@dwcp/core'
+import { usageError } from '../errors.js'
+import { parseBytes } from '../units.js'
+
+/** Reads `name=value,name=value`. @throws `ERR_CLI_USAGE` */
+export function parsePairs(text: string, flag: string): Readonly<Record<string, string>> {
+  const pairs = text.split(',').map((pair) => {
+    const at = pair.indexOf('=')
+    if (at < 1) throw usageError(`${flag} ${text}: write name=value, with commas between several`)
+    return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()] as const
+  })
+  return Object.fromEntries(pairs)
+}
+
+/** Reads `cpu=0.5,memory=256MiB`, or one of the two. @throws `ERR_CLI_USAGE` */
+export function parseResources(text: string, flag: string): Partial<NodeResources> {
+  const wrong = (): Error => usageError(`${flag} ${text}: write the cores, the memory or both, such as cpu=0.5,memory=256MiB`)
+  if (!text.includes('=')) throw wrong()
+  const { cpu, memory, ...others } = parsePairs(text, flag)
+  if (Object.keys(others).length > 0 || (cpu !== undefined && !/^\d{1,9}(\.\d+)?$/.test(cpu))) throw wrong()
+  return {
+    ...(cpu === undefined ? {} : { cpuMilli: Math.round(1000 * Number(cpu)) }),
+    ...(memory === undefined ? {} : { memoryBytes: parseBytes(memory, flag) }),
+  }
+}

@@ -1,0 +1,47 @@
+import { sleepUntilAborted } from '@dwcp/base'
+import type { Address, Clock, Logger, NodeId } from '@dwcp/interface'
+import { RETRY_MS } from '../limits.js'
+import type { Network } from '../links/network.js'
+import { formatAddress } from '../links/peer-directory.js'
+
+interface ContactParts {
+  readonly network: Network
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly signal: AbortSignal
+}
+
+const MAX_PAUSE_MS = 5_000
+/** The transport goes on dialling for a minute after each message. */
+const REDIAL_MS = 50_000
+
+/** Dials each of `peers` whenever there is no session with it. A node that is restarted without any address is found again that way. */
+export async function keepDialling(peers: readonly NodeId[], { network, clock, signal }: ContactParts): Promise<void> {
+  while (!signal.aborted && peers.length > 0) {
+    for (const peer of peers) if (!network.isConnected(peer)) network.greetings.dial(peer)
+    await sleepUntilAborted(clock, REDIAL_MS, signal)
+  }
+}
+
+/**
+ * Stays connected to whichever node listens at `address`.
+ * @param onAttempt - Called after each attempt, with the name of the node if it has answered.
+ */
+export async function keepJoined(address: Address, parts: ContactParts, onAttempt: (peer: NodeId | undefined) => void): Promise<void> {
+  const { network, clock, logger, signal } = parts
+  let peer: NodeId | undefined
+  for (let attempt = 0; !signal.aborted; attempt++) {
+    if (peer === undefined || !network.isConnected(peer)) {
+      try {
+        peer = await network.resolve(address, signal)
+        network.links.use(peer)
+        network.greetings.dial(peer)
+      } catch (error) {
+        if (attempt === 0 && !signal.aborted)
+          logger.warn({ fleet: network.fleet, error }, `could not join at ${formatAddress(address)}; this node goes on trying`)
+      }
+      onAttempt(peer)
+    }
+    await sleepUntilAborted(clock, peer === undefined ? Math.min(MAX_PAUSE_MS, RETRY_MS * 2 ** attempt) : MAX_PAUSE_MS, signal)
+  }
+}

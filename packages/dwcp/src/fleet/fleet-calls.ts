@@ -1,0 +1,164 @@
+import { randomUUID } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { Deferred, LinkedAbort, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { type Clock, DwcpError, isDwcpError, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
+import { encode } from '@msgpack/msgpack'
+import * as v from 'valibot'
+import { RETRY_MS } from '../limits.js'
+import { setBounded } from '../links/bounded-map.js'
+import { messageParser, Name } from '../workloads/message-parser.js'
+import { type FleetRequest, RequestSchema } from './fleet-messages.js'
+
+export interface FleetCallParts {
+  readonly transport: MessageTransport
+  readonly clock: Clock
+  readonly maxModuleBytes: number
+  /** Throws if the peer may not ask for that. It is called before a module is read. */
+  readonly authorize: (from: Principal, kind: FleetRequest['kind']) => void
+  readonly answer: (from: NodeId, request: FleetRequest, signal: AbortSignal) => Promise<unknown>
+}
+
+const CHANNEL = 'fleet-calls'
+/** How long a peer may be silent. Questions give up soon, since other nodes can be asked. Orders wait, since their outcome matters. */
+const SILENCE_MS = { find: 3_000, expect: 5_000, run: 30_000, migrate: 30_000 }
+const MAX_WORKING = 1024
+/** What a request may have besides its module. */
+const HEADER_BYTES = 4096
+
+const EnvelopeSchema = v.variant('kind', [
+  v.object({ kind: v.literal('ask'), id: Name, request: v.unknown() }),
+  v.object({ kind: v.picklist(['poll', 'cancel', 'working', 'unknown']), id: Name }),
+  v.object({ kind: v.literal('answer'), id: Name, value: v.unknown() }),
+  v.object({ kind: v.literal('refusal'), id: Name, code: Name, message: v.string(), retryable: v.boolean() }),
+])
+type Envelope = v.InferOutput<typeof EnvelopeSchema>
+const parseEnvelope = messageParser<Envelope>(EnvelopeSchema)
+
+/**
+ * Calls between nodes. The caller polls until it has the answer, and sends its request again only if the peer has not got it. The peer
+ * remembers its answers, so a lost connection never makes it carry out a request twice.
+ */
+export class FleetCalls implements Disposable {
+  readonly #parts: FleetCallParts
+  readonly #receivers: readonly Disposable[]
+  readonly #closing = new AbortController()
+  readonly #waiting = new Map<string, (reply: Envelope) => void>()
+  readonly #working = new Map<string, AbortController>()
+  readonly #answers = new Map<string, Envelope>()
+
+  constructor(parts: FleetCallParts) {
+    this.#parts = parts
+    const { transport, maxModuleBytes } = parts
+    setMaxListeners(0, this.#closing.signal)
+    this.#receivers = [
+      transport.receive(CHANNEL, (from, bytes) => this.#receive(from, bytes)),
+      transport.receiveObject(CHANNEL, async (from, { lengthBytes = Number.POSITIVE_INFINITY, stream }) => {
+        parts.authorize(from, 'run')
+        if (lengthBytes > maxModuleBytes + HEADER_BYTES)
+          throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `${transport.self} runs modules of at most ${maxModuleBytes} bytes`)
+        const pieces: Uint8Array[] = []
+        // A piece is valid only until the next one is asked for.
+        for await (const piece of stream) pieces.push(new Uint8Array(piece))
+        this.#receive(from, Buffer.concat(pieces))
+      }),
+    ]
+  }
+
+  /** @throws what the peer has thrown; `ERR_CORE_NO_ANSWER` if it is silent, in which case it may have carried the request out. */
+  async call(to: NodeId, request: FleetRequest, signal?: AbortSignal): Promise<unknown> {
+    const { clock } = this.#parts
+    const id = randomUUID()
+    const silenceMs = SILENCE_MS[request.kind]
+    using ending = new LinkedAbort(signal, this.#closing.signal)
+    ending.signal.throwIfAborted()
+    const unanswered = (): DwcpError =>
+      new DwcpError('ERR_CORE_NO_ANSWER', `${to} did not answer about ${request.workload} for ${silenceMs} ms`, {
+        retryable: true,
+        details: { node: to, workload: request.workload },
+      })
+    const heard = (): void => void ending.abortAfter(clock, silenceMs, unanswered)
+    const result = new Deferred<unknown>()
+    let isMissing = true
+    this.#waiting.set(keyOf(to, id), (reply) => {
+      if (reply.kind === 'answer') result.resolve(reply.value)
+      else if (reply.kind === 'refusal')
+        ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
+      else if (reply.kind === 'unknown') isMissing = true
+      else if (request.kind === 'run' || request.kind === 'migrate') heard()
+    })
+    const repeat = async (): Promise<void> => {
+      while (!ending.signal.aborted) {
+        if (!isMissing) this.#post(to, { kind: 'poll', id })
+        else if (request.kind !== 'run') this.#post(to, { kind: 'ask', id, request })
+        else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, heard)
+        isMissing = false
+        await sleep(clock, RETRY_MS, ending.signal)
+      }
+    }
+    heard()
+    repeat().catch((error: unknown) => ending.abort(error))
+    try {
+      return await unlessAborted(ending.signal, result.promise)
+    } finally {
+      if (signal?.aborted) this.#post(to, { kind: 'cancel', id })
+      this.#waiting.delete(keyOf(to, id))
+      ending.abort()
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const receiver of this.#receivers) receiver[Symbol.dispose]()
+    this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.transport.self} is closing`))
+  }
+
+  async #sendModule(to: NodeId, ask: Envelope, signal: AbortSignal, onProgress: () => void): Promise<void> {
+    try {
+      await this.#parts.transport.sendObject(to, CHANNEL, encode(ask), { class: 'migration', signal, onProgress })
+    } catch (cause) {
+      const code = isDwcpError(cause, 'ERR_AMST_REJECTED') ? cause.details['peerCode'] : undefined
+      // After any other failure, the next poll shows whether the request has arrived.
+      if (typeof code === 'string' && /^ERR_(CORE|MIGRATION)_/.test(code)) throw new DwcpError(code, messageOf(cause), { cause })
+    }
+  }
+
+  #receive(from: Principal, bytes: Uint8Array): void {
+    const envelope = parseEnvelope(bytes)
+    if (envelope === undefined) return
+    const { id, kind } = envelope
+    const key = keyOf(from.nodeId, id)
+    if (kind === 'cancel') return this.#working.get(key)?.abort()
+    if (kind !== 'ask' && kind !== 'poll') return this.#waiting.get(key)?.(envelope)
+    const known: Envelope | undefined = this.#working.has(key) ? { kind: 'working', id } : this.#answers.get(key)
+    if (known === undefined && envelope.kind === 'ask' && this.#working.size < MAX_WORKING) void this.#work(from, id, envelope.request)
+    else this.#post(from.nodeId, known ?? { kind: 'unknown', id })
+  }
+
+  async #work(from: Principal, id: string, body: unknown): Promise<void> {
+    const key = keyOf(from.nodeId, id)
+    using cancel = new LinkedAbort(this.#closing.signal)
+    this.#working.set(key, cancel)
+    let reply: Envelope
+    let isOrder = false
+    try {
+      const request = v.parse(RequestSchema, body)
+      this.#parts.authorize(from, request.kind)
+      isOrder = request.kind === 'run' || request.kind === 'migrate'
+      reply = { kind: 'answer', id, value: await this.#parts.answer(from.nodeId, request, cancel.signal) }
+    } catch (error) {
+      const { code, retryable } = isDwcpError(error) ? error : { code: 'ERR_WORKLOAD_FAILED', retryable: false }
+      reply = { kind: 'refusal', id, code, retryable, message: messageOf(error).slice(0, 4096) }
+    }
+    this.#working.delete(key)
+    // Questions may be answered twice. Many of them must not push the outcome of an order out of memory.
+    if (isOrder) setBounded(this.#answers, key, reply)
+    this.#post(from.nodeId, reply)
+  }
+
+  #post(to: NodeId, envelope: Envelope): void {
+    const { clock, transport } = this.#parts
+    // An order that has waited for a connection must not arrive long after its caller has given up.
+    transport.send(to, CHANNEL, encode(envelope), { class: 'sync', expiresAtMs: clock.nowMs() + SILENCE_MS.find })
+  }
+}
+
+const keyOf = (peer: NodeId, id: string): string => JSON.stringify([peer, id])

@@ -1,0 +1,112 @@
+import type { Address, MemberState, NodeId, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
+import { AddressSchema } from '../workloads/request-messages.js'
+import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources } from './fleet-types.js'
+
+// Unknown fields are ignored in all of these, so that later versions can add some.
+
+export type Labels = Readonly<Record<string, string>>
+
+/** What a workload needs of its node. It moves with the workload. */
+export interface Needs {
+  readonly demand: NodeResources
+  readonly nodeLabels: Labels
+}
+
+/** What a node says of itself in its membership record. */
+export interface NodeMetadata {
+  readonly capacity: NodeResources
+  readonly free: NodeResources
+  readonly labels: Labels
+  readonly isDraining: boolean
+  readonly isInGroup: boolean
+  /** Whether it was started with `join`. */
+  readonly hasJoined: boolean
+}
+
+/** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link. */
+export type FleetRecord =
+  | { readonly workload: Omit<FleetWorkload, 'node'> }
+  | { readonly link: Omit<FleetLinkStatus, 'from'> }
+  | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
+
+/** What one node asks of another. */
+export type FleetRequest = { readonly workload: WorkloadId } & (
+  | { readonly kind: 'find'; readonly isStarting: boolean }
+  /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
+  | { readonly kind: 'expect'; readonly needs: Needs }
+  | { readonly kind: 'run'; readonly needs: Needs; readonly module: Uint8Array; readonly seed?: number }
+  | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
+)
+
+const Amount = v.pipe(v.number(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
+const Resources = v.object({ cpuMilli: Amount, memoryBytes: Amount })
+/** The most bytes of all labels together, as JSON. */
+export const MAX_LABEL_BYTES = 512
+export const LabelsSchema: v.GenericSchema<Labels> = v.pipe(
+  v.record(Name, v.string()),
+  v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= MAX_LABEL_BYTES),
+)
+const needs = v.object({ demand: Resources, nodeLabels: LabelsSchema })
+
+export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
+
+export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
+  v.object({
+    capacity: Resources,
+    free: Resources,
+    labels: LabelsSchema,
+    isDraining: v.boolean(),
+    isInGroup: v.boolean(),
+    hasJoined: v.boolean(),
+  }),
+)
+
+const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
+export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
+  v.object({
+    workload: v.object({
+      id: Name,
+      epoch: Epoch,
+      demand: Resources,
+      migration: v.exactOptional(v.object({ to: Name, phase: Phase, round: Amount, ackedBytes: Amount })),
+      from: v.exactOptional(Name),
+    }),
+  }),
+  v.object({
+    link: v.object({
+      to: Name,
+      mode: v.picklist(['datacenter', 'hybrid', 'internet']),
+      rttMs: v.exactOptional(Amount),
+      bytesPerSecond: v.exactOptional(Amount),
+      forecastBytesPerSecond: v.exactOptional(v.object({ p10: Amount, p50: Amount, p90: Amount })),
+    }),
+  }),
+  v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
+])
+
+export const RequestSchema: v.GenericSchema<FleetRequest> = v.variant('kind', [
+  v.object({ kind: v.literal('find'), workload: Name, isStarting: v.boolean() }),
+  v.object({ kind: v.literal('expect'), workload: Name, needs }),
+  v.object({ kind: v.literal('run'), workload: Name, needs, module: v.instance(Uint8Array), seed: v.exactOptional(v.number()) }),
+  v.object({
+    kind: v.literal('migrate'),
+    workload: Name,
+    to: Name,
+    downtimeMs: v.exactOptional(v.number()),
+    exceedDowntime: v.exactOptional(v.boolean()),
+  }),
+])
+
+export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
+  workload: Name,
+  from: Name,
+  to: Name,
+  epoch: Epoch,
+  totalMs: Amount,
+  pausedMs: Amount,
+  rawBytes: Amount,
+  wireBytes: Amount,
+  placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),
+})

@@ -1,0 +1,104 @@
+import type { Address, MemberState, NetworkMode, NodeId, Quantiles, WorkloadId } from '@dwcp/interface'
+import type { MigrateOptions, MigrationPhase, MigrationReport } from '@dwcp/migration'
+
+/** What a node offers to workloads, or what a workload reserves. */
+export interface NodeResources {
+  /** CPU time in thousandths of a core. */
+  readonly cpuMilli: number
+  readonly memoryBytes: number
+}
+
+/** A node of the fleet, as this node sees it. */
+export interface FleetMember {
+  readonly id: NodeId
+  /** Where it listens. Absent while that is not known. */
+  readonly address?: Address
+  readonly state: MemberState
+  readonly isSelf: boolean
+  /** False for a node of a version without gossip. Only its name, its address and the state of this node's link to it are known. */
+  readonly gossips: boolean
+  /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent for this node itself. */
+  readonly mode?: NetworkMode
+  readonly capacity?: NodeResources
+  /** The capacity less the demands of its workloads. */
+  readonly free?: NodeResources
+  readonly labels: Readonly<Record<string, string>>
+  /** A draining node accepts no workloads. */
+  readonly isDraining: boolean
+  /** How far this node trusts it, from 0 to 1. A node that was proved to lie has 0. */
+  readonly reputation: number
+}
+
+/** A workload that runs somewhere in the fleet. */
+export interface FleetWorkload {
+  readonly id: WorkloadId
+  readonly node: NodeId
+  /** Grows with each migration. */
+  readonly epoch: number
+  readonly demand: NodeResources
+  /** The migration that is in progress. `ackedBytes` of its encoded state have arrived. */
+  readonly migration?: { readonly to: NodeId; readonly phase: MigrationPhase; readonly round: number; readonly ackedBytes: number }
+  /** The node from which it came last. */
+  readonly from?: NodeId
+}
+
+/** A link that `from` has measured. Links that carry only gossip are not measured. */
+export interface FleetLinkStatus {
+  readonly from: NodeId
+  readonly to: NodeId
+  readonly mode: NetworkMode
+  readonly rttMs?: number
+  readonly bytesPerSecond?: number
+  /** The forecast rate of the whole link for the next ten seconds. */
+  readonly forecastBytesPerSecond?: Quantiles
+}
+
+/** Says which list has changed, and for which node. Ask the fleet for the new state. */
+export interface FleetChange {
+  readonly kind: 'nodes' | 'workloads' | 'links'
+  readonly node: NodeId
+}
+
+/** The node that `auto` has chosen, and why. */
+export interface PlacementChoice {
+  readonly node: NodeId
+  /** The reason, as a sentence for people. */
+  readonly reason: string
+  /** The nodes that could not take the workload, each with the reason. */
+  readonly refused: Readonly<Record<NodeId, string>>
+}
+
+/** The result of a migration. It has a `placement` if the target was `auto`. */
+export interface NodeMigrationReport extends MigrationReport {
+  readonly placement?: PlacementChoice
+}
+
+/** The result of a migration that any node of the fleet has carried out. */
+export type FleetMigrationReport = Pick<
+  NodeMigrationReport,
+  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'rawBytes' | 'wireBytes' | 'placement'
+>
+
+/** The options of a migration that any node of the fleet carries out. */
+export type FleetMigrateOptions = Pick<MigrateOptions, 'downtimeMs' | 'exceedDowntime' | 'signal'>
+
+/** What a node knows of its fleet. News of other nodes arrives by gossip, so it may be a moment old. */
+export interface NodeFleet {
+  /** Fleets of different names never merge. */
+  readonly name: string
+  /** All nodes, this one included, sorted by name. Nodes that are gone stay listed for a while. */
+  nodes(): readonly FleetMember[]
+  /** The workloads of all nodes that are not gone, sorted by name. */
+  workloads(): readonly FleetWorkload[]
+  /** The measured links of all nodes that are not gone. */
+  links(): readonly FleetLinkStatus[]
+  /** Reports changes until the node closes. Rejects with the signal's reason. */
+  changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<FleetChange>
+  /**
+   * Moves a workload, on whichever node it runs. `to` is the name of a node, or `auto`.
+   * @throws `ERR_CORE_DENIED` if that node does not trust this one, `ERR_CORE_NO_ANSWER`; otherwise as `migrate` of a node.
+   */
+  migrate(workload: WorkloadId, to: NodeId, options?: FleetMigrateOptions): Promise<FleetMigrationReport>
+  /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
+  setDraining(isDraining: boolean): void
+}

@@ -1,0 +1,175 @@
+import type { Member, Membership } from '@dwcp/acp/swim'
+import type { OwnedMap } from '@dwcp/ass'
+import { LinkedAbort, Notifier, readAddress, unlessAborted, withoutUndefined } from '@dwcp/base'
+import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Reputation } from '@dwcp/security/reputation'
+import * as v from 'valibot'
+import { type Broadcast, createBroadcast } from '../broadcast.js'
+import type { Network } from '../links/network.js'
+import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema } from './fleet-messages.js'
+import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload } from './fleet-types.js'
+
+/** A node's records by key. The key begins with the list that the record belongs to. */
+export type FleetRecords = ReadonlyMap<string, FleetRecord>
+
+export interface FleetViewParts {
+  readonly network: Network
+  readonly membership: Membership
+  readonly reputation: Reputation
+  readonly shared: OwnedMap<unknown>
+  /** What this node would publish now. */
+  readonly ownMetadata: () => NodeMetadata
+  readonly ownRecords: () => FleetRecords
+  readonly clock: Clock
+}
+
+/** Puts together what membership and the shared state say of the fleet. */
+export class FleetView implements Disposable {
+  readonly changes: Broadcast<FleetChange> = createBroadcast()
+  readonly #parts: FleetViewParts
+  readonly #self: NodeId
+  readonly #records = new Map<NodeId, Map<string, FleetRecord>>()
+  readonly #listeners: readonly Disposable[]
+  readonly #changed = new Notifier()
+  #isClosed = false
+
+  constructor(parts: FleetViewParts) {
+    this.#parts = parts
+    this.#self = parts.network.transport.self
+    for (const entry of parts.shared.entries()) this.#store(entry)
+    this.#listeners = [
+      parts.shared.onChange((entry) => this.#store(entry)),
+      parts.membership.onChange(({ id }) => {
+        this.report('nodes', id)
+        // The records of a node count only while it is not gone.
+        if (this.#records.has(id)) for (const kind of ['workloads', 'links']) this.report(kind, id)
+      }),
+    ]
+  }
+
+  nodes(): readonly FleetMember[] {
+    const { membership, network, ownMetadata, reputation } = this.#parts
+    const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
+    for (const [, record] of this.#liveRecords()) {
+      if (!('peer' in record)) continue
+      const { id, state } = record.peer
+      const known = nodes.get(id)
+      // A member may have gone back to a version without gossip.
+      if (known !== undefined && !(known.state === 'gone' && state === 'alive')) continue
+      const mode = network.links.mode(id)
+      nodes.set(id, { ...record.peer, isSelf: false, gossips: false, mode, ...profileOf(undefined), reputation: reputation.score(id) })
+    }
+    const { address } = network.advertised
+    nodes.set(this.#self, {
+      id: this.#self,
+      address,
+      state: 'alive',
+      isSelf: true,
+      gossips: true,
+      ...profileOf(ownMetadata()),
+      reputation: 1,
+    })
+    return [...nodes.values()].sort(byId)
+  }
+
+  workloads(): readonly FleetWorkload[] {
+    const all = this.#liveRecords().flatMap(([node, record]) => ('workload' in record ? [{ ...record.workload, node }] : []))
+    // The target of a migration may be heard before its source.
+    const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
+    return all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch).sort(byId)
+  }
+
+  links(): readonly FleetLinkStatus[] {
+    return this.#liveRecords().flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
+  }
+
+  /** What other nodes have published under the name of a workload. */
+  holders(workload: WorkloadId): readonly FleetWorkload[] {
+    return [...this.#records].flatMap(([node, records]) => {
+      const record = records.get(`workloads/${workload}`)
+      return record && 'workload' in record && this.isMember(node) ? [{ ...record.workload, node }] : []
+    })
+  }
+
+  /** The other members that are alive. */
+  alive(): readonly NodeId[] {
+    return this.#parts.membership.members().flatMap(({ id, state }) => (state === 'alive' ? [id] : []))
+  }
+
+  isAlive(node: NodeId): boolean {
+    return this.#parts.membership.member(node)?.state === 'alive'
+  }
+
+  /** Whether another node takes part in gossip and is not gone. */
+  isMember(node: NodeId): boolean {
+    return (this.#parts.membership.member(node)?.state ?? 'gone') !== 'gone'
+  }
+
+  metadata(node: NodeId): NodeMetadata | undefined {
+    const member = this.#parts.membership.member(node)
+    return node === this.#self ? this.#parts.ownMetadata() : member && parseMetadata(member.metadata)
+  }
+
+  /** Reports that the record of that key has changed. */
+  report(key: string, node: NodeId): void {
+    this.changes.send({ kind: key.startsWith('workloads') ? 'workloads' : key.startsWith('links') ? 'links' : 'nodes', node })
+    this.wake()
+  }
+
+  /** Makes {@link FleetView.until} test its condition again. */
+  wake(): void {
+    this.#changed.notify()
+  }
+
+  /** Resolves when the condition holds, or after `withinMs`. */
+  async until(condition: () => boolean, withinMs: number): Promise<void> {
+    using late = new LinkedAbort().abortAfter(this.#parts.clock, withinMs, () => undefined)
+    while (!condition() && !late.signal.aborted && !this.#isClosed)
+      await unlessAborted(late.signal, this.#changed.wait()).catch(() => undefined)
+  }
+
+  [Symbol.dispose](): void {
+    for (const listener of this.#listeners) listener[Symbol.dispose]()
+    this.#isClosed = true
+    this.wake()
+    this.changes.close()
+  }
+
+  #store({ owner, key, value }: { readonly owner: NodeId; readonly key: string; readonly value?: unknown }): void {
+    if (owner === this.#self) return
+    const records = this.#records.get(owner) ?? new Map<string, FleetRecord>()
+    const result = v.safeParse(RecordSchema, value)
+    if (result.success) records.set(key, result.output)
+    else records.delete(key)
+    if (records.size > 0) this.#records.set(owner, records)
+    else this.#records.delete(owner)
+    this.report(key, owner)
+  }
+
+  #liveRecords(): readonly (readonly [NodeId, FleetRecord])[] {
+    const live = [[this.#self, this.#parts.ownRecords()] as const, ...[...this.#records].filter(([node]) => this.isMember(node))]
+    return live.flatMap(([node, records]) => [...records.values()].map((record) => [node, record] as const))
+  }
+
+  #describe({ id, address, state, metadata }: Member): FleetMember {
+    const { network, reputation } = this.#parts
+    return {
+      id,
+      ...withoutUndefined({ address: readAddress(address) }),
+      state,
+      isSelf: false,
+      gossips: true,
+      mode: network.links.mode(id),
+      ...profileOf(parseMetadata(metadata)),
+      reputation: reputation.score(id),
+    }
+  }
+}
+
+function profileOf(metadata: NodeMetadata | undefined): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'isDraining'> {
+  if (metadata === undefined) return { labels: {}, isDraining: false }
+  const { capacity, free, labels, isDraining } = metadata
+  return { capacity, free, labels, isDraining }
+}
+
+const byId = (one: { readonly id: string }, other: { readonly id: string }): number => Number(one.id > other.id) - Number(one.id < other.id)

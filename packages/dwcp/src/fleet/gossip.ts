@@ -1,0 +1,65 @@
+import { type Member, type Membership, startMembership } from '@dwcp/acp/swim'
+import { readAddress } from '@dwcp/base'
+import type { Clock, Logger, NodeId, Signer } from '@dwcp/interface'
+import type { Reputation } from '@dwcp/security/reputation'
+import { encode } from '@msgpack/msgpack'
+import { setBounded } from '../links/bounded-map.js'
+import type { Network } from '../links/network.js'
+import { formatAddress } from '../links/peer-directory.js'
+import type { Own } from '../owned.js'
+import type { NodeMetadata } from './fleet-messages.js'
+
+interface GossipParts {
+  readonly network: Network
+  readonly metadata: NodeMetadata
+  readonly region: string
+  readonly signer: Signer | undefined
+  readonly reputation: Reputation
+  readonly own: Own
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Starts the membership protocol with the nodes that greet in the name of this fleet, and learns the addresses of all members from it. */
+export function startGossip({ network, metadata, region, signer, reputation, own, clock, logger }: GossipParts): Membership {
+  const { advertised, fleet, greetings, links, peers, transport } = network
+  const address = formatAddress(advertised.address)
+  const membership = own(
+    startMembership(transport, {
+      fleet,
+      address,
+      region,
+      metadata: encode(metadata),
+      signer,
+      onProblem: ({ kind, peer }) => kind === 'misbehaviour' && reputation.suspect(peer),
+      clock,
+      logger,
+    }),
+  )
+  own(reputation.onExcluded(({ accused }) => membership.exclude(accused)))
+
+  const announced = new Map<NodeId, string>()
+  const learnAddress = ({ id, address: text }: Member): void => {
+    if (announced.get(id) === text) return
+    setBounded(announced, id, text)
+    const parsed = readAddress(text)
+    // A connected node tells its address itself, and its session shows which of its hosts can be reached from here.
+    if (parsed !== undefined && !(network.isConnected(id) && greetings.fleets.has(id))) peers.learn(id, parsed)
+  }
+  own(membership.onChange(learnAddress))
+
+  const warned = new Map<string, true>()
+  const warnOnce = (message: string): void => {
+    if (!warned.has(message)) logger.warn({ fleet }, message)
+    setBounded(warned, message, true)
+  }
+  greetings.follow((peer) => {
+    const theirs = greetings.fleets.get(peer)
+    // A node without gossip connects only for work, and probes the link from its side anyway.
+    if (theirs === undefined) return links.use(peer)
+    if (theirs !== fleet) return warnOnce(`${peer} is in the fleet ${JSON.stringify(theirs)}, and fleets of different names never merge`)
+    if (advertised.isGuess) warnOnce(`this node announces ${address}, which is a guess: set "advertise" if others cannot reach it there`)
+    if (membership.member(peer)?.state !== 'alive') membership.join(peer)
+  })
+  return membership
+}

@@ -1,0 +1,124 @@
+import { isDeepStrictEqual } from 'node:util'
+import { withoutUndefined } from '@dwcp/base'
+import type { Logger } from '@dwcp/interface'
+import { encode } from '@msgpack/msgpack'
+import type { Network } from '../links/network.js'
+import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
+import type { FleetWorkload } from './fleet-types.js'
+import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
+
+/** How long changes are collected. Most migrations over fast links are over by then, and don't share the disk with their own news. */
+const COLLECT_MS = 200
+/** Rates change without an event, so they are compared this often. */
+const COMPARE_MS = 2_000
+/** A rate is published again when it differs by this factor. */
+const RATE_CHANGE_RATIO = 1.25
+const FORECAST_MS = 10_000
+
+/** Tells the fleet of this node's room, workloads and links. It writes and sends nothing while they stay the same, or nobody listens. */
+export class Publisher implements Disposable {
+  readonly #parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }
+  #metadata: NodeMetadata
+  #records: FleetRecords = new Map()
+  /** The keys of this node's entries in the shared state, including those of its former processes. */
+  readonly #stored = new Set<string>()
+  readonly #listeners: readonly Disposable[]
+  #timer: Disposable | undefined
+  #isCollecting = false
+  #isClosed = false
+
+  constructor(parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }) {
+    this.#parts = parts
+    this.#metadata = parts.ownMetadata()
+    const { self } = parts.network.transport
+    for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
+    this.#listeners = [
+      parts.shared.onChange(({ owner, key, value }) => owner === self && value !== undefined && this.#stored.add(key)),
+      parts.membership.onChange(() => this.publishSoon()),
+    ]
+    this.publish()
+  }
+
+  publishSoon(): void {
+    if (this.#isCollecting) return
+    this.#isCollecting = true
+    this.#schedule(COLLECT_MS)
+  }
+
+  publish(): void {
+    if (this.#isClosed) return
+    this.#isCollecting = false
+    this.#schedule(COMPARE_MS)
+    const { logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
+    const { self } = network.transport
+    const metadata = ownMetadata()
+    if (!isDeepStrictEqual(metadata, this.#metadata)) {
+      this.#metadata = metadata
+      membership.update({ metadata: encode(metadata) })
+      view.report('nodes', self)
+    }
+    const former = this.#records
+    this.#records = new Map([...ownRecords()].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
+    for (const key of new Set([...former.keys(), ...this.#records.keys()]))
+      if (former.get(key) !== this.#records.get(key)) view.report(key, self)
+    try {
+      if (membership.members().length > 0) this.#write()
+    } catch (error) {
+      logger.warn({ error }, 'the workloads and links of this node could not be published; trying again')
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true
+    for (const each of [this.#timer, ...this.#listeners]) each?.[Symbol.dispose]()
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.[Symbol.dispose]()
+    if (!this.#isClosed) this.#timer = this.#parts.clock.after(delayMs, () => this.publish())
+  }
+
+  #write(): void {
+    const { network, shared } = this.#parts
+    for (const key of this.#stored) {
+      if (this.#records.has(key)) continue
+      shared.delete(key)
+      this.#stored.delete(key)
+    }
+    for (const [key, record] of this.#records)
+      if (!isDeepStrictEqual(shared.get(network.transport.self, key), record)) shared.set(key, record)
+  }
+}
+
+/** The records of a node: its workloads, its measured links, and its peers without gossip. */
+export function recordsOf(workloads: readonly Omit<FleetWorkload, 'node'>[], network: Network): FleetRecords {
+  const { advisor, greetings, links, peers } = network
+  const records = new Map<string, FleetRecord>(workloads.map((workload) => [`workloads/${workload.id}`, { workload }]))
+  for (const [id, fleet] of greetings.fleets) {
+    const [address] = peers.lookup(id)
+    const [link] = links.isUsed(id) ? links.status(id) : []
+    if (fleet === undefined && address)
+      records.set(`nodes/${id}`, { peer: { id, address, state: network.isConnected(id) ? 'alive' : 'gone' } })
+    if (!link?.up || (fleet ?? network.fleet) !== network.fleet) continue
+    const { mode, rttMs, bytesPerSecond } = link
+    const { p10, p50, p90 } = advisor.forecast(id, { horizonMs: FORECAST_MS }).capacityBytesPerSecond
+    const forecastBytesPerSecond = p50 > 0 ? { p10, p50, p90 } : undefined
+    records.set(`links/${id}`, { link: { to: id, mode, ...withoutUndefined({ rttMs, bytesPerSecond, forecastBytesPerSecond }) } })
+  }
+  return records
+}
+
+/** Returns the former record unless the next one is news. */
+function keepIfAlike(former: FleetRecord | undefined, next: FleetRecord): FleetRecord {
+  if (former === undefined) return next
+  if (!('link' in former && 'link' in next)) return isDeepStrictEqual(former, next) ? former : next
+  const [one, other] = [former.link, next.link]
+  const isAlike =
+    one.mode === other.mode &&
+    (one.rttMs === undefined) === (other.rttMs === undefined) &&
+    isNear(one.bytesPerSecond, other.bytesPerSecond) &&
+    isNear(one.forecastBytesPerSecond?.p50, other.forecastBytesPerSecond?.p50)
+  return isAlike ? former : next
+}
+
+const isNear = (one = 0, other = 0): boolean => Math.max(one, other) <= RATE_CHANGE_RATIO * Math.min(one, other)

@@ -1,0 +1,126 @@
+import { availableParallelism, totalmem } from 'node:os'
+import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { setBounded } from '../links/bounded-map.js'
+import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
+import type { NodeResources } from './fleet-types.js'
+
+export const NO_NEEDS: Needs = { demand: { cpuMilli: 0, memoryBytes: 0 }, nodeLabels: {} }
+/** How long room is kept for a workload that was admitted, and whose state has not begun to arrive. */
+const PREPARE_MS = 5_000
+
+interface RoomParts {
+  readonly self: NodeId
+  readonly capacity: Partial<NodeResources> | undefined
+  readonly labels: Labels | undefined
+  /** Whether a workload starts here, runs here or is arriving. */
+  readonly isPresent: (workload: WorkloadId) => boolean
+  readonly clock: Clock
+}
+
+/** The capacity of this node, and what its workloads have reserved of it. A reservation ends when its workload is no longer present. */
+export class Room {
+  readonly capacity: NodeResources
+  readonly labels: Labels
+  isDraining = false
+  readonly #parts: RoomParts
+  readonly #reserved = new Map<WorkloadId, { readonly needs: Needs; readonly untilMs: number }>()
+  readonly #expected = new Map<string, Needs>()
+
+  constructor(parts: RoomParts) {
+    this.#parts = parts
+    const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+    this.capacity = checkResources(parts.capacity, { cpuMilli: 1000 * availableParallelism(), memoryBytes }, 'capacity')
+    this.labels = checkLabels(parts.labels, 'labels')
+  }
+
+  free(except?: WorkloadId): NodeResources {
+    let { cpuMilli, memoryBytes } = this.capacity
+    for (const [workload, { needs, untilMs }] of this.#reserved) {
+      if (!this.#parts.isPresent(workload) && this.#parts.clock.monotonicMs() >= untilMs) this.#reserved.delete(workload)
+      else if (workload !== except) {
+        cpuMilli -= needs.demand.cpuMilli
+        memoryBytes -= needs.demand.memoryBytes
+      }
+    }
+    return { cpuMilli: Math.max(0, cpuMilli), memoryBytes: Math.max(0, memoryBytes) }
+  }
+
+  needsOf(workload: WorkloadId): Needs {
+    return this.#reserved.get(workload)?.needs ?? NO_NEEDS
+  }
+
+  /** @throws `ERR_CORE_NO_ROOM` */
+  reserve(workload: WorkloadId, needs: Needs, untilMs = 0): void {
+    this.#check(workload, needs)
+    this.#reserved.set(workload, { needs, untilMs })
+  }
+
+  /** Notes the needs of a workload that `from` is about to send. @throws `ERR_CORE_NO_ROOM` */
+  expect(workload: WorkloadId, from: NodeId, needs: Needs): void {
+    this.#check(workload, needs)
+    setBounded(this.#expected, `${from} ${workload}`, needs)
+  }
+
+  /** Returns the needs that `from` has announced, once. */
+  takeExpected(workload: WorkloadId, from: NodeId): Needs {
+    const needs = this.#expected.get(`${from} ${workload}`)
+    this.#expected.delete(`${from} ${workload}`)
+    return needs ?? NO_NEEDS
+  }
+
+  /** Reserves room for an incoming migration. @throws `ERR_CORE_NO_ROOM` */
+  admit(workload: WorkloadId, from: NodeId): void {
+    this.reserve(workload, this.takeExpected(workload, from), this.#parts.clock.monotonicMs() + PREPARE_MS)
+  }
+
+  arrived(workload: WorkloadId): void {
+    this.#reserved.set(workload, { needs: this.needsOf(workload), untilMs: 0 })
+  }
+
+  #check(workload: WorkloadId, needs: Needs): void {
+    const why = whyNoRoom({ free: this.free(workload), labels: this.labels, isDraining: this.isDraining }, needs)
+    if (why !== undefined) throw noRoom(workload, { [this.#parts.self]: why })
+  }
+}
+
+/** Says why a node cannot take a workload. Undefined if it can. */
+export function whyNoRoom(node: Pick<NodeMetadata, 'free' | 'labels' | 'isDraining'>, { demand, nodeLabels }: Needs): string | undefined {
+  const { free, labels, isDraining } = node
+  if (isDraining) return 'it is draining'
+  const missing = Object.entries(nodeLabels).find(([name, value]) => labels[name] !== value)
+  if (missing !== undefined) return `it lacks the label ${missing.join('=')}`
+  if (free.cpuMilli === 0 || free.memoryBytes === 0) return 'it is full'
+  if (free.cpuMilli < demand.cpuMilli) return `it has ${free.cpuMilli / 1000} of the ${demand.cpuMilli / 1000} cores needed`
+  if (free.memoryBytes < demand.memoryBytes) return `it has ${mebibytes(free)} of the ${mebibytes(demand)} MiB of memory needed`
+  return undefined
+}
+
+export const mebibytes = ({ memoryBytes }: NodeResources): number => Math.round(memoryBytes / 2 ** 20)
+
+export function noRoom(workload: WorkloadId, refused: Readonly<Record<NodeId, string>>): DwcpError {
+  const reasons = Object.entries(refused).map(([node, why]) => `${node}: ${why}`)
+  const text = `${reasons.slice(0, 10).join('; ') || 'the fleet has no other node'}${reasons.length > 10 ? '; …' : ''}`
+  return new DwcpError('ERR_CORE_NO_ROOM', `there is no place for ${workload} (${text})`, {
+    retryable: true,
+    details: { workload, refused },
+  })
+}
+
+/** Fills in what is not given. @throws RangeError */
+export function checkResources(given: Partial<NodeResources> | undefined, defaults: NodeResources, option: string): NodeResources {
+  const { cpuMilli = defaults.cpuMilli, memoryBytes = defaults.memoryBytes, ...others } = given ?? {}
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) throw new RangeError(`${option} has no "${unknown}": give cpuMilli and memoryBytes`)
+  for (const [name, amount] of Object.entries({ cpuMilli, memoryBytes }))
+    if (!(Number.isFinite(amount) && amount >= 0 && amount <= Number.MAX_SAFE_INTEGER))
+      throw new RangeError(`${option}.${name} is ${amount}: give a number from 0 to 2^53 - 1`)
+  return { cpuMilli, memoryBytes }
+}
+
+/** @throws RangeError */
+export function checkLabels(labels: Labels | undefined, option: string): Labels {
+  const result = v.safeParse(LabelsSchema, labels ?? {})
+  if (result.success) return result.output
+  throw new RangeError(`${option} must map names to texts, and have at most ${MAX_LABEL_BYTES} bytes as JSON`)
+}

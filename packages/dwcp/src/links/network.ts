@@ -1,0 +1,120 @@
+import { type AmstTransport, connect, createTransport, type TransportOptions } from '@dwcp/amst'
+import { type Address, type Clock, DwcpError, type Logger, type NetworkMode, type NodeId, type RateAdvisor } from '@dwcp/interface'
+import type { FlaggedComponent } from '../flags/flags.js'
+import type { Own } from '../owned.js'
+import type { AddressBook } from './address-book.js'
+import { chooseHost, isAnyHost, isLoopback, parseAdvertised } from './advertised-address.js'
+import { exchangeGreetings, type Greetings } from './greetings.js'
+import { createLinks, type Links } from './link-monitor.js'
+import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
+import { createAdvisor } from './rate-advisor.js'
+
+/** A node's sessions, the addresses of its peers, and what it has measured of its links. */
+export interface Network {
+  readonly fleet: string
+  readonly transport: AmstTransport
+  readonly peers: PeerList
+  readonly links: Links
+  readonly advisor: RateAdvisor
+  readonly greetings: Greetings
+  /** The address that the fleet is told. */
+  readonly advertised: { readonly address: Address; readonly isGuess: boolean }
+  /** The addresses of `join`, without this node's own. */
+  readonly seeds: readonly Address[]
+  isConnected(peer: NodeId): boolean
+  /** Finds the name of the node at an address, and remembers the address. */
+  resolve(address: Address, signal?: AbortSignal): Promise<NodeId>
+}
+
+interface NetworkOptions extends Pick<TransportOptions, 'listen'> {
+  readonly id: NodeId
+  readonly peers?: Readonly<Record<NodeId, Address | string>>
+  readonly join?: readonly (Address | string)[]
+  readonly advertise?: Address | string
+  readonly mode?: NetworkMode | 'auto'
+}
+
+interface NetworkParts {
+  readonly fleet: string
+  readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'plaintext' | 'domainOf'>
+  readonly addresses: AddressBook
+  readonly isV1: (component: FlaggedComponent) => boolean
+  readonly onLinkChange: (peer: NodeId) => void
+  readonly own: Own
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** The number of parallel streams of a v1 session, which always opened 16. */
+const V1_STREAMS = 16
+/**
+ * An encoded batch of 1 MiB of pages fits into one chunk, so that nobody has to join its parts. The window grows if a path holds more.
+ * On other paths a larger window would only make V8 collect garbage for each 16 MiB that come and go.
+ */
+const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
+
+export async function openNetwork(options: NetworkOptions, parts: NetworkParts): Promise<Network> {
+  const { addresses, clock, fleet, isV1, logger, own, security } = parts
+  const peers = createPeerList(options.peers)
+  const seeds = (options.join ?? []).map((seed) => (typeof seed === 'string' ? parseAddress(seed) : seed))
+  const given = options.advertise === undefined ? undefined : parseAdvertised(options.advertise)
+  const forced = options.mode === 'auto' ? undefined : options.mode
+  const links = own(createLinks({ forced, isV1: () => isV1('transport'), clock, logger, onChange: parts.onLinkChange }))
+  const advisor = createAdvisor({
+    isV1: () => isV1('prediction'),
+    isNode: (link) => links.isUsed(link),
+    mode: (link) => links.mode(link),
+    onSample: (sample) => links.observe(sample),
+    clock,
+  })
+  const host = seeds.every(isLoopback) && (given === undefined || isLoopback(given)) ? '127.0.0.1' : '0.0.0.0'
+  const transport = own(
+    await addresses.listenAgain(options.listen, (port) =>
+      createTransport({
+        self: options.id,
+        directory: peers,
+        listen: { host, ...options.listen, ...port },
+        streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
+        advisor,
+        limits: TRANSPORT_LIMITS,
+        clock,
+        logger,
+        ...security,
+      }),
+    ),
+  )
+  const bound = addressOf(transport)
+  const told = given === undefined ? bound : { host: given.host, port: given.port || bound.port }
+  // This comes before any further `await`: a peer that connects at once greets only once.
+  const greetings = own(exchangeGreetings(transport, { peers, fleet, address: told }))
+  const chosen = isAnyHost(told.host) ? chooseHost([...seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]) : undefined
+  const advertised = { address: { host: chosen?.host ?? told.host, port: told.port }, isGuess: chosen?.isGuess ?? false }
+  const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
+  return {
+    fleet,
+    transport,
+    peers,
+    links,
+    advisor,
+    greetings,
+    advertised,
+    seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
+    isConnected,
+    async resolve(address, signal) {
+      // A known peer is not dialled for its name, since the new session would replace the present one.
+      const known = peers.nodes().find((peer) => peers.lookup(peer).some((one) => isSame(one, address)) && isConnected(peer))
+      if (known !== undefined) return known
+      await using session = await connect(address, { nodeId: options.id, streams: 1, ...security, ...(signal && { signal }) })
+      peers.set(session.peer.nodeId, address)
+      return session.peer.nodeId
+    },
+  }
+}
+
+/** @throws `ERR_CORE_CLOSED` */
+export function addressOf({ address }: AmstTransport): Address {
+  if (address !== undefined) return address
+  throw new DwcpError('ERR_CORE_CLOSED', 'this node is closed')
+}
+
+const isSame = (one: Address, other: Address): boolean => formatAddress(one) === formatAddress(other)

@@ -1,0 +1,139 @@
+import { setMaxListeners } from 'node:events'
+import { disposable, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { keepDialling, keepJoined } from '../fleet/contacts.js'
+import { FleetCalls } from '../fleet/fleet-calls.js'
+import type { FleetRequest, NodeMetadata } from '../fleet/fleet-messages.js'
+import type { FleetWorkload } from '../fleet/fleet-types.js'
+import { FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
+import { Publisher, recordsOf } from '../fleet/publisher.js'
+import { WorkloadNames } from '../fleet/workload-names.js'
+import type { WorkloadLocation } from '../workloads/request-server.js'
+import type { DwcpNode, NodeOptions } from './node-options.js'
+import type { NodeContext, Runtime } from './runtime.js'
+import { Scheduler } from './scheduler.js'
+
+/** The parts of a node that deal with its fleet. */
+export interface FleetParts {
+  readonly view: FleetView
+  readonly publisher: Publisher
+  readonly scheduler: Scheduler
+  /** Whether a workload starts here, runs here or is arriving. */
+  isPresent(workload: WorkloadId): boolean
+  /** Finds a workload on the other nodes. */
+  locate(workload: WorkloadId): Promise<WorkloadLocation | undefined>
+  /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
+  join(formerContacts: readonly NodeId[]): Promise<void>
+}
+
+const JOIN_WAIT_MS = 3_000
+/** The default of the WebAssembly driver. */
+const MAX_MODULE_BYTES = 64 << 20
+
+export function openFleet(
+  context: NodeContext,
+  runtime: Runtime,
+  { node, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly node: () => DwcpNode },
+): FleetParts {
+  const { clock, group, logger, network, options, own } = context
+  const { greetings, peers, transport } = network
+  const { migrator, ownership, table } = runtime
+  const { reputation } = sources
+  const viewParts = {
+    ...sources,
+    network,
+    clock,
+    ownMetadata: () => metadataOf(context),
+    ownRecords: () => recordsOf(workloadsHere(context, runtime), network),
+  }
+  const view = own(new FleetView(viewParts))
+  const publisher = own(new Publisher({ ...viewParts, view, logger }))
+  greetings.follow(() => {
+    publisher.publishSoon()
+    view.wake()
+  })
+
+  const authorize = ({ nodeId, domain }: Principal, kind: FleetRequest['kind']): void => {
+    const denied = (why: string): DwcpError =>
+      new DwcpError('ERR_CORE_DENIED', `${options.id} takes no orders from ${nodeId}, which ${why}`)
+    if (reputation.isExcluded(nodeId)) throw denied('is excluded')
+    if ((greetings.fleets.get(nodeId) ?? network.fleet) !== network.fleet) throw denied('is in another fleet')
+    if (kind === 'find' || kind === 'expect') return
+    if (options.trust !== undefined && domain !== 'trusted') throw denied('is not in the trusted domain')
+    group?.requireMember(nodeId)
+  }
+  const maxModuleBytes = options.wasm?.maxModuleBytes ?? MAX_MODULE_BYTES
+  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, answer: (...call) => scheduler.answer(...call) }))
+  const epochHere = (workload: WorkloadId): number | undefined =>
+    table.find(workload) ? ownership.known(workload)?.epoch : migrator.arrival(workload) === undefined ? undefined : 0
+  const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
+  const scheduler: Scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, names, reputation, node })
+
+  return {
+    view,
+    publisher,
+    scheduler,
+    isPresent: (workload) => names.isStarting(workload) || epochHere(workload) !== undefined,
+    async locate(workload) {
+      const holder = await names.find(workload)
+      return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
+    },
+    join: (formerContacts) => joinFleet(context, view, formerContacts),
+  }
+}
+
+/** @throws RangeError if `cluster` is not usable as the name. */
+export function fleetNameOf({ cluster, group, trust }: NodeOptions): string {
+  const certified = trust && 'cluster' in trust && typeof trust.cluster === 'string' ? trust.cluster : undefined
+  if (cluster !== undefined && (cluster === '' || Buffer.byteLength(cluster) > 255))
+    throw new RangeError('cluster must have 1 to 255 bytes')
+  if (cluster !== undefined && cluster !== (certified ?? cluster))
+    throw new RangeError(`cluster is "${cluster}", but the trust store names the fleet "${certified}": leave cluster out`)
+  return certified ?? cluster ?? group?.cluster ?? 'dwcp'
+}
+
+export function metadataOf({ group, options, room }: NodeContext): NodeMetadata {
+  const { capacity, labels, isDraining } = room
+  return { capacity, free: room.free(), labels, isDraining, isInGroup: group !== undefined, hasJoined: (options.join ?? []).length > 0 }
+}
+
+function workloadsHere(
+  { room }: NodeContext,
+  { migrator, ownership, progress, sources, table }: Runtime,
+): readonly Omit<FleetWorkload, 'node'>[] {
+  return table.names().map((id) => {
+    const workload = table.find(id)
+    const [to, phase] = [migrator.destination(id), migrator.phase(id)]
+    const { round = 0, ackedBytes = 0 } = (workload && progress.get(workload)) ?? {}
+    const migration = to === undefined || phase === undefined ? undefined : { to, phase, round, ackedBytes }
+    const from = workload && sources.get(workload)
+    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand: room.needsOf(id).demand, ...withoutUndefined({ migration, from }) }
+  })
+}
+
+async function joinFleet(
+  { clock, logger, network, options, own }: NodeContext,
+  view: FleetView,
+  formerContacts: readonly NodeId[],
+): Promise<void> {
+  const { fleet, greetings, seeds } = network
+  const closing = new AbortController()
+  setMaxListeners(0, closing.signal)
+  own(disposable(() => closing.abort()))
+  const parts = { network, clock, logger, signal: closing.signal }
+  const isOther = (peer: NodeId): boolean => peer !== options.id
+  void keepDialling(Object.keys(options.peers ?? {}).filter(isOther), parts)
+  const answers = new Map<number, NodeId | undefined>()
+  for (const [index, seed] of seeds.entries())
+    void keepJoined(seed, parts, (peer) => {
+      answers.set(index, peer)
+      view.wake()
+    })
+  const isHopeless = (peer: NodeId | undefined): boolean =>
+    peer === undefined || (greetings.fleets.has(peer) && greetings.fleets.get(peer) !== fleet)
+  await view.until(
+    () => view.alive().length > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),
+    JOIN_WAIT_MS,
+  )
+  if (view.alive().length === 0) for (const peer of formerContacts.filter(isOther)) greetings.dial(peer)
+}

@@ -15,28 +15,72 @@ export interface Source {
 /** The latest write of one node to one address. */
 export interface Cell extends Statement {
   readonly source: Source
-  /** The cell of another node. Most addresses have one writer, for which an array would double the memory. */
+  /** The field, or null for the whole value. */
+  readonly field: string | null
   next: Cell | undefined
 }
 
-/** The cells of a key by field. Those of the whole value are under null. */
-export type Entry = ReadonlyMap<string | null, Cell>
+const MAX_UNINDEXED_CELLS = 32
 
-export function cellsOf(entry: Entry, field: string | null): Cell[] {
-  const cells: Cell[] = []
-  for (let cell = entry.get(field); cell !== undefined; cell = cell.next) cells.push(cell)
-  return cells
+/** The cells of one key. A few share one linked list, since a Map would add half to their memory. Many get a list per field. */
+export class Entry {
+  size = 0
+  #lists: Map<string | null, Cell> | Cell | undefined
+
+  fields(): (string | null)[] {
+    return this.#lists instanceof Map ? [...this.#lists.keys()] : [...new Set(listFrom(this.#lists).map(({ field }) => field))]
+  }
+
+  cells(field: string | null): Cell[] {
+    return listFrom(this.#first(field)).filter((cell) => cell.field === field)
+  }
+
+  cell(field: string | null, node: NodeId): Cell | undefined {
+    let cell = this.#first(field)
+    while (cell !== undefined && (cell.field !== field || cell.source.node !== node)) cell = cell.next
+    return cell
+  }
+
+  add(cell: Cell): void {
+    this.size += 1
+    this.#link(cell)
+    if (this.size <= MAX_UNINDEXED_CELLS || this.#lists instanceof Map) return
+    this.#lists = new Map()
+    for (const each of listFrom(cell)) this.#link(each)
+  }
+
+  remove(removed: Cell): void {
+    this.size -= 1
+    const first = this.#first(removed.field)
+    if (first === removed) this.#setFirst(removed.field, removed.next)
+    else for (let cell = first; cell !== undefined; cell = cell.next) if (cell.next === removed) cell.next = removed.next
+  }
+
+  #link(cell: Cell): void {
+    cell.next = this.#first(cell.field)
+    this.#setFirst(cell.field, cell)
+  }
+
+  #first(field: string | null): Cell | undefined {
+    return this.#lists instanceof Map ? this.#lists.get(field) : this.#lists
+  }
+
+  #setFirst(field: string | null, cell: Cell | undefined): void {
+    if (!(this.#lists instanceof Map)) this.#lists = cell
+    else if (cell === undefined) this.#lists.delete(field)
+    else this.#lists.set(field, cell)
+  }
 }
 
-export function cellOf(entry: Entry, field: string | null, node: NodeId): Cell | undefined {
-  let cell = entry.get(field)
-  while (cell !== undefined && cell.source.node !== node) cell = cell.next
-  return cell
+function listFrom(first: Cell | undefined): Cell[] {
+  const cells: Cell[] = []
+  for (let cell = first; cell !== undefined; cell = cell.next) cells.push(cell)
+  return cells
 }
 
 /** Returns the cells that a write to `field` supersedes, wholly or in that field. */
 export function overlapping(entry: Entry, field: string | null): Cell[] {
-  return (field === null ? [...entry.keys()] : [null, field]).flatMap((each) => cellsOf(entry, each))
+  return (field === null ? entry.fields() : [null, field]).flatMap((each) => entry.cells(each))
 }
 
 export function supersedes(cell: Cell, other: Cell): boolean {
@@ -45,14 +89,13 @@ export function supersedes(cell: Cell, other: Cell): boolean {
 
 /** Returns the values that nothing supersedes, the latest first. For a field, these include whole values that still count for it. */
 export function liveCells(entry: Entry, field: string | null): Cell[] {
-  const cells = field === null ? cellsOf(entry, null) : overlapping(entry, field)
+  const cells = field === null ? entry.cells(null) : overlapping(entry, field)
   cells.sort((a, b) => b.stamp - a.stamp || Number(b.source.node > a.source.node) - Number(b.source.node < a.source.node))
   return cells.filter((cell) => hasValue(cell) && !cells.some((other) => supersedes(other, cell)))
 }
 
 export function isPresent(entry: Entry): boolean {
-  for (const field of entry.keys()) if (liveCells(entry, field).length > 0) return true
-  return false
+  return entry.fields().some((field) => liveCells(entry, field).length > 0)
 }
 
 /** A new write also names dots that others have superseded already. Otherwise those would come back if the others were excluded. */
@@ -68,6 +111,8 @@ export function contextFor(entry: Entry, field: string | null, writer: NodeId): 
 
 /** Returns a text that changes whenever the live values of an entry do. */
 export function fingerprintOf(entry: Entry): string {
-  const live = [...entry.keys()].flatMap((field) => liveCells(entry, field).map((cell) => [field, cell.source.node, cell.stamp]))
-  return JSON.stringify(live)
+  const live = entry
+    .fields()
+    .flatMap((field) => liveCells(entry, field).map((cell) => JSON.stringify([field, cell.source.node, cell.stamp])))
+  return live.sort().join('')
 }

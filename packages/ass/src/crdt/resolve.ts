@@ -1,7 +1,7 @@
 /** Reads an entry as a last-writer register, a multi-value register, an object with a rule per field, or a counter. */
 
 import type { NodeId } from '@dwcp/interface'
-import { type Cell, cellsOf, type Entry, liveCells } from './entry.js'
+import { type Cell, type Entry, liveCells } from './entry.js'
 import { timeMsOf } from './hybrid-clock.js'
 import { decodeValue, isFields, type Value } from './value.js'
 
@@ -26,7 +26,11 @@ type Wholes = ReadonlyMap<Cell, Value>
 
 const valueIn = (cell: Cell): Value => decodeValue(cell.source.bytes, cell.start, cell.end)
 const wholesOf = (entry: Entry): Wholes => new Map(liveCells(entry, null).map((cell) => [cell, valueIn(cell)]))
-const fieldsOf = (entry: Entry): string[] => [...entry.keys()].filter((field) => field !== null).sort()
+const fieldsOf = (entry: Entry): string[] =>
+  entry
+    .fields()
+    .filter((field) => field !== null)
+    .sort()
 const versionOf = (cell: Cell, value: Value): Version => ({ value, author: cell.source.node, timeMs: timeMsOf(cell.stamp) })
 
 /** Returns the latest whole value, with updated fields and fields that have a rule laid over it. */
@@ -71,11 +75,10 @@ export function sumOf(entry: Entry, fields: readonly string[] = fieldsOf(entry))
 }
 
 function fieldVersions(entry: Entry, field: string, wholes: Wholes): Version[] {
-  const updates = new Set(cellsOf(entry, field))
   return liveCells(entry, field).flatMap((cell) => {
     const whole = wholes.get(cell)
     const inWhole = isFields(whole) && Object.hasOwn(whole, field) ? whole[field] : undefined
-    const value = updates.has(cell) ? valueIn(cell) : inWhole
+    const value = cell.field === field ? valueIn(cell) : inWhole
     return value === undefined ? [] : [{ ...versionOf(cell, value), field }]
   })
 }

@@ -1,10 +1,8 @@
 import type { NodeId } from '@dwcp/interface'
-import { type Cell, cellOf, type Entry, isPresent, type Source } from './entry.js'
+import { type Cell, Entry, isPresent, type Source } from './entry.js'
 import { type Address, costBytesOf, hasValue, type Space, type Write } from './write.js'
 
-type Cells = Map<string | null, Cell>
-
-const NO_ENTRY: Entry = new Map()
+const NO_ENTRY = new Entry()
 const MAX_SHARED_FIELDS = 1024
 
 /** An index of the writes that a replica holds. Its content does not depend on the order in which they are put in. */
@@ -13,7 +11,7 @@ export class Table {
   ownCostBytes = 0
   readonly #self: NodeId
   /** The entries by name of the space, owner and key. */
-  readonly #spaces = new Map<string, Map<NodeId | undefined, Map<string, Cells>>>()
+  readonly #spaces = new Map<string, Map<NodeId | undefined, Map<string, Entry>>>()
   /** Most entries have the same few fields, so they share one string for each. */
   readonly #sharedFields = new Map<string | null, string | null>()
 
@@ -26,7 +24,7 @@ export class Table {
   }
 
   cell({ space, key, field }: Address, node: NodeId): Cell | undefined {
-    return cellOf(this.entry(space, key), field, node)
+    return this.entry(space, key).cell(field, node)
   }
 
   keys({ name, owner }: Space): string[] {
@@ -49,28 +47,29 @@ export class Table {
   /** Keeps a write unless its node has a later one there. @returns whether it is news, and not a repetition as in a checkpoint. */
   put(write: Write, source: Source): boolean {
     const { space, stamp, context, start, end } = write
-    const cells = childOf(childOf(childOf(this.#spaces, space.name), space.owner), write.key)
-    const old = cellOf(cells, write.field, source.node)
+    const entries = childOf(childOf(this.#spaces, space.name), space.owner)
+    const entry = entries.get(write.key) ?? new Entry()
+    if (entry.size === 0) entries.set(write.key, entry)
+    const field = this.#shared(write.field)
+    const old = entry.cell(field, source.node)
     if (old !== undefined && !replaces(write, source, old)) return false
-    const next = without(cells.get(write.field), old)
-    cells.set(this.#shared(write.field), { source, stamp, context, start, end, next })
+    if (old !== undefined) entry.remove(old)
+    entry.add({ source, field, stamp, context, start, end, next: undefined })
     if (source.node === this.#self) this.ownCostBytes += costBytesOf(write, write) - (old === undefined ? 0 : costBytesOf(write, old))
     if (old === undefined || old.stamp !== stamp) return true
     return hasValue(write) && Buffer.compare(source.bytes.subarray(start, end), old.source.bytes.subarray(old.start, old.end)) !== 0
   }
 
   remove(address: Address, node: NodeId): void {
-    const { space, key, field } = address
+    const { space, key } = address
     const old = this.cell(address, node)
     if (old === undefined) return
     if (node === this.#self) this.ownCostBytes -= costBytesOf(address, old)
     const owners = childOf(this.#spaces, space.name)
     const entries = childOf(owners, space.owner)
-    const cells = childOf(entries, key)
-    const rest = without(cells.get(field), old)
-    if (rest === undefined) cells.delete(field)
-    else cells.set(field, rest)
-    if (cells.size === 0) entries.delete(key)
+    const entry = this.entry(space, key)
+    entry.remove(old)
+    if (entry.size === 0) entries.delete(key)
     if (entries.size === 0) owners.delete(space.owner)
     if (owners.size === 0) this.#spaces.delete(space.name)
   }
@@ -96,11 +95,4 @@ function replaces(write: Write, source: Source, old: Cell): boolean {
   if (write.stamp !== old.stamp) return write.stamp > old.stamp
   if (source.author !== old.source.author) return source.author > old.source.author
   return source.sequence === old.source.sequence ? write.start > old.start : source.sequence > old.source.sequence
-}
-
-/** Unlinks a cell, and returns the first of the others. */
-function without(first: Cell | undefined, removed: Cell | undefined): Cell | undefined {
-  if (first === removed) return first?.next
-  for (let cell = first; cell !== undefined; cell = cell.next) if (cell.next === removed) cell.next = removed?.next
-  return first
 }

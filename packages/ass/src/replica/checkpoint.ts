@@ -3,7 +3,7 @@
 import type { NodeId } from '@dwcp/interface'
 import type { Introduction } from '../batch/author.js'
 import type { Body, Replaced } from '../batch/body.js'
-import { cellOf, liveCells, overlapping, supersedes } from '../crdt/entry.js'
+import { liveCells, overlapping, supersedes } from '../crdt/entry.js'
 import type { Table } from '../crdt/table.js'
 import { costBytesOf, hasValue, type Write } from '../crdt/write.js'
 import { type Chain, writesOf } from './chain.js'
@@ -50,8 +50,8 @@ export function planCheckpoint(set: RecordSet, own: Introduction, cut: Cut | und
   const current = currentWrites(set, own.node)
   const trim = (write: Write): Write | null => {
     const rest = cut?.get(nameOf(write))
-    // A write that arrived after the cut may need the mark after all, and an exclusion may have brought a value back.
     if (rest === undefined) return write
+    // A write that arrived after the cut may need the mark after all, and an exclusion may have brought a value back.
     const needed = neededPart(set.table, write, own.node)
     if (needed === null) return rest
     return rest !== null && hasValue(rest) >= hasValue(needed) && [...needed.context.keys()].every((node) => rest.context.has(node))
@@ -80,7 +80,8 @@ function isOverwritten(table: Table, { space, key, stamp }: Write, node: NodeId)
 /** A value is needed while it lives, and a dot while the signed batches of its node still hold the value that it supersedes. */
 function neededPart(table: Table, write: Write, node: NodeId): Write | null {
   const entry = table.entry(write.space, write.key)
-  const cell = cellOf(entry, write.field, node)
+  if (entry.size === 1 && write.context.size === 0 && hasValue(write)) return write
+  const cell = entry.cell(write.field, node)
   if (cell === undefined || isOverwritten(table, write, node)) return null
   const hidden = new Set(
     overlapping(entry, write.field)
@@ -96,7 +97,7 @@ function neededPart(table: Table, write: Write, node: NodeId): Write | null {
 function replacedBy(set: RecordSet, own: Introduction, isCaughtUp: boolean): Replaced {
   const replaced = new Map<string, number>()
   const include = (sequence: number, author: string): unknown => replaced.set(author, Math.max(sequence, replaced.get(author) ?? 0))
-  for (const chain of usedChains(set, own.node).reverse()) {
+  for (const chain of usedChains(set, own.node).toReversed()) {
     const { author, since } = chain.introduction
     chain.replaced?.forEach(include)
     // Batches in a gap may still be at a peer, unless every member has been asked.

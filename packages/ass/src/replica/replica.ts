@@ -56,7 +56,8 @@ export class Replica {
   /** Writes some fields, and removes those that are undefined. Concurrent updates of other fields are kept. */
   update(space: Space, key: string, fields: Readonly<Record<string, unknown>>): void {
     if (!isFields(fields)) throw new TypeError('an update must be a plain object with the fields to change')
-    const replacesOtherType = this.#table.entry(space, key).has(null) && this.has(space, key) && !isFields(this.get(space, key))
+    const replacesOtherType =
+      this.#table.entry(space, key).cells(null).length > 0 && this.has(space, key) && !isFields(this.get(space, key))
     if (replacesOtherType) this.set(space, key, fields)
     else
       this.#write(

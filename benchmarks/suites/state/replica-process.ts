@@ -52,8 +52,13 @@ answerParent({
     const beforeBytes = memoryBytes()
     const startMs = performance.now()
     const replica = replicaOf('reader')
-    // The copies stand for what is read from a disk, and count towards the memory.
-    for (const bytes of signed.initial) replica.restore(bytes.slice())
+    // As in the storage, the records are views of what was read from the file, which counts towards the memory.
+    const { buffer, byteOffset } = Buffer.concat(signed.initial)
+    let offset = byteOffset
+    for (const { length } of signed.initial) {
+      replica.restore(new Uint8Array(buffer, offset, length))
+      offset += length
+    }
     const loadMs = performance.now() - startMs
     const memory = (memoryBytes() - beforeBytes) / 1e6
     for (const { node, first } of rows) assert.deepEqual(replica.get(NODES, node), first)

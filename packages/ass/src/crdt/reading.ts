@@ -2,7 +2,11 @@ import { ByteReader } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 
 /** The longest key, and the longest name of a space, a field or a node. */
-export const MAX_NAME_BYTES = 1024
+const MAX_NAME_BYTES = 1024
+const RECENT_NAMES = 1024
+
+/** Names by a hash of their bytes. Most entries have the same few fields, which are decoded once and then share one string. */
+const recentNames = new Map<number, string>()
 
 const malformed = (reason: string, offset: number): Error =>
   new DwcpError('ERR_ASS_MALFORMED', `a record of the state is malformed at byte ${offset}: ${reason}`, { details: { offset } })
@@ -14,7 +18,22 @@ export const readerOf = (bytes: Uint8Array, start = 0, end: number = bytes.lengt
 export function readName(reader: ByteReader): string {
   const lengthBytes = reader.varint()
   if (lengthBytes > MAX_NAME_BYTES) throw reader.error(`a name of ${lengthBytes} bytes is past the limit of ${MAX_NAME_BYTES}`)
-  return reader.utf8(lengthBytes)
+  const { bytes, offset } = reader
+  let slot = 0
+  for (let at = 0; at < lengthBytes; at += 1) slot = (31 * slot + reader.u8()) % RECENT_NAMES
+  const recent = recentNames.get(slot)
+  if (recent?.length === lengthBytes && isAsciiAt(recent, bytes, offset)) return recent
+  const name = readerOf(bytes, offset).utf8(lengthBytes)
+  recentNames.set(slot, name)
+  return name
+}
+
+function isAsciiAt(text: string, bytes: Uint8Array, offset: number): boolean {
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at)
+    if (code >= 0x80 || code !== bytes[offset + at]) return false
+  }
+  return true
 }
 
 /** Refuses a name that other replicas would not read back as it is. */

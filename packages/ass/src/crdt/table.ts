@@ -3,7 +3,6 @@ import { type Cell, Entry, isPresent, type Source } from './entry.js'
 import { type Address, costBytesOf, hasValue, type Space, type Write } from './write.js'
 
 const NO_ENTRY = new Entry()
-const MAX_SHARED_FIELDS = 1024
 
 /** An index of the writes that a replica holds. Its content does not depend on the order in which they are put in. */
 export class Table {
@@ -12,8 +11,6 @@ export class Table {
   readonly #self: NodeId
   /** The entries by name of the space, owner and key. */
   readonly #spaces = new Map<string, Map<NodeId | undefined, Map<string, Entry>>>()
-  /** Most entries have the same few fields, so they share one string for each. */
-  readonly #sharedFields = new Map<string | null, string | null>()
 
   constructor(self: NodeId) {
     this.#self = self
@@ -46,11 +43,10 @@ export class Table {
 
   /** Keeps a write unless its node has a later one there. @returns whether it is news, and not a repetition as in a checkpoint. */
   put(write: Write, source: Source): boolean {
-    const { space, stamp, context, start, end } = write
+    const { space, field, stamp, context, start, end } = write
     const entries = childOf(childOf(this.#spaces, space.name), space.owner)
     const entry = entries.get(write.key) ?? new Entry()
     if (entry.size === 0) entries.set(write.key, entry)
-    const field = this.#shared(write.field)
     const old = entry.cell(field, source.node)
     if (old !== undefined && !replaces(write, source, old)) return false
     if (old !== undefined) entry.remove(old)
@@ -72,12 +68,6 @@ export class Table {
     if (entry.size === 0) entries.delete(key)
     if (entries.size === 0) owners.delete(space.owner)
     if (owners.size === 0) this.#spaces.delete(space.name)
-  }
-
-  #shared(field: string | null): string | null {
-    const shared = this.#sharedFields.get(field)
-    if (shared === undefined && this.#sharedFields.size < MAX_SHARED_FIELDS) this.#sharedFields.set(field, field)
-    return shared ?? field
   }
 }
 

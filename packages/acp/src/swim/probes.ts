@@ -18,6 +18,8 @@ const RELAYS = 3
 /** How many pings are remembered, so that late answers still tell the round trip. */
 const PINGS_MAX = 256
 const SLOWNESS_MAX = 4
+/** How many peers besides the neighbours get rumours, and for how many intervals after their last ping or ack. */
+const GUESTS = { most: 32, intervals: 5 }
 /** A relay may answer for a dead member. After this many relayed answers the member has to show a new claim of its own. */
 const RELAYED_ACKS_MAX = 4
 
@@ -29,6 +31,7 @@ export class Probes {
   readonly #open = new Map<NodeId, Probe>()
   readonly #pings = new Map<number, { readonly to: NodeId; readonly atMs: number; readonly onAck: (() => void) | undefined }>()
   readonly #roundTripsMs = new Map<NodeId, number>()
+  readonly #heardAtMs = new Map<NodeId, number>()
   /** How many probes of a neighbour in a row only relays have answered. */
   readonly #relayedAcks = new Map<NodeId, number>()
   /** Lifeguard's local health multiplier. It stretches timeouts while there are signs that the fault is with this member. */
@@ -48,6 +51,18 @@ export class Probes {
     return measured.toSorted((left, right) => left - right)[measured.length >> 1] ?? 0
   }
 
+  /**
+   * The members with which there is a session: neighbours that have been heard, and others that were heard lately. Only they get rumours.
+   * Neighbours change quickly while a fleet forms, and a session with each passing one would cost more than all gossip.
+   */
+  audience(): NodeId[] {
+    return [...this.#heardAtMs.keys()].filter((id) => this.#table.isLive(id))
+  }
+
+  heard(id: NodeId): void {
+    if (this.#heardAtMs.size < GUESTS.most || this.#table.neighbours().includes(id)) this.#heardAtMs.set(id, this.#context.nowMs)
+  }
+
   doubtSelf(): void {
     this.#slowness = Math.min(SLOWNESS_MAX, this.#slowness + 1)
   }
@@ -57,6 +72,8 @@ export class Probes {
     const neighbours = this.#table.neighbours()
     for (const notes of [this.#roundTripsMs, this.#relayedAcks])
       for (const id of notes.keys()) if (!neighbours.includes(id)) notes.delete(id)
+    const oldestMs = this.#context.nowMs - GUESTS.intervals * this.#context.tuning.probeIntervalMs
+    for (const [id, atMs] of this.#heardAtMs) if (atMs < oldestMs && !neighbours.includes(id)) this.#heardAtMs.delete(id)
     const [successor, ...others] = neighbours
     this.#turn += 1
     const target = (this.#turn % 2 === 0 ? others[(this.#turn / 2) % others.length] : undefined) ?? successor
@@ -135,7 +152,7 @@ export class Probes {
   #askRelays(probe: Probe): void {
     const { random, send } = this.#context
     const target = probe.target.id
-    const relays = this.#table.neighbours().filter((id) => id !== target)
+    const relays = this.audience().filter((id) => id !== target)
     while (relays.length > RELAYS) relays.splice(Math.floor(random() * relays.length), 1)
     probe.relays = relays
     for (const relay of relays) send(relay, { kind: 'ping-request', sequence: probe.sequence, target })

@@ -89,7 +89,7 @@ export class Swim {
   /** Gives notice to the neighbours and to the members among `peers`. Only `drain` may be called afterwards. */
   leave(peers: Iterable<NodeId>): void {
     const notice = this.#own.change({ hasLeft: true })
-    for (const peer of new Set([...this.#table.neighbours(), ...peers])) if (this.#table.get(peer)) this.#tell(peer, [notice])
+    for (const peer of new Set([...this.#probes.audience(), ...peers])) if (this.#table.get(peer)) this.#tell(peer, [notice])
     this.#maySpread = false
   }
 
@@ -135,6 +135,7 @@ export class Swim {
     switch (message.kind) {
       case 'ping':
       case 'ack': {
+        this.#probes.heard(from)
         const digest = this.#table.digest(this.claim)
         if (message.kind === 'ping') send(from, { ...message, kind: 'ack', digest })
         else this.#probes.acknowledged(from, message.sequence)
@@ -218,7 +219,7 @@ export class Swim {
     const current = [...this.#fresh.keys()].filter(
       (rumour) => rumour === this.claim || rumour.incarnation === this.#table.get(rumour.id)?.claim.incarnation,
     )
-    for (const peer of this.#table.neighbours()) {
+    for (const peer of this.#probes.audience()) {
       const rumours = current.filter((rumour) => this.#fresh.get(rumour) !== peer)
       this.#tell(peer, rumours)
     }

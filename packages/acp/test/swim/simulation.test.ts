@@ -45,6 +45,11 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     expect(fleet.msUntil(undefined, ['n5'])).toBe(0)
   })
 
+  it('needs few sessions even if all members start together', () => {
+    const fleet = formed(32, { seed })
+    expect(fleet.ids.reduce((sum, id) => sum + fleet.at(id).sentTo.size, 0) / 32).toBeLessThan(10)
+  })
+
   it('believes a member that restarts with its clock set back, and reports no namesake', () => {
     const fleet = formed(8, { seed })
     fleet.onOutput = (_, { kind }) => void (kind === 'same-name' && expect.unreachable())

@@ -8,8 +8,8 @@ export const SKETCH_BYTES = 128
 const BLOCK_BYTES = 16
 export const ITEM_BYTES = 32
 
-/** An element of a set: a SHA-256 digest. */
-export type Item = Uint8Array
+/** An element of a set: a SHA-256 digest in hexadecimal. The ids of records are such strings already, so a set needs no copies. */
+export type Item = string
 
 /** Returns a function that gives the node of the trie at `depth` under which a fingerprint lies. */
 export function prefixAt(depth: number): (fingerprint: number) => number {
@@ -28,14 +28,14 @@ export class KeyedSet {
   constructor(items: readonly Item[], seed: Uint8Array) {
     this.items = items
     const cipher = createCipheriv('aes-128-ecb', Buffer.concat([seed], BLOCK_BYTES), null)
-    let blocks: Uint8Array = new Uint8Array(items.length * BLOCK_BYTES)
-    for (let half = 0; half < ITEM_BYTES; half += BLOCK_BYTES) {
-      let at = 0
-      for (const digest of items)
-        for (let byte = half; byte < half + BLOCK_BYTES; byte++, at++) blocks[at] = (blocks[at] ?? 0) ^ (digest[byte] ?? 0)
-      blocks = cipher.update(blocks)
+    const digests = viewOf(Buffer.from(items.join(''), 'hex'))
+    let blocks = viewOf(new Uint8Array(items.length * BLOCK_BYTES))
+    for (const half of [0, BLOCK_BYTES]) {
+      for (let at = 0; at < items.length * BLOCK_BYTES; at += 4)
+        blocks.setInt32(at, blocks.getInt32(at) ^ digests.getInt32(2 * at - (at % BLOCK_BYTES) + half))
+      blocks = viewOf(cipher.update(blocks))
     }
-    this.#tags = new DataView(blocks.buffer, blocks.byteOffset, blocks.length)
+    this.#tags = blocks
   }
 
   fingerprint(index: number): number {
@@ -82,3 +82,5 @@ export class KeyedSet {
     return sums
   }
 }
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

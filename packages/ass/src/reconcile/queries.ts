@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
+import { readHex } from '../batch/batch.js'
 import { cellsOf, WORDS_PER_CELL } from './cells.js'
-import { ITEM_BYTES, type KeyedSet, LEAF_DEPTH, prefixAt, SKETCH_BYTES } from './keyed-set.js'
+import { ITEM_BYTES, type Item, type KeyedSet, LEAF_DEPTH, prefixAt, SKETCH_BYTES } from './keyed-set.js'
 
 /** These bounds keep each query and answer under 64 KiB. The cells decode a difference of about 5,800 items. */
 export const MAX_CELLS = 8000
@@ -21,7 +22,7 @@ export type Answer =
   | { readonly kind: 'summary'; readonly count: number; readonly sum: bigint; readonly sketch: Uint8Array }
   | { readonly kind: 'words'; readonly words: Uint32Array }
   /** `cursor` is where the next page begins; 0 after the last one. */
-  | { readonly kind: 'page'; readonly items: readonly Uint8Array[]; readonly cursor: number }
+  | { readonly kind: 'page'; readonly items: readonly Item[]; readonly cursor: number }
 
 /** Answers a query in one pass over the set. */
 export function answerQuery(set: KeyedSet, query: Query): Answer {
@@ -35,7 +36,7 @@ export function answerQuery(set: KeyedSet, query: Query): Answer {
 }
 
 function pageOf(set: KeyedSet, depth: number, prefixes: ReadonlySet<number>, from: number): Answer {
-  const items: Uint8Array[] = []
+  const items: Item[] = []
   const prefixOf = prefixAt(depth)
   for (let cursor = from; cursor < set.items.length; cursor++) {
     const item = set.items[cursor]
@@ -68,7 +69,7 @@ export function writeAnswer(writer: ByteWriter, answer: Answer): ByteWriter {
   if (answer.kind === 'equal') return writer.u8(0)
   if (answer.kind === 'summary') return writeSum(writer.u8(1).varint(answer.count), answer.sum).raw(answer.sketch)
   if (answer.kind === 'words') return writeList(writer.u8(2), [...answer.words], (word) => writer.u32(word))
-  return writeList(writer.u8(3), answer.items, (item) => writer.raw(item)).varint(answer.cursor)
+  return writeList(writer.u8(3), answer.items, (item) => writer.raw(Buffer.from(item, 'hex'))).varint(answer.cursor)
 }
 
 export function readAnswer(reader: ByteReader): Answer {
@@ -76,7 +77,7 @@ export function readAnswer(reader: ByteReader): Answer {
   if (kind === 0) return { kind: 'equal' }
   if (kind === 1) return { kind: 'summary', count: reader.varint(), sum: readSum(reader), sketch: reader.take(SKETCH_BYTES) }
   if (kind === 2) return { kind: 'words', words: Uint32Array.from(readList(reader, MAX_CELLS * WORDS_PER_CELL, () => reader.u32())) }
-  return { kind: 'page', items: readList(reader, PAGE_ITEMS, () => reader.take(ITEM_BYTES)), cursor: reader.varint() }
+  return { kind: 'page', items: readList(reader, PAGE_ITEMS, () => readHex(reader, ITEM_BYTES)), cursor: reader.varint() }
 }
 
 export function writeList<T>(writer: ByteWriter, values: readonly T[], write: (value: T, at: number) => unknown): ByteWriter {

@@ -6,11 +6,7 @@ import { type Answer, MAX_CELLS, type Query } from './queries.js'
 
 const ITEMS = numberedItems(12_000)
 const seedOf = (number: number): Uint8Array => Uint8Array.of(number, 0, 0, 0, 0, 0, 0, 0)
-const names = (items: readonly Item[] = []): string =>
-  items
-    .map((bytes) => Buffer.from(bytes).toString('hex'))
-    .sort()
-    .join()
+const names = (items: readonly Item[] = []): string => items.toSorted().join()
 
 function run(common: number, ours: number, theirs: number, alter?: (answer: Answer, query: Query) => Answer) {
   const result = exchange(ITEMS.slice(0, ours + common), ITEMS.slice(ours, ours + common + theirs), seedOf(1), alter)

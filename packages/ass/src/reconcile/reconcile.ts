@@ -100,9 +100,8 @@ function* fetchItems({ depth, prefixes }: Branches, count: number): Exchange<Ite
 }
 
 function differenceOf(method: Difference['method'], ours: readonly Item[], theirs: readonly Item[]): Difference {
-  const keyOf = (item: Item): string => Buffer.from(item).toString('latin1')
-  const unmatched = new Map(theirs.map((item) => [keyOf(item), item]))
-  return { method, onlyOurs: ours.filter((item) => !unmatched.delete(keyOf(item))), onlyTheirs: [...unmatched.values()] }
+  const unmatched = new Set(theirs)
+  return { method, onlyOurs: ours.filter((item) => !unmatched.delete(item)), onlyTheirs: [...unmatched] }
 }
 
 export function piecesOf<T>(values: readonly T[], size: number): T[][] {

@@ -5,7 +5,7 @@ import { type Difference, reconcile } from '../reconcile/reconcile.js'
 import { COSTS } from './budget.js'
 import type { Inbox } from './inbox.js'
 import { MAX_LIST } from './messages.js'
-import { idOf, shortIdOf } from './record-index.js'
+import { shortIdOf } from './record-index.js'
 import type { SyncContext } from './sync-context.js'
 
 /** Pulls that nobody waits for start only while fewer than this many are running. */
@@ -65,13 +65,13 @@ export class AntiEntropy {
   onQuery(peer: NodeId, id: number, seed: Uint8Array, query: Query): void {
     const { host, index, links } = this.#context
     const session = this.#served.get(peer)
-    const isKnown = session?.seed === idOf(seed)
+    const isKnown = session?.seed === seed.join()
     // This tells the peer that its session is forgotten. Answers from another set would look like lies.
     if (!isKnown && query.kind !== 'compare') return links.reply(peer, { kind: 'done', id })
     const set = isKnown ? session.set : new KeyedSet(index.items(), seed)
     const answer = answerQuery(set, query)
     this.#served.delete(peer)
-    if (isKnown || answer.kind === 'summary') this.#served.set(peer, { seed: idOf(seed), set, usedAtMs: host.monotonicMs() })
+    if (isKnown || answer.kind === 'summary') this.#served.set(peer, { seed: seed.join(), set, usedAtMs: host.monotonicMs() })
     const [oldest] = this.#served.keys()
     if (oldest !== undefined && this.#served.size > MAX_SERVED_SESSIONS) this.#served.delete(oldest)
     links.budget.charge(peer, set.items.length * (query.kind === 'items' ? 1 : COSTS.comparedItem))
@@ -122,13 +122,13 @@ export class AntiEntropy {
 
   /** Names the first records that a peer lacks. It finds the others by a pull of its own. */
   #offer(peer: NodeId, items: readonly Item[]): void {
-    const shortIds = items.slice(0, MAX_LIST).map((item) => shortIdOf(idOf(item)))
+    const shortIds = items.slice(0, MAX_LIST).map(shortIdOf)
     if (shortIds.length > 0) this.#context.links.send(peer, { kind: 'have', shortIds })
   }
 
   #fetch(peer: NodeId, wanted: readonly Item[], done: Done): void {
     const { index, links } = this.#context
-    const isMissing = (item: Item): boolean => index.get(idOf(item)) === undefined && !this.#inbox.isUnverifiable(peer, idOf(item))
+    const isMissing = (item: Item): boolean => index.get(item) === undefined && !this.#inbox.isUnverifiable(peer, item)
     let cursor = 0
     const fetchNext = (unserved: readonly Item[], isComplete: boolean): void => {
       const items = unserved.filter(isMissing)

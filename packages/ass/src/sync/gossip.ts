@@ -9,7 +9,11 @@ import type { SyncContext } from './sync-context.js'
 const MAX_RUMORS = 8192
 const MAX_WANTS_PER_PEER = 2048
 /** How often a record is asked for. */
-export const WANT_ATTEMPTS = 4
+export const WANT_ATTEMPTS = 8
+/** How many holders a repeated attempt asks. One at a time would leave some nodes of a large, lossy fleet waiting for long. */
+export const HOLDERS_PER_RETRY = 3
+/** The first answer may be late because the link is full, so a repeated attempt gets only small answers. The peer pulls the rest. */
+const MAX_REPEATED_BYTES = 8192
 
 interface Rumor {
   /** The turn at which every peer of the view has been told. */
@@ -69,15 +73,18 @@ export class Gossip {
     this.#ask(peer, fresh, 0)
   }
 
-  onWant(peer: NodeId, shortIds: readonly number[]): void {
+  onWant(peer: NodeId, shortIds: readonly number[], isRepeated: boolean): void {
     const { index, links } = this.#context
     const { parcels, served } = index.pack(shortIds.map((shortId) => index.getShort(shortId)))
-    if (parcels.length > 0) links.reply(peer, { kind: 'news', parcels, hasMore: served < shortIds.length })
+    if (isRepeated && parcels.reduce((sum, { bytes }) => sum + bytes.length, 0) > MAX_REPEATED_BYTES)
+      links.reply(peer, { kind: 'news', parcels: [], hasMore: true })
+    else if (parcels.length > 0) links.reply(peer, { kind: 'news', parcels, hasMore: served < shortIds.length })
   }
 
-  /** Each attempt asks the next holder, so a peer that names records and withholds them only delays them. */
+  /** Each attempt asks the next holders, so a peer that names records and withholds them only delays them. */
   #ask(first: NodeId, shortIds: readonly number[], attempt: number): void {
     const { host, index, links, tuning } = this.#context
+    const missing: number[] = []
     const byHolder = new Map<NodeId, number[]>()
     for (const shortId of shortIds) {
       if (attempt === WANT_ATTEMPTS || index.getShort(shortId) !== undefined) {
@@ -86,12 +93,16 @@ export class Gossip {
         continue
       }
       const holders = this.#wants.get(shortId) ?? []
-      const holder = holders[attempt % holders.length] ?? first
-      if (!byHolder.has(holder)) byHolder.set(holder, [])
-      byHolder.get(holder)?.push(shortId)
+      missing.push(shortId)
+      // The holders that are asked go to the end of the list.
+      for (const holder of holders.splice(0, HOLDERS_PER_RETRY)) {
+        holders.push(holder)
+        if (!byHolder.has(holder)) byHolder.set(holder, [])
+        byHolder.get(holder)?.push(shortId)
+      }
     }
-    for (const [holder, wanted] of byHolder) links.send(holder, { kind: 'want', shortIds: wanted })
-    if (byHolder.size > 0) host.after(tuning.retryMs, () => this.#ask(first, [...byHolder.values()].flat(), attempt + 1))
+    for (const [holder, wanted] of byHolder) links.send(holder, { kind: attempt === 0 ? 'want' : 'want-again', shortIds: wanted })
+    if (byHolder.size > 0) host.after(tuning.retryMs, () => this.#ask(first, missing, attempt + 1))
   }
 
   #countWants(peer: NodeId, change: number): void {

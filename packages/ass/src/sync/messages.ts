@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
+import { readHex } from '../batch/batch.js'
 import { ITEM_BYTES, type Item, SEED_BYTES } from '../reconcile/keyed-set.js'
 import {
   type Answer,
@@ -40,11 +41,11 @@ export type Reply =
 
 export type Message =
   | ((Request | Reply) & { readonly id: number })
-  | { readonly kind: 'have' | 'want'; readonly shortIds: readonly number[] }
+  | { readonly kind: 'have' | 'want' | 'want-again'; readonly shortIds: readonly number[] }
   | { readonly kind: 'news'; readonly hasMore: boolean; readonly parcels: readonly Parcel[] }
   | { readonly kind: 'heartbeat'; readonly bytes: Uint8Array }
 
-const KINDS = ['query', 'answer', 'fetch', 'fetched', 'store', 'push', 'done', 'have', 'want', 'news', 'heartbeat'] as const
+const KINDS = ['query', 'answer', 'fetch', 'fetched', 'store', 'push', 'done', 'have', 'want', 'news', 'heartbeat', 'want-again'] as const
 
 const malformed = (reason: string, offset: number): Error =>
   new DwcpError('ERR_ASS_MALFORMED', `A message of state synchronization cannot be read at byte ${offset}: ${reason}`)
@@ -65,7 +66,7 @@ export class MessageCodec {
     if (message.kind === 'fetched') writer.varint(message.served)
     if (message.kind === 'news') writer.flag(message.hasMore)
     if (message.kind === 'heartbeat') writer.varint(message.bytes.length).raw(message.bytes)
-    if ('items' in message) writeList(writer, message.items, (item) => writer.raw(item))
+    if ('items' in message) writeList(writer, message.items, (item) => writer.raw(Buffer.from(item, 'hex')))
     if ('shortIds' in message) writeList(writer, message.shortIds, (id) => writer.u16(Math.floor(id / 2 ** 32)).u32(id % 2 ** 32))
     if ('parcels' in message)
       writeList(writer, message.parcels, ({ introduction, bytes }) =>
@@ -97,7 +98,7 @@ function readBody(reader: ByteReader, kind: Message['kind']): Message {
       return { kind, id: reader.u32(), answer: readAnswer(reader) }
     case 'fetch':
     case 'store':
-      return { kind, id: reader.u32(), items: readList(reader, MAX_LIST, () => reader.take(ITEM_BYTES)) }
+      return { kind, id: reader.u32(), items: readList(reader, MAX_LIST, () => readHex(reader, ITEM_BYTES)) }
     case 'fetched':
       return { kind, id: reader.u32(), served: readUpTo(reader, MAX_LIST), parcels: readParcels(reader) }
     case 'push':
@@ -106,6 +107,7 @@ function readBody(reader: ByteReader, kind: Message['kind']): Message {
       return { kind, id: reader.u32() }
     case 'have':
     case 'want':
+    case 'want-again':
       return { kind, shortIds: readList(reader, MAX_LIST, () => reader.u16() * 2 ** 32 + reader.u32()) }
     case 'news':
       return { kind, hasMore: reader.flag(), parcels: readParcels(reader) }

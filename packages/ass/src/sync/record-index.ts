@@ -8,16 +8,15 @@ import type { SyncedReplica } from './sync-host.js'
 const PIECE_BYTES = 256 * 1024
 const NO_INTRODUCTION = new Uint8Array(0)
 
-export const idOf = (item: Item): string => Buffer.from(item).toString('hex')
 /** Gossip names a record by the first 48 bits of its id. If two collide, anti-entropy brings the second one. */
 export const shortIdOf = (id: string): number => Number.parseInt(id.slice(0, 12), 16)
 
 /** The records that this node offers to its peers, in an order in which they apply. */
 export class RecordIndex {
   readonly #replica: SyncedReplica
-  readonly #byId = new Map<string, { readonly record: HeldRecord; readonly item: Item }>()
+  readonly #byId = new Map<string, HeldRecord>()
   readonly #byShortId = new Map<number, HeldRecord>()
-  readonly #chains = new Map<string, Set<HeldRecord>>()
+  readonly #chains = new Map<string, HeldRecord[]>()
   #items: Item[] | undefined
 
   constructor(replica: SyncedReplica) {
@@ -26,9 +25,11 @@ export class RecordIndex {
 
   add(record: HeldRecord): void {
     if (this.#byId.has(record.id)) return
-    this.#byId.set(record.id, { record, item: new Uint8Array(Buffer.from(record.id, 'hex')) })
+    this.#byId.set(record.id, record)
     this.#byShortId.set(shortIdOf(record.id), record)
-    this.#chains.set(record.author, (this.#chains.get(record.author) ?? new Set()).add(record))
+    const chain = this.#chains.get(record.author)
+    if (chain === undefined) this.#chains.set(record.author, [record])
+    else chain.push(record)
     this.#items = undefined
   }
 
@@ -37,13 +38,14 @@ export class RecordIndex {
     if (record === undefined) return
     this.#byId.delete(id)
     this.#byShortId.delete(shortIdOf(id))
-    const chain = this.#chains.get(record.author)
-    if (chain?.delete(record) && chain.size === 0) this.#chains.delete(record.author)
+    const chain = this.#chains.get(record.author) ?? []
+    chain.splice(chain.indexOf(record), 1)
+    if (chain.length === 0) this.#chains.delete(record.author)
     this.#items = undefined
   }
 
   get(id: string): HeldRecord | undefined {
-    return this.#byId.get(id)?.record
+    return this.#byId.get(id)
   }
 
   getShort(shortId: number): HeldRecord | undefined {
@@ -52,11 +54,11 @@ export class RecordIndex {
 
   /** The array is never changed, so a session can keep it. */
   items(): readonly Item[] {
-    return (this.#items ??= Array.from(this.#byId.values(), ({ item }) => item))
+    return (this.#items ??= [...this.#byId.keys()])
   }
 
   records(): HeldRecord[] {
-    return Array.from(this.#byId.values(), ({ record }) => record)
+    return [...this.#byId.values()]
   }
 
   nodeOf(author: string): NodeId | undefined {
@@ -79,6 +81,6 @@ export class RecordIndex {
   }
 
   #firstOf(author: string): HeldRecord | undefined {
-    return this.#chains.get(author)?.values().next().value
+    return this.#chains.get(author)?.[0]
   }
 }

@@ -9,7 +9,7 @@ import { type Message, type Parcel } from './messages.js'
 import { PeerLinks } from './peer-links.js'
 import { PeerView } from './peer-view.js'
 import { PeerWait } from './peer-wait.js'
-import { idOf, RecordIndex } from './record-index.js'
+import { RecordIndex } from './record-index.js'
 import type { SyncContext } from './sync-context.js'
 import type { SyncedReplica, SyncHost } from './sync-host.js'
 import type { SyncStats, SyncTuning } from './tuning.js'
@@ -160,7 +160,8 @@ export class SyncCore implements Disposable {
       case 'have':
         return this.#gossip.onHave(peer, message.shortIds)
       case 'want':
-        return this.#gossip.onWant(peer, message.shortIds)
+      case 'want-again':
+        return this.#gossip.onWant(peer, message.shortIds, message.kind === 'want-again')
       case 'news':
         return this.#onNews(peer, message.parcels, message.hasMore)
       case 'heartbeat':
@@ -168,7 +169,7 @@ export class SyncCore implements Disposable {
       case 'query':
         return this.#antiEntropy.onQuery(peer, message.id, message.seed, message.query)
       case 'fetch':
-        return links.reply(peer, { kind: 'fetched', id: message.id, ...index.pack(message.items.map((item) => index.get(idOf(item)))) })
+        return links.reply(peer, { kind: 'fetched', id: message.id, ...index.pack(message.items.map((item) => index.get(item))) })
       case 'push':
         return this.#inbox.deliver(peer, message.parcels, () => links.reply(peer, { kind: 'done', id: message.id }))
       case 'store':
@@ -194,8 +195,7 @@ export class SyncCore implements Disposable {
     const callers = this.#confirmations.get(key) ?? []
     if (callers.push(done) > 1) return
     this.#confirmations.set(key, callers)
-    const items = heads.map((id) => Buffer.from(id, 'hex'))
-    this.#askToStore(peer, items, (isStored) => {
+    this.#askToStore(peer, heads, (isStored) => {
       this.#confirmations.delete(key)
       for (const caller of callers) caller(isStored)
     })
@@ -207,7 +207,7 @@ export class SyncCore implements Disposable {
 
   #onStore(peer: NodeId, id: number, items: readonly Item[]): void {
     const { host, index, links, view } = this.#context
-    const hasItems = (): boolean => items.length > 0 && items.every((item) => index.get(idOf(item)) !== undefined)
+    const hasItems = (): boolean => items.length > 0 && items.every((item) => index.get(item) !== undefined)
     const acknowledge = (): void => host.save(() => links.reply(peer, { kind: 'done', id }))
     if (hasItems()) return acknowledge()
     this.#antiEntropy.pull(peer, (isComplete) => {

@@ -4,8 +4,7 @@ import { type Answer, answerQuery, type Query } from '../../src/reconcile/querie
 import { type Difference, reconcile } from '../../src/reconcile/reconcile.js'
 import { type Message, MessageCodec } from '../../src/sync/messages.js'
 
-export const numberedItems = (count: number, from = 0): Item[] =>
-  Array.from({ length: count }, (_, at) => hash('sha256', `${from + at}`, 'buffer'))
+export const numberedItems = (count: number, from = 0): Item[] => Array.from({ length: count }, (_, at) => hash('sha256', `${from + at}`))
 
 /** Reconciles two sets through the real messages, and counts their bytes in both directions. `alter` lets the peer lie. */
 export function exchange(

@@ -13,7 +13,7 @@ const random = new SeededRandom(Number(process.env['DWCP_SEED'] ?? 1))
 const codec = new MessageCodec('fleet')
 const seed = new Uint8Array(8)
 const set = new KeyedSet(numberedItems(20), seed)
-const items = numberedItems(2).map((item) => new Uint8Array(item))
+const items = numberedItems(2)
 const parcels = [{ introduction: Uint8Array.of(1, 2), bytes: Uint8Array.of(3, 4, 5) }]
 const queries: Query[] = [
   { kind: 'compare', sum: 2n ** 64n - 1n },
@@ -33,6 +33,7 @@ const SAMPLES: Record<string, Message[]> = {
     { kind: 'done', id: 2 ** 32 - 1 },
     { kind: 'have', shortIds: [0, 2 ** 48 - 1] },
     { kind: 'want', shortIds: [5] },
+    { kind: 'want-again', shortIds: [5] },
     { kind: 'news', hasMore: true, parcels },
     { kind: 'heartbeat', bytes: seed },
   ],

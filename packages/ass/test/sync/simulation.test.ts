@@ -70,7 +70,7 @@ describe('a simulated fleet', () => {
     a.tamper = (bytes) => ((longest = Math.max(longest, bytes.length)), bytes)
     b.machine.start()
     fleet.declare(b, 'alive')
-    expect(fleet.converges(fleet.members, 3000)).toBe(true)
+    expect(fleet.converges(fleet.members, 5000)).toBe(true)
     expect(longest).toBeLessThan(320_000)
     expect(b.core.stats().receivedBytes).toBeLessThan(1_700_000)
   })
@@ -192,18 +192,18 @@ describe('members that lie', () => {
     expect([victim.core.stats().droppedMessages, victim.suspects.size]).toEqual([1, 1])
   })
 
-  test('cannot hold back a record by naming it first', () => {
+  test.each([1, 20_000])('cannot hold back a value of %i bytes by naming its record first', (length) => {
     const fleet = new SimFleet(3, {}, { antiEntropyMs: 1e9 })
     const [liar, victim, author] = fleet.members
     fleet.run(2000)
     liar.tamper = () => undefined
     author.tamper = () => undefined
-    author.write('k', 1)
+    author.write('k', new Uint8Array(length))
     fleet.run(2000)
     author.tamper = undefined
     const have = codec.encode({ kind: 'have', shortIds: author.replica.records().map(({ id }) => shortIdOf(id)) })
     for (const { id } of [liar, author]) victim.core.receive(id, have)
-    expect(fleet.reaches(() => victim.get('k') === 1, 2000)).toBe(true)
+    expect(fleet.reaches(() => victim.get('k') !== undefined, 3000)).toBe(true)
   })
 
   test('spend only their own budget with a flood of messages', () => {

@@ -12,8 +12,8 @@ const FIGURES: Record<string, () => Record<string, number>> = {
     const half = differing / 2
     const all = numberedItems(size + half)
     const { difference, bytes, roundTrips } = exchange(all.slice(0, size), all.slice(half), new Uint8Array(8).fill(seed))
-    const found = Buffer.concat([...(difference?.onlyOurs ?? all), ...(difference?.onlyTheirs ?? [])])
-    if (!found.equals(Buffer.concat([...all.slice(0, half), ...all.slice(size)]))) throw new Error('The difference is wrong')
+    const found = [difference?.onlyOurs, difference?.onlyTheirs].join(' ')
+    if (difference === undefined || found !== [all.slice(0, half), all.slice(size)].join(' ')) throw new Error('The difference is wrong')
     return { 'bytes without the missing items': bytes - half * ITEM_BYTES, bytes, 'round trips': roundTrips }
   },
   model: () => ({ 'last node has it': modelledSpreadMs(size, seed) / 1000 }),

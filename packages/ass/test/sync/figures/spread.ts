@@ -1,5 +1,5 @@
-import { createWorld, exponential } from '@dwcp/sim'
-import { WANT_ATTEMPTS } from '../../../src/sync/gossip.js'
+import { exponential, SeededRandom } from '@dwcp/sim'
+import { HOLDERS_PER_RETRY, WANT_ATTEMPTS } from '../../../src/sync/gossip.js'
 import { SYNC_DEFAULTS, viewSize } from '../../../src/sync/tuning.js'
 import { SimFleet } from '../sim-fleet.js'
 
@@ -23,42 +23,42 @@ export function simulatedSpreadMs(size: number, seed: number): number {
 /** The same in a model that has the messages and the defaults of the core. Its anti-entropy only pulls, and repeats no request. */
 export function modelledSpreadMs(size: number, seed: number): number {
   const { fanout, gossipMs, retryMs, antiEntropyMs } = SYNC_DEFAULTS
-  const world = createWorld({ seed })
-  const { random } = world
+  const random = new SeededRandom(seed)
+  // The simulator's timeline is too slow for this many waiting events, so each millisecond has a list.
+  const events: (() => void)[][] = []
+  let nowMs = 0
+  const after = (delayMs: number, run: () => void): void => void (events[nowMs + Math.round(delayMs)] ??= []).push(run)
   const lacking = new Set(Array.from({ length: size }, (_, node) => node).filter((node) => !isSilent(node)))
   const holdersOf = new Map<number, number[]>()
-  let lastMs = 0
   function send(to: number, arrive: () => void): void {
-    if (!isSilent(to) && !random.chance(NETWORK.lossRatio)) world.after(NETWORK.delayMs(random), arrive)
+    if (!isSilent(to) && !random.chance(NETWORK.lossRatio)) after(NETWORK.delayMs(random), arrive)
   }
   function learn(node: number): void {
-    if (!lacking.delete(node)) return
-    lastMs = world.nowMs
-    gossip(node, viewSize(size - 1))
+    if (lacking.delete(node)) gossip(node, viewSize(size - 1))
   }
   function gossip(node: number, untold: number): void {
     for (let told = 0; told < Math.min(fanout, untold); told++) {
       const peer = random.below(size)
       if (lacking.has(peer)) send(peer, () => holdersOf.get(peer)?.push(node) ?? want(peer, [node], 0))
     }
-    if (untold > fanout) world.after(gossipMs, () => gossip(node, untold - fanout))
+    if (untold > fanout) after(gossipMs, () => gossip(node, untold - fanout))
   }
   function want(node: number, holders: number[], attempt: number): void {
     if (attempt === WANT_ATTEMPTS || !lacking.has(node)) return void holdersOf.delete(node)
     holdersOf.set(node, holders)
-    send(holders[attempt % holders.length] as number, () => send(node, () => learn(node)))
-    world.after(retryMs, () => want(node, holders, attempt + 1))
+    for (const holder of holders.slice(0, HOLDERS_PER_RETRY)) send(holder, () => send(node, () => learn(node)))
+    after(retryMs, () => want(node, holders, attempt + 1))
   }
   function pull(node: number): void {
     if (!lacking.has(node)) return
     const peer = random.below(size)
     const roundTrips = (left: number): void => (left === 0 ? learn(node) : send(peer, () => send(node, () => roundTrips(left - 1))))
     if (!lacking.has(peer)) roundTrips(4)
-    world.after(antiEntropyMs, () => pull(node))
+    after(antiEntropyMs, () => pull(node))
   }
-  for (const node of lacking) world.after(random.unit() * antiEntropyMs, () => pull(node))
+  for (const node of lacking) after(random.unit() * antiEntropyMs, () => pull(node))
   learn(0)
   for (const peer of Array.from({ length: fanout }, () => random.below(size))) send(peer, () => learn(peer))
-  world.run({ events: Infinity })
-  return lastMs
+  for (; lacking.size > 0; nowMs++) for (const run of events[nowMs] ?? []) run()
+  return nowMs
 }

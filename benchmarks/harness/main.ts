@@ -24,6 +24,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   fallback: () => import('../suites/fallback.js'),
   forecast: () => import('../suites/forecast.js'),
   placement: () => import('../suites/placement.js'),
+  state: () => import('../suites/state.js'),
   streams: () => import('../suites/streams.js'),
   transport: () => import('../suites/transport.js'),
   wan: () => import('../suites/wan.js'),

@@ -1,14 +1,36 @@
 import { join } from 'node:path'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
-import type { ByteSource } from '@dwcp/interface'
+import type { ByteSource, PeerTrust } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type DwcpNode, enroll, loadWorkload, openIdentity, revokeMember, rotateAuthority, startNode } from '../src/index.ts'
+import {
+  type DwcpNode,
+  enroll,
+  loadWorkload,
+  type NodeOptions,
+  openIdentity,
+  revokeMember,
+  rotateAuthority,
+  startNode,
+} from '../src/index.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 
-async function node({ home, identity, trust }: ClusterMember): Promise<DwcpNode> {
-  const started = await startNode({ id: identity.nodeId, dataDirectory: join(home, 'node'), tls: identity, trust, membership: home })
+async function node({ home, identity, trust }: ClusterMember, more: Partial<NodeOptions> = {}): Promise<DwcpNode> {
+  const started = await startNode({
+    id: identity.nodeId,
+    dataDirectory: join(home, 'node'),
+    tls: identity,
+    trust,
+    membership: home,
+    ...more,
+  })
   onTestFinished(() => started.close())
   return started
+}
+
+/** Starts a node in a fleet of its own, so that gossip connects it to nobody. */
+async function loner({ home, identity, trust }: ClusterMember): Promise<DwcpNode> {
+  const unnamed: PeerTrust = { authenticate: (...chain) => trust.authenticate(...chain), changes: () => trust.changes() }
+  return node({ home, identity, trust }, { trust: unnamed, cluster: identity.nodeId })
 }
 
 /** Connects as a member whose messages the test writes itself. */
@@ -30,7 +52,7 @@ test('who is admitted, revoked or a new authority is known to nodes that never m
   const [op, a, b, c] = await createCluster(7 * DAY_MS, 'a', 'b', 'c')
   if (!op || !a || !b || !c) throw new RangeError('four')
   expect(members(a)).toEqual(['op', 'a'])
-  const [first, second, third] = [await node(op), await node(a), await node(b)]
+  const [first, second, third] = [await node(op), await node(a), await loner(b)]
   await first.run(await loadWorkload('kv'), { id: 'w' })
   await first.migrate('w', second.address)
   await vi.waitFor(() => expect(members(a)).toEqual(['op', 'a', 'b', 'c']), POLL)

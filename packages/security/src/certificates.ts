@@ -1,4 +1,4 @@
-import { createPublicKey, type KeyObject, randomBytes, webcrypto } from 'node:crypto'
+import { createPublicKey, type KeyObject, randomBytes, type webcrypto } from 'node:crypto'
 import { codeOf } from '@dwcp/base'
 import type { ClusterId, NodeId } from '@dwcp/interface'
 import type * as X509 from '@peculiar/x509'
@@ -35,7 +35,7 @@ export async function createRequest(nodeId: NodeId, key: KeyObject): Promise<str
   const x509 = await load()
   const keys = { privateKey: await importPrivateKey(key), publicKey: await importPublicKey(key) }
   const order = { name: subjectOf(nodeId), keys, signingAlgorithm: ED25519 }
-  const request = await x509.Pkcs10CertificateRequestGenerator.create(order, webcrypto)
+  const request = await x509.Pkcs10CertificateRequestGenerator.create(order, crypto)
   return `${request.toString('pem')}\n`
 }
 
@@ -50,7 +50,7 @@ export async function readRequest(pem: string): Promise<{ readonly nodeId: NodeI
     const [nodeId] = names
     if (publicKey.asymmetricKeyType !== 'ed25519') throw invalidRequest('its key is not of Ed25519')
     if (nodeId === undefined || names.length !== 1) throw invalidRequest('it must name exactly one node')
-    if (!(await request.verify(webcrypto))) throw invalidRequest('it is not signed by the key in it')
+    if (!(await request.verify(crypto))) throw invalidRequest('it is not signed by the key in it')
     return { nodeId: checkName(nodeId, 'the name in the request'), publicKey }
   } catch (error) {
     if (codeOf(error).startsWith('ERR_SECURITY')) throw error
@@ -73,7 +73,7 @@ export async function issueAuthority(
       new x509.BasicConstraintsExtension(true, issuer === undefined ? 1 : 0, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
       new x509.SubjectAlternativeNameExtension([{ type: 'url', value: clusterUri(cluster) }]),
-      await x509.SubjectKeyIdentifierExtension.create(await importPublicKey(key), false, webcrypto),
+      await x509.SubjectKeyIdentifierExtension.create(await importPublicKey(key), false, crypto),
     ],
   })
   return toPem(certificate)
@@ -93,7 +93,7 @@ export async function issueNode(
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth, x509.ExtendedKeyUsage.serverAuth]),
       new x509.SubjectAlternativeNameExtension([{ type: 'url', value: nodeUri(cluster, nodeId) }]),
-      await x509.AuthorityKeyIdentifierExtension.create(authority.publicKey, false, webcrypto),
+      await x509.AuthorityKeyIdentifierExtension.create(authority.publicKey, false, crypto),
     ],
   })
   return { certificate: toPem(certificate), serial: certificate.serialNumber }
@@ -117,16 +117,16 @@ async function issue(
   const [publicKey, signingKey] = [await importPublicKey(subjectKey), await importPrivateKey(issuerKey)]
   const dates = { notBefore: new Date(notBeforeMs), notAfter: new Date(notAfterMs) }
   const common = { ...dates, serialNumber: serial.toString('hex'), signingAlgorithm: ED25519, publicKey, signingKey }
-  return X509CertificateGenerator.create({ ...fields, ...common }, webcrypto)
+  return X509CertificateGenerator.create({ ...fields, ...common }, crypto)
 }
 
 const subjectOf = (nodeId: NodeId): X509.JsonName => [{ CN: [nodeId] }]
 
 const importPrivateKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
-  webcrypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), ED25519, false, ['sign'])
+  crypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), ED25519, false, ['sign'])
 
 const importPublicKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
-  webcrypto.subtle.importKey('spki', publicKeyDer(key), ED25519, true, ['verify'])
+  crypto.subtle.importKey('spki', publicKeyDer(key), ED25519, true, ['verify'])
 
 const toPem = (certificate: X509.X509Certificate): string => `${certificate.toString('pem')}\n`
 

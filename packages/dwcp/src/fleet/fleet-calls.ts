@@ -1,7 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { Deferred, LinkedAbort, messageOf, sleep, unlessAborted } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
+import {
+  type Clock,
+  DwcpError,
+  isDwcpError,
+  type MessageTransport,
+  type NodeId,
+  type ObjectProgress,
+  type Principal,
+} from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { RETRY_MS } from '../limits.js'
@@ -77,6 +85,12 @@ export class FleetCalls implements Disposable {
         details: { node: to, workload: request.workload },
       })
     const heard = (): void => void ending.abortAfter(clock, silenceMs, unanswered)
+    let furthestBytes = 0
+    // Only new progress counts. Otherwise a module that never gets through would be sent for ever.
+    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
+      if (ackedBytes > furthestBytes) heard()
+      furthestBytes = Math.max(furthestBytes, ackedBytes)
+    }
     const result = new Deferred<unknown>()
     let isMissing = true
     this.#waiting.set(keyOf(to, id), (reply) => {
@@ -90,7 +104,7 @@ export class FleetCalls implements Disposable {
       while (!ending.signal.aborted) {
         if (!isMissing) this.#post(to, { kind: 'poll', id })
         else if (request.kind !== 'run') this.#post(to, { kind: 'ask', id, request })
-        else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, heard)
+        else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, onProgress)
         isMissing = false
         await sleep(clock, RETRY_MS, ending.signal)
       }
@@ -111,7 +125,7 @@ export class FleetCalls implements Disposable {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.transport.self} is closing`))
   }
 
-  async #sendModule(to: NodeId, ask: Envelope, signal: AbortSignal, onProgress: () => void): Promise<void> {
+  async #sendModule(to: NodeId, ask: Envelope, signal: AbortSignal, onProgress: (progress: ObjectProgress) => void): Promise<void> {
     try {
       await this.#parts.transport.sendObject(to, CHANNEL, encode(ask), { class: 'migration', signal, onProgress })
     } catch (cause) {

@@ -1,3 +1,3 @@
 import { library } from '../../tsup.shared.ts'
 
-export default library(['src/index.ts', 'src/training/main.ts'])
+export default library(['src/index.ts', 'src/advisor.ts', 'src/training/main.ts'])

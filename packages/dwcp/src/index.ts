@@ -17,49 +17,6 @@ export type {
   StateStatus,
   WrittenValue,
 } from '@dwcp/ass'
-export { DwcpError, type DwcpErrorOptions, isDwcpError } from '@dwcp/interface'
-export type {
-  MigrateOptions,
-  MigrationPhase,
-  MigrationProgress,
-  MigrationReport,
-  MigrationRound,
-  WasmDriverOptions,
-  WasmStats,
-  WasmWorkload,
-} from '@dwcp/migration'
-export {
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  bytesBase,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  createDeltaDecoder,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  createDeltaEncoder,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaBase,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaDecodeOptions,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaDecoder,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaEncodeOptions,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaEncoder,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaLevel,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaLimits,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaStats,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  type DeltaSummary,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  fileBase,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  inspectDelta,
-  /** @deprecated Import it from `@dwcp/core/delta`. */
-  joinedBase,
-} from './delta.js'
 export {
   /** @deprecated Import it from `@dwcp/core/encoding`. */
   type BaselineStore,
@@ -113,28 +70,50 @@ export {
   type PageSet,
   /** @deprecated Import it from `@dwcp/core/encoding`. */
   type PageSetDecodeOptions,
-} from './encoding.js'
-export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
-export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
-export type { FlagsStatus } from './flags/flags-file.js'
+} from '@dwcp/hde'
+export {
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  bytesBase,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  createDeltaDecoder,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  createDeltaEncoder,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaBase,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaDecodeOptions,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaDecoder,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaEncodeOptions,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaEncoder,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaLevel,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaLimits,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaStats,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  type DeltaSummary,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  fileBase,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  inspectDelta,
+  /** @deprecated Import it from `@dwcp/core/delta`. */
+  joinedBase,
+} from '@dwcp/hde/delta'
+export { DwcpError, type DwcpErrorOptions, isDwcpError } from '@dwcp/interface'
 export type {
-  FleetChange,
-  FleetLinkStatus,
-  FleetMember,
-  FleetMigrateOptions,
-  FleetMigrationReport,
-  FleetWorkload,
-  NodeFleet,
-  NodeMigrationReport,
-  NodeResources,
-  PlacementChoice,
-} from './fleet/fleet-types.js'
-export type { LinkStatus } from './links/link-monitor.js'
-export { formatAddress, parseAddress } from './links/peer-directory.js'
-export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
-export type { NodeGroupOptions } from './node/node-group.js'
-export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
-export { startNode } from './node/start-node.js'
+  MigrateOptions,
+  MigrationPhase,
+  MigrationProgress,
+  MigrationReport,
+  MigrationRound,
+  WasmDriverOptions,
+  WasmStats,
+  WasmWorkload,
+} from '@dwcp/migration'
 export {
   /** @deprecated Import it from `@dwcp/core/samples`. */
   HashChainVerifier,
@@ -148,7 +127,7 @@ export {
   simulation,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   workloadPath,
-} from './samples.js'
+} from '@dwcp/migration'
 export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type Authority,
@@ -212,7 +191,28 @@ export {
   type TrustList,
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustOptions,
-} from './security.js'
+} from '@dwcp/security'
+export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
+export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
+export type { FlagsStatus } from './flags/flags-file.js'
+export type {
+  FleetChange,
+  FleetLinkStatus,
+  FleetMember,
+  FleetMigrateOptions,
+  FleetMigrationReport,
+  FleetWorkload,
+  NodeFleet,
+  NodeMigrationReport,
+  NodeResources,
+  PlacementChoice,
+} from './fleet/fleet-types.js'
+export type { LinkStatus } from './links/link-monitor.js'
+export { formatAddress, parseAddress } from './links/peer-directory.js'
+export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
+export type { NodeGroupOptions } from './node/node-group.js'
+export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
+export { startNode } from './node/start-node.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

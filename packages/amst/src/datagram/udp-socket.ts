@@ -1,5 +1,5 @@
 import { createSocket, type Socket } from 'node:dgram'
-import { isIPv6 } from 'node:net'
+import { isIP } from 'node:net'
 import { TokenBucket } from '../scheduling/token-bucket.js'
 import { sessionTagOf } from './packet-protection.js'
 
@@ -41,9 +41,9 @@ export class DatagramSocket implements Disposable {
   /** Opens a UDP port. @returns undefined if that is not possible. */
   static open(host: string, port: number): Promise<DatagramSocket | undefined> {
     const socket = createSocket({
-      type: isIPv6(host) ? 'udp6' : 'udp4',
+      type: isIP(host) === 6 ? 'udp6' : 'udp4',
       // Datagrams go to IP addresses only, so no DNS request is needed.
-      lookup: (address, _options, callback) => callback(null, address, isIPv6(address) ? 6 : 4),
+      lookup: (address, _options, callback) => callback(null, address, isIP(address) === 6 ? 6 : 4),
     })
     return new Promise((resolve) => {
       socket.once('error', () => {

@@ -1,5 +1,5 @@
 import type { Clock, LinkId, LinkSample, NetworkMode } from '@dwcp/interface'
-import { createRateAdvisor, type PredictiveAdvisor } from '@dwcp/pba'
+import { createRateAdvisor, type PredictiveAdvisor } from '@dwcp/pba/advisor'
 import { createLastValueAdvisor } from './last-value-advisor.js'
 
 /** Forecasts links with @dwcp/pba, or as v1 did. Both get all measurements, so that neither starts from nothing when the flags change. */

@@ -29,6 +29,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   transport: () => import('../suites/transport.js'),
   wan: () => import('../suites/wan.js'),
   migration: () => import('../suites/migration.js'),
+  membership: () => import('../suites/membership.js'),
 }
 
 const USAGE = `pnpm bench [SUITE…] [options]   runs suites (all of them where none is named) and prints their tables

@@ -11,9 +11,9 @@ const GO_PATH = '/usr/share/gocode'
 const BUILD = join(BENCHMARKS, 'build')
 
 /** Builds our Go program in `folder` on first use, and again when its source has changed. Returns undefined without Go or `library`. */
-export async function goProgram(folder: string, library: string): Promise<string | undefined> {
+export async function goProgram(folder: string, library: string, suite = 'consensus'): Promise<string | undefined> {
   if (!(await isInstalled('go')) || !(await isThere(join(GO_PATH, 'src', library)))) return undefined
-  const from = join(BENCHMARKS, 'suites', 'consensus', folder)
+  const from = join(BENCHMARKS, 'suites', suite, folder)
   const sources = (await readdir(from)).sort()
   const texts = await Promise.all(sources.map((name) => readFile(join(from, name))))
   const digest = createHash('sha256').update(Buffer.concat(texts)).digest('hex').slice(0, 12)

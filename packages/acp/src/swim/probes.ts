@@ -108,7 +108,7 @@ export class Probes {
     if (ping?.to !== from) return
     this.#pings.delete(sequence)
     const sampleMs = Math.min(this.#context.nowMs - ping.atMs, 2 * this.#context.tuning.probeIntervalMs)
-    this.#roundTripsMs.set(from, Math.max(sampleMs, (this.#roundTripsMs.get(from) ?? 0) / 2))
+    this.#roundTripsMs.set(from, sampleMs)
     ping.onAck?.()
   }
 

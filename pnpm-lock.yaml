@@ -264,9 +264,6 @@ importers:
       '@dwcp/interface':
         specifier: workspace:^
         version: link:../interface
-      '@msgpack/msgpack':
-        specifier: 3.1.3
-        version: 3.1.3
       valibot:
         specifier: 1.5.0
         version: 1.5.0(typescript@6.0.3)

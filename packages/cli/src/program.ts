@@ -16,6 +16,7 @@ import { addStartCommand } from './node/start-command.js'
 import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
+import { addStateCommand } from './state/state-command.js'
 import { addTransferCommands } from './transfer/transfer-commands.js'
 
 const EXIT_CODES = `
@@ -40,6 +41,7 @@ export function createProgram(version: string): Command {
   addEndCommand(program)
   addClusterCommand(program)
   addKvCommand(program)
+  addStateCommand(program)
   addTransferCommands(program)
   addDeltaCommand(program)
   addForecastCommand(program)

@@ -7,11 +7,11 @@ import { encodeValue, isFields } from '../crdt/value.js'
 import { stateError } from '../errors.js'
 import type { Replica } from '../replica/replica.js'
 import { catchUp } from '../strong/catch-up.js'
-import { GroupMember } from '../strong/group-member.js'
+import type { GroupMember } from '../strong/group-member.js'
 import type { StrongWrite } from '../strong/map-machine.js'
 import { unpackValue, withFields } from '../strong/packed-value.js'
 import { type Precedence, StrongCopies } from '../strong/strong-copies.js'
-import type { StateSync } from '../sync/state-sync.js'
+import type { LazySync } from './lazy-sync.js'
 import { nameOf, spaceOf } from './spaces.js'
 import type { StateGroup } from './state-options.js'
 import type { Consistency, WrittenValue } from './state-types.js'
@@ -21,9 +21,11 @@ import type { Store } from './store.js'
 export type MapWrite = { readonly value: unknown } | { readonly fields: Readonly<Record<string, unknown>> } | 'delete'
 
 export interface MapsOptions {
-  readonly sync: StateSync
+  readonly sync: LazySync
   readonly roster: Roster
   readonly group: StateGroup | undefined
+  /** Only members load this class. */
+  readonly Member: typeof GroupMember | undefined
 }
 
 /** A switch is a strong write in this map, which no application can name. Its key is the map's name, and is present while that is strong. */
@@ -51,7 +53,8 @@ export class Maps {
     this.#options = options
     this.#copies = new StrongCopies(store.replica)
     const onChange = (map: string, key: string, author: NodeId): void => store.report(spaceOf('map', map), key, author)
-    this.member = options.group && new GroupMember(options.group, { ...store.options, copies: this.#copies, onChange })
+    const { group, Member } = options
+    this.member = group && Member && new Member(group, { ...store.options, copies: this.#copies, onChange })
     store.replica.onChange((space, key, author) => {
       const map = nameOf('strong', space)
       if (map === undefined) return
@@ -141,8 +144,8 @@ export class Maps {
     const present = members.filter((id) => !gone.has(id))
     // After a partition, the roster may still take those members for gone that have just confirmed the read.
     const peers = new Set([...(2 * present.length < members.length ? members : present), ...others.map(({ id }) => id)])
-    await this.#store.wait(signal, 'too many nodes that may hold eventual writes are silent', (waiting) =>
-      catchUp(sync, [...peers], { clock, signal: waiting }),
+    await this.#store.wait(signal, 'too many nodes that may hold eventual writes are silent', async (waiting) =>
+      catchUp(await sync.load(), [...peers], { clock, signal: waiting }),
     )
     if (isStrong(lastSwitch)) this.#fetchedRanks.set(map, lastSwitch.rank)
   }
@@ -154,7 +157,7 @@ export class Maps {
     await this.writeStrongly(SWITCHES, map, consistency === 'strong' ? { value: true } : 'delete', signal)
     using announcing = new LinkedAbort(signal).abortAfter(this.#store.options.clock, ANNOUNCE_MS, () => undefined)
     // The switch holds already. Nodes that miss this learn of it by gossip.
-    await this.#options.sync.flush({ copies: ANNOUNCED_COPIES, signal: announcing.signal }).catch(() => undefined)
+    await (await this.#options.sync.load()).flush({ copies: ANNOUNCED_COPIES, signal: announcing.signal }).catch(() => undefined)
   }
 
   #lastSwitch(map: string): Precedence {

@@ -5,9 +5,9 @@ import { Documents } from '../documents/documents.js'
 import { stateError } from '../errors.js'
 import { Replica } from '../replica/replica.js'
 import { RecordLog } from '../storage/record-log.js'
-import { StateSync } from '../sync/state-sync.js'
 import { changeLog, ownedMap, sharedCounter, sharedRegister, sharedSet } from './handles.js'
 import { inherit } from './inherit.js'
+import { LazySync } from './lazy-sync.js'
 import { MapHandle } from './map-handle.js'
 import { Maps } from './maps.js'
 import { spaceOf } from './spaces.js'
@@ -43,16 +43,17 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
   for (const [node, proof] of replica.excluded()) onExcluded?.(node, proof)
   replica.onExcluded((node, proof) => onExcluded?.(node, proof))
 
-  const sync = new StateSync(replica, { ...options, fleet, persist: async () => disk?.persist() })
+  const sync = new LazySync(replica, { ...options, fleet, persist: async () => disk?.persist() })
   replica.onChange((_space, _key, author) => {
-    if (author === self) sync.written()
+    if (author === self) sync.use((loaded) => loaded.written())
   })
-  if (replica.hasPending) sync.written()
+  if (replica.hasPending) (await sync.load()).written()
+  else if (roster.members().length > 0) await sync.load()
   const closing = new AbortController()
   // Each watch and each waiting call listens.
   setMaxListeners(0, closing.signal)
   const store = new Store(replica, { self, timeoutMs, clock, logger, closing: closing.signal })
-  const maps = new Maps(store, { sync, roster, group })
+  const maps = new Maps(store, { sync, roster, group, Member: group && (await import('../strong/group-member.js')).GroupMember })
   const documents = new Documents(self, (name) => changeLog(store, spaceOf('document', name)), options.documentLimits)
 
   let closed: Promise<void> | undefined
@@ -84,13 +85,13 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
     flush: ({ copies, signal } = {}) =>
       store.wait(signal, 'too few nodes have confirmed the writes, which this node keeps and goes on sending', async (waiting) => {
         await maps.member?.flush(waiting)
-        return { copies: await sync.flush({ signal: waiting, copies }) }
+        return { copies: await (await sync.load()).flush({ signal: waiting, copies }) }
       }),
     status: () => ({ storedBytes: replica.storedBytes, excluded: [...replica.excluded().keys()], problem: disk?.problem }),
     system: {
       ownedMap: (name) => ownedMap(store, spaceOf('system', checkName(name))),
-      setHeartbeat: (bytes) => sync.setHeartbeat(bytes),
-      heartbeats: () => sync.heartbeats(),
+      setHeartbeat: (bytes) => sync.use((loaded) => loaded.setHeartbeat(bytes)),
+      heartbeats: () => sync.loaded?.heartbeats() ?? new Map(),
     },
     close: () => (closed ??= close()),
     [Symbol.asyncDispose]: () => (closed ??= close()),

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { cliError, type ErrorRecord, errorRecord } from '../errors.js'
@@ -12,6 +13,8 @@ export interface ControlContext {
   readonly signal: AbortSignal
   /** Sends a progress event to the caller. Events are dropped while the caller does not read. */
   readonly emit: (event: object) => void
+  /** Sends an event that must not be dropped, and waits while the caller does not read. */
+  readonly send: (event: object) => Promise<void>
 }
 
 export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
@@ -58,9 +61,13 @@ export async function serveControl(
     const emit = (event: object): void => {
       if (output.writableLength < MAX_UNSENT_BYTES) send({ id, event })
     }
+    const sendEvent = async (event: object): Promise<void> => {
+      send({ id, event })
+      if (output.writableNeedDrain) await once(output, 'drain', { signal: controller.signal })
+    }
     const run = async (): Promise<void> => {
       try {
-        send({ id, result: (await handler(args, { signal: controller.signal, emit })) ?? null })
+        send({ id, result: (await handler(args, { signal: controller.signal, emit, send: sendEvent })) ?? null })
       } catch (error) {
         send({ id, error: errorRecord(error) })
       } finally {

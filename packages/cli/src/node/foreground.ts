@@ -11,6 +11,7 @@ import type { Output } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
+import { stateOperations } from '../state/operations.js'
 import { nodeOperations } from './operations.js'
 import { workloadLog } from './workload-log.js'
 import { workloadText } from './workload-text.js'
@@ -61,6 +62,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const operations = {
     ...nodeOperations(node),
     ...fleetOperations(node),
+    ...stateOperations(node),
     ...groupOperations(node, { contact: () => watch?.contact ?? 'in touch', ending: signal }),
   }
   await using _control = await openControlSocket(directory, operations, { maxLineBytes: MAX_LINE_BYTES })

@@ -1,7 +1,7 @@
 /** The one CRDT below all types. Each node has at most one cell per field of a key, and a value lives until another cell supersedes it. */
 
 import type { NodeId } from '@dwcp/interface'
-import { type Context, hasValue, NO_CONTEXT, type Statement } from './write.js'
+import { type Context, hasValue, NO_CONTEXT, type Statement, type Write } from './write.js'
 
 /** The batch that a cell came in. Values stay in its bytes until they are read. */
 export interface Source {
@@ -12,12 +12,40 @@ export interface Source {
   readonly sequence: number
 }
 
-/** The latest write of one node to one address. */
-export interface Cell extends Statement {
+/** What the cells of one update have in common. Sharing it saves a third of each cell. */
+export interface Origin {
   readonly source: Source
+  readonly stamp: number
+  readonly context: Context
+}
+
+/** The latest write of one node to one address. */
+export class Cell implements Statement {
   /** The field, or null for the whole value. */
   readonly field: string | null
+  readonly start: number
+  readonly end: number
   next: Cell | undefined
+  readonly #origin: Origin
+
+  constructor(origin: Origin, { field, start, end }: Write) {
+    this.#origin = origin
+    this.field = field
+    this.start = start
+    this.end = end
+  }
+
+  get source(): Source {
+    return this.#origin.source
+  }
+
+  get stamp(): number {
+    return this.#origin.stamp
+  }
+
+  get context(): Context {
+    return this.#origin.context
+  }
 }
 
 const MAX_UNINDEXED_CELLS = 32

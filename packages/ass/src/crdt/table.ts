@@ -1,5 +1,5 @@
 import type { NodeId } from '@dwcp/interface'
-import { type Cell, Entry, isPresent, type Source } from './entry.js'
+import { Cell, Entry, isPresent, type Origin, type Source } from './entry.js'
 import { type Address, costBytesOf, hasValue, type Space, type Write } from './write.js'
 
 const NO_ENTRY = new Entry()
@@ -11,6 +11,7 @@ export class Table {
   readonly #self: NodeId
   /** The entries by name of the space, owner and key. */
   readonly #spaces = new Map<string, Map<NodeId | undefined, Map<string, Entry>>>()
+  #lastOrigin: Origin | undefined
 
   constructor(self: NodeId) {
     this.#self = self
@@ -50,7 +51,9 @@ export class Table {
     const old = entry.cell(field, source.node)
     if (old !== undefined && !replaces(write, source, old)) return false
     if (old !== undefined) entry.remove(old)
-    entry.add({ source, field, stamp, context, start, end, next: undefined })
+    const last = this.#lastOrigin
+    this.#lastOrigin = last?.source === source && last.stamp === stamp && last.context === context ? last : { source, stamp, context }
+    entry.add(new Cell(this.#lastOrigin, write))
     if (source.node === this.#self) this.ownCostBytes += costBytesOf(write, write) - (old === undefined ? 0 : costBytesOf(write, old))
     if (old === undefined || old.stamp !== stamp) return true
     return hasValue(write) && Buffer.compare(source.bytes.subarray(start, end), old.source.bytes.subarray(old.start, old.end)) !== 0

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { seededRandom } from '@dwcp/base'
+import { disposable, seededRandom } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { expect, it } from 'vitest'
 import { peekBatch } from '../../src/batch/batch.js'
@@ -22,6 +22,10 @@ const batch = liar.sign(writes, { opensCheckpoint: true }, new Map([[liarOf().cl
 
 /** Hands mutants that differ from the original to `check`, and returns its distinct results. */
 function outcomesOf(original: Uint8Array, check: (bytes: Uint8Array) => string): string[] {
+  // The stack traces of refusals would take most of the time.
+  const { stackTraceLimit } = Error
+  using _restore = disposable(() => Object.assign(Error, { stackTraceLimit }))
+  Error.stackTraceLimit = 0
   const random = seededRandom(SEED)
   const below = (bound: number) => Math.floor(random() * bound)
   const outcomes = new Set<string>()

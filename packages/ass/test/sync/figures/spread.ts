@@ -24,7 +24,7 @@ export function simulatedSpreadMs(size: number, seed: number): number {
 export function modelledSpreadMs(size: number, seed: number): number {
   const { fanout, gossipMs, retryMs, antiEntropyMs } = SYNC_DEFAULTS
   const random = new SeededRandom(seed)
-  // The simulator's timeline is too slow for this many waiting events, so each millisecond has a list.
+  // Each millisecond has a list of events.
   const events: (() => void)[][] = []
   let nowMs = 0
   const after = (delayMs: number, run: () => void): void => void (events[nowMs + Math.round(delayMs)] ??= []).push(run)

@@ -15,6 +15,7 @@ const TLS = { suite: 'transport', case: 'loopback, TLS 1.3, amst ×4' } as const
 const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost' } as const
 const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
 const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
+const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ in 100' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -67,6 +68,23 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       metric: 'bytes',
     })),
   ],
+  state: [
+    { what: 'Finding the 100 of 100,000 items that differ', ...DIFFERING, metric: 'bytes without the missing items' },
+    { what: 'The same with the 50 missing items of 32 bytes', ...DIFFERING, metric: 'bytes' },
+    { what: 'Finding that none differ', suite: 'state', case: 'reconcile 100,000 equal items', metric: 'bytes' },
+    {
+      what: 'A write reaches 100,000 nodes (a model; 20 % lost, a third silent)',
+      suite: 'state',
+      case: 'modelled spread to 100,000 nodes',
+      metric: 'last node has it',
+    },
+    {
+      what: 'Traffic of each of 1,000 nodes that write once a minute',
+      suite: 'state',
+      case: 'traffic of 1,000 nodes',
+      metric: 'sent by each node',
+    },
+  ],
   placement: [{ what: 'GPUs of a recorded cluster that were given away', ...GPUS, metric: 'GPUs given away' }],
 }
 
@@ -75,8 +93,9 @@ const NO_PEER = /^(v1|v3)\b|^no placement/
 
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {
+  const measured = Object.entries(HEADLINES).filter(([, [first]]) => results.some(({ suite }) => suite === first?.suite))
   return new Map(
-    Object.entries(HEADLINES).map(([name, headlines]) => {
+    measured.map(([name, headlines]) => {
       const table = tableOf(headlines, results)
       // README.md leaves out the date and the machine, because docs/performance.md states them.
       return [`headlines ${name}`, name === 'readme' ? table : `${table}\n\n${runsOf(headlines, results)}`]

@@ -9,8 +9,8 @@ import { SYNC_DEFAULTS } from '../../../src/sync/tuning.js'
 import { simHost } from '../sim-host.js'
 
 const CHANGE_EVERY_MS = 60_000
-const WARM_UP_MS = 8000
-const MEASURED_MS = 10_000
+const WARM_UP_MS = 5000
+const MEASURED_MS = 5000
 
 /**
  * Each node has published ten fields, and changes one of them once a minute. The cores and the signed batches are real. A thousand full

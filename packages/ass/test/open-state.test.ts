@@ -1,7 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
+import { encodeProof } from '../src/batch/proof.ts'
+import { encodeFrames, encodeHeader } from '../src/storage/record-file.ts'
+import { liarOf } from './replica/replicas.ts'
 import { eventually, newDirectory, STRONG, testFleet } from './state-fleet.ts'
 
 test('every type reaches the other node by flush, and survives a restart', async () => {
@@ -130,4 +133,18 @@ test('a node with a damaged file gets its own writes back, and is not taken for 
   again.counter('c').increment(100)
   await eventually(() => expect([again.counter('c').get(), b.counter('c').get()]).toEqual([111, 111]))
   expect(b.status().excluded).toEqual([])
+})
+
+test('reports a stored proof at the start, and so does the peer that learns of it', async () => {
+  const [fleet, directory, liar] = [testFleet('a', 'b'), newDirectory(), liarOf()]
+  const proof = encodeProof(liar.claim, liar.sign([]), liar.sign([], { opensCheckpoint: true }))
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'records'), Buffer.concat([encodeHeader(20), ...encodeFrames([proof])]))
+  const reported: string[] = []
+  const options = { fleet: liar.claim.fleet, onExcluded: (node: string) => void reported.push(node) }
+  await fleet.open('a', { ...options, directory })
+  expect(reported).toEqual(['liar'])
+  const b = await fleet.open('b', options)
+  await eventually(() => expect(reported).toEqual(['liar', 'liar']))
+  expect(b.status().excluded).toEqual(['liar'])
 })

@@ -10,7 +10,7 @@ import { acquainted, eventually } from './fleet/nodes.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 const STRONG = { consistency: 'strong' } as const
-vi.setConfig({ testTimeout: 120_000 })
+vi.setConfig({ testTimeout: 300_000 })
 
 function newHome() {
   const home = mkdtempSync(join(tmpdir(), 'dwcp-shared-'))

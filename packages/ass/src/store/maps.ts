@@ -162,7 +162,11 @@ export class Maps {
 
   #lastSwitch(map: string): Precedence {
     const entry = this.member?.entry(SWITCHES, map)
-    return entry === undefined ? this.#copies.get(SWITCHES, map) : { rank: entry.rank, entry }
+    const copy = this.#copies.get(SWITCHES, map)
+    if (entry === undefined) return copy
+    const logged = { rank: entry.rank, entry }
+    // Gossip may be ahead of this member's log. It is believed only in the safe direction, since any node can write a copy.
+    return !isStrong(logged) && isStrong(copy) && copy.rank > entry.rank ? copy : logged
   }
 
   /** Whether the key was written since its map became strong. Then nothing in eventual state can change what a member reads. */

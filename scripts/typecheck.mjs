@@ -5,7 +5,10 @@ import { join, relative } from 'node:path'
 import { packages, root, show } from './workspace.mjs'
 
 const tsc = join(root, 'node_modules', 'typescript-7', 'bin', 'tsc')
-const folders = [...packages().map(({ directory }) => directory), ...['benchmarks', 'examples', 'scripts'].map((name) => join(root, name))]
+const folders = [
+  ...packages().map(({ directory }) => directory),
+  ...['packages/cli/page', 'benchmarks', 'examples', 'scripts'].map((name) => join(root, name)),
+]
 let failures = 0
 
 for (const folder of folders) {

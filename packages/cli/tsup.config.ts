@@ -1,3 +1,25 @@
+import { readFileSync } from 'node:fs'
 import { library } from '../../tsup.shared.ts'
 
-export default library(['src/index.ts', 'src/main.ts'])
+const notices = ['preact', 'uplot']
+  .map((name) => `/*! ${name}\n${readFileSync(new URL(`node_modules/${name}/LICENSE`, import.meta.url), 'utf8')}*/`)
+  .join('\n')
+
+export default [
+  library(['src/index.ts', 'src/main.ts'], { clean: ['!page/**'] }),
+  {
+    entry: ['page/main.tsx'],
+    tsconfig: 'page/tsconfig.json',
+    publicDir: 'page/public',
+    outDir: 'dist/page',
+    format: 'esm',
+    platform: 'browser',
+    minify: true,
+    // The page shares a few functions with the command. What else their modules import is left out as unused.
+    noExternal: [/^@dwcp\//],
+    external: [/^node:/],
+    removeNodeProtocol: false,
+    esbuildOptions: (options: object) => Object.assign(options, { conditions: ['@dwcp/source'] }),
+    banner: { js: notices, css: notices },
+  },
+]

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
@@ -48,6 +49,7 @@ export function createProgram(version: string): Command {
   addPlaceCommand(program)
   addIdentityCommand(program)
   addTrustCommand(program)
+  addDashboardCommand(program)
   addDoctorCommand(program)
   return program
 }

@@ -1,0 +1,45 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { DashboardState } from '../src/dashboard/dashboard-state.js'
+
+interface Dashboard {
+  readonly state?: DashboardState
+  readonly connection: 'open' | 'lost' | 'refused'
+}
+
+/** The command repeats the state more often than this, even while it waits for its node. */
+const SILENCE_MS = 15_000
+
+export function post(path: string, body: object, signal: AbortSignal | null = null): Promise<Response> {
+  return fetch(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body), signal })
+}
+
+/** Logs in if the address has a token, and follows the state for as long as the page is open. */
+export function useDashboard(): Dashboard {
+  const [dashboard, setDashboard] = useState<Dashboard>({ connection: 'open' })
+  useEffect(() => {
+    const fail = (connection: Dashboard['connection']): void => setDashboard((last) => ({ ...last, connection }))
+    const listen = (): void => {
+      const events = new EventSource('events')
+      let silence: number | undefined
+      events.addEventListener('message', ({ data }) => {
+        setDashboard({ state: JSON.parse(data), connection: 'open' })
+        clearTimeout(silence)
+        silence = window.setTimeout(() => {
+          events.close()
+          fail('lost')
+          listen()
+        }, SILENCE_MS)
+      })
+      // The browser reconnects by itself, unless the server has answered with an error.
+      events.addEventListener('error', () => {
+        clearTimeout(silence)
+        fail(events.readyState === EventSource.CLOSED ? 'refused' : 'lost')
+      })
+    }
+    const token = location.hash.slice(1)
+    history.replaceState(null, '', location.pathname)
+    if (token === '') listen()
+    else post('login', { token }).then(listen, listen)
+  }, [])
+  return dashboard
+}

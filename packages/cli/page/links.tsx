@@ -1,0 +1,87 @@
+import type { FleetLinkStatus } from '@dwcp/core'
+import type { VNode } from 'preact'
+import { useMemo, useRef, useState } from 'preact/hooks'
+import { formatByteRate, formatDuration } from '../src/units.js'
+import { RateChart, type RateSample } from './rate-chart.js'
+
+interface LinksProps {
+  readonly links: readonly FleetLinkStatus[]
+  readonly node: string
+  readonly isLive: boolean
+  readonly isDark: boolean
+}
+
+const HISTORY_SECONDS = 300
+
+const nameOf = ({ from, to }: FleetLinkStatus): string => `${from} → ${to}`
+const rateText = (bytesPerSecond: number | undefined): string => (bytesPerSecond ? formatByteRate(bytesPerSecond) : '—')
+
+export function Links({ links, node, isLive, isDark }: LinksProps): VNode {
+  const histories = useHistories(links, isLive)
+  const [chosen, choose] = useState('')
+  const own = [...links.filter(({ from }) => from === node), ...links.filter(({ to }) => to === node)]
+  const shown = own.find((link) => nameOf(link) === chosen) ?? own.find((link) => link.forecastBytesPerSecond) ?? own[0]
+  return (
+    <section aria-label="Links">
+      <div class="heading">
+        <h2>Links of {node}</h2>
+        <ul class="legend">
+          <li>
+            <i class="measured" /> measured
+          </li>
+          <li>
+            <i class="forecast" /> forecast, 80 % range
+          </li>
+        </ul>
+      </div>
+      {shown === undefined ? (
+        <p class="empty">No link of this node has been measured yet. A migration measures the link that it takes.</p>
+      ) : (
+        <>
+          <RateChart name={nameOf(shown)} samples={histories.get(nameOf(shown)) ?? []} isDark={isDark} />
+          <div class="scroll fill">
+            <table>
+              <thead>
+                <tr>
+                  <th>Link</th>
+                  <th class="number">Round trip</th>
+                  <th class="number">Measured</th>
+                  <th class="number">Next 10 s</th>
+                </tr>
+              </thead>
+              <tbody>
+                {own.map((link) => (
+                  <tr key={nameOf(link)}>
+                    <td>
+                      <label title={link.mode}>
+                        <input type="radio" name="link" checked={link === shown} onChange={() => choose(nameOf(link))} /> {nameOf(link)}
+                      </label>
+                    </td>
+                    <td class="number">{link.rttMs === undefined ? '—' : formatDuration(link.rttMs)}</td>
+                    <td class="number">{rateText(link.bytesPerSecond)}</td>
+                    <td class="number">{rateText(link.forecastBytesPerSecond?.p50)}</td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          </div>
+        </>
+      )}
+    </section>
+  )
+}
+
+/** Keeps one sample a second of each link. The time without a connection stays a gap. */
+function useHistories(links: readonly FleetLinkStatus[], isLive: boolean): ReadonlyMap<string, readonly RateSample[]> {
+  const histories = useRef(new Map<string, readonly RateSample[]>())
+  histories.current = useMemo(() => {
+    const second = Math.floor(Date.now() / 1000)
+    const isKept = (sample: RateSample): boolean => sample.second < second && sample.second > second - HISTORY_SECONDS
+    const extended = (link: FleetLinkStatus): readonly RateSample[] => [
+      ...(histories.current.get(nameOf(link))?.filter(isKept) ?? []),
+      isLive ? { second, measured: link.bytesPerSecond, ...link.forecastBytesPerSecond } : { second },
+    ]
+    return new Map(links.map((link) => [nameOf(link), extended(link)]))
+  }, [links, isLive])
+  return histories.current
+}

@@ -1,0 +1,84 @@
+import type { FleetWorkload } from '@dwcp/core'
+import type { VNode } from 'preact'
+import { useRef, useState } from 'preact/hooks'
+import type { FleetView } from '../src/fleet/operations.js'
+import { formatBytes } from '../src/units.js'
+import { MoveDialog } from './move-dialog.js'
+import { formatCores } from './node-details.js'
+
+const MAX_ROWS = 200
+
+export function Workloads({ fleet, isLive }: { readonly fleet: FleetView; readonly isLive: boolean }): VNode {
+  const [filter, setFilter] = useState('')
+  const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
+  const section = useRef<HTMLElement>(null)
+  const matches = fleet.workloads.filter(({ id, node }) => `${id} ${node}`.toLowerCase().includes(filter.toLowerCase()))
+  // The workload's row may have been replaced while it moved, and then the browser cannot give the focus back.
+  const close = (): void => {
+    const button = [...(section.current?.querySelectorAll('button') ?? [])].find(({ value }) => value === moving?.id)
+    const target = button ?? section.current?.querySelector('input')
+    target?.focus()
+    setMoving(undefined)
+  }
+  return (
+    <section aria-label="Workloads" ref={section}>
+      <div class="heading">
+        <h2>Workloads</h2>
+        <input
+          type="search"
+          aria-label="Filter workloads"
+          placeholder="Filter by name or node"
+          onInput={(event) => setFilter(event.currentTarget.value)}
+        />
+      </div>
+      {matches.length === 0 ? (
+        <p class="empty">{filter === '' ? 'Nothing runs yet. Try: dwcp start hash-chain' : 'No workload matches the filter.'}</p>
+      ) : (
+        <div class="scroll">
+          <table>
+            <thead>
+              <tr>
+                <th>Name</th>
+                <th>Node</th>
+                <th class="number">Cores</th>
+                <th class="number">Memory</th>
+                <th aria-label="Actions" />
+              </tr>
+            </thead>
+            <tbody>
+              {matches.slice(0, MAX_ROWS).map((workload, index) => {
+                const { id, node, demand, migration } = workload
+                const canMove = isLive && migration === undefined
+                return (
+                  <tr key={matches[index - 1]?.id === id ? `${node}/${id}` : id}>
+                    <td>
+                      <b>{id}</b>
+                    </td>
+                    <td>
+                      {node} {migration && <span class="badge migration">→ {migration.to}</span>}
+                    </td>
+                    <td class="number">{formatCores(demand.cpuMilli)}</td>
+                    <td class="number">{formatBytes(demand.memoryBytes)}</td>
+                    <td class="number">
+                      <button
+                        type="button"
+                        value={id}
+                        aria-label={`Move ${id}`}
+                        aria-disabled={!canMove}
+                        onClick={() => canMove && setMoving(workload)}
+                      >
+                        Move…
+                      </button>
+                    </td>
+                  </tr>
+                )
+              })}
+            </tbody>
+          </table>
+          {matches.length > MAX_ROWS && <p class="empty">The filter finds the other {matches.length - MAX_ROWS}.</p>}
+        </div>
+      )}
+      {moving && <MoveDialog workload={moving} fleet={fleet} onClose={close} />}
+    </section>
+  )
+}

@@ -1,0 +1,52 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { hostname } from 'node:os'
+import { messageOf, writeAddress } from '@dwcp/base'
+import type { Address } from '@dwcp/interface'
+import { usageError } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import type { Output } from '../output.js'
+import { Access } from './access.js'
+import { FleetFeed } from './fleet-feed.js'
+import { createRoutes } from './routes.js'
+
+export interface DashboardOptions {
+  readonly directories: readonly string[]
+  readonly listen: Address
+  readonly trustsNetwork: boolean
+  readonly output: Output
+  readonly signal: AbortSignal
+}
+
+const LOOPBACK = /^(localhost|::1|127(\.\d+){3})$/
+const MAX_CONNECTIONS = 128
+
+/** Serves the page until the signal aborts. @throws `ERR_CLI_NO_NODE`, `ERR_CLI_CONTROL`, `ERR_CLI_USAGE` */
+export async function runDashboard({ directories, listen, trustsNetwork, output, signal }: DashboardOptions): Promise<void> {
+  if (!trustsNetwork && !LOOPBACK.test(listen.host)) {
+    throw usageError(
+      `--listen ${writeAddress(listen)}: the page has no TLS. Forward its port with ssh -L, or add --plaintext trusted-network`,
+    )
+  }
+  const { caller, directory, view } = await reachFleet(directories)
+  caller.close()
+  const feed = new FleetFeed(directory, view)
+  const host = listen.host === '0.0.0.0' || listen.host === '::' ? hostname() : listen.host
+  const access = new Access(host, () => printLink('A browser has logged in. This link logs in another one:'))
+  const server = createServer({ requestTimeout: 10_000 }, await createRoutes(access, feed))
+  server.maxConnections = MAX_CONNECTIONS
+  await once(server.listen(listen), 'listening').catch((error: unknown) => {
+    throw usageError(`--listen ${writeAddress(listen)}: ${messageOf(error)}`, error)
+  })
+  const bound = server.address()
+  const port = typeof bound === 'object' && bound !== null ? bound.port : listen.port
+  function printLink(sentence: string): void {
+    const url = `http://${writeAddress({ host, port })}${access.loginPath}`
+    output.line(`${sentence}\n  ${output.palette.cyan(url)}`)
+    output.record({ event: 'login', url })
+  }
+  printLink(`The dashboard of node ${feed.state.fleet.self} runs until Ctrl-C. This link logs in once:`)
+  await feed.follow(signal)
+  server.close().closeAllConnections()
+  await once(server, 'close')
+}

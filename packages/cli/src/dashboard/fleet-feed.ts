@@ -1,0 +1,81 @@
+import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import type { FleetMigrationReport } from '@dwcp/core'
+import { systemClock } from '@dwcp/interface'
+import { answerWith, type ControlCaller } from '../control/call.js'
+import { callNode } from '../control/control-socket.js'
+import type { ControlArguments } from '../control/serve.js'
+import { cliError } from '../errors.js'
+import type { FleetView } from '../fleet/operations.js'
+import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
+
+const POLL_MS = 1000
+const RECONNECT_MS = 500
+const ANSWER_TIMEOUT_MS = 10_000
+
+const asFleet = (answer: unknown): FleetView => answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links')
+
+async function askForFleet(caller: ControlCaller, signal: AbortSignal): Promise<FleetView> {
+  using limit = new LinkedAbort(signal).abortAfter(systemClock, ANSWER_TIMEOUT_MS, () =>
+    cliError('ERR_CLI_CONTROL', 'the node does not answer'),
+  )
+  return asFleet(await unlessAborted(limit.signal, caller.call('fleet')))
+}
+
+/** Follows a node's fleet through one control connection, however many browsers watch. */
+export class FleetFeed {
+  readonly #directory: string
+  readonly #listeners = new Set<() => void>()
+  #state: DashboardState
+
+  constructor(directory: string, fleet: FleetView) {
+    this.#directory = directory
+    this.#state = { fleet, isNodeLost: false, migrations: [] }
+  }
+
+  get state(): DashboardState {
+    return this.#state
+  }
+
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener)
+    return disposable(() => void this.#listeners.delete(listener))
+  }
+
+  /** Reconnects whenever the node is lost, and resolves when the signal aborts. */
+  async follow(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#watch(signal).catch(() => this.#set({ ...this.#state, isNodeLost: !signal.aborted }))
+      await sleepUntilAborted(systemClock, RECONNECT_MS, signal)
+    }
+  }
+
+  async migrate(order: ControlArguments, signal: AbortSignal): Promise<FleetMigrationReport> {
+    const caller = await callNode(this.#directory)
+    using _caller = disposable(() => caller.close())
+    const answer = await unlessAborted(signal, caller.call('fleet-migrate', order, { signal }))
+    const report = answerWith<FleetMigrationReport>(answer, 'from', 'to', 'epoch')
+    const { workload, from, to, epoch } = report
+    this.#set(withMigration(this.#state, { workload, from, to, epoch, endedAtMs: Date.now(), hasMoved: true, report }))
+    return report
+  }
+
+  async #watch(signal: AbortSignal): Promise<never> {
+    const caller = await callNode(this.#directory)
+    using _caller = disposable(() => caller.close())
+    using lost = new LinkedAbort(signal)
+    const show = (fleet: FleetView): void => this.#set(withFleet(this.#state, fleet, Date.now()))
+    caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
+    // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.
+    for (;;) {
+      await sleep(systemClock, POLL_MS, lost.signal)
+      const asked = this.#state
+      const fleet = await askForFleet(caller, lost.signal)
+      if (this.#state === asked) show(fleet)
+    }
+  }
+
+  #set(state: DashboardState): void {
+    this.#state = state
+    for (const listener of this.#listeners) listener()
+  }
+}

@@ -1,0 +1,234 @@
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { type IncomingMessage, request } from 'node:http'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { Deferred, writeAddress } from '@dwcp/base'
+// The commands load it when first used, which takes seconds from source.
+import '@dwcp/core'
+import type { Address } from '@dwcp/interface'
+import { type Browser, chromium, type Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { openControlSocket } from '../../src/control/control-socket.ts'
+import { runDashboard } from '../../src/dashboard/dashboard.ts'
+import { withFleet } from '../../src/dashboard/dashboard-state.ts'
+import type { FleetView } from '../../src/fleet/operations.ts'
+import { type ForegroundOptions, runForeground } from '../../src/node/foreground.ts'
+import { createOutput, type Output } from '../../src/output.ts'
+import { run } from '../command-line.ts'
+
+const executablePath =
+  (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .map((folder) => join(folder, 'chromium'))
+    .find(existsSync) ?? ''
+const OFFLINE = [
+  '--disable-gpu',
+  '--disable-quic',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+]
+const WAIT = { timeout: 60_000 }
+
+let home: string
+const ends: (() => Promise<void>)[] = []
+
+/** Runs a command in this process, and returns when it has printed its first record. */
+async function start(command: (context: { output: Output; signal: AbortSignal }) => Promise<void>) {
+  const records: { url: string; address: Address }[] = []
+  const first = new Deferred<(typeof records)[number]>()
+  const stop = new AbortController()
+  const write = (line: string): void => {
+    records.push(JSON.parse(line))
+    first.resolve(JSON.parse(line))
+  }
+  const ended = command({ output: createOutput({ json: true, screen: { write }, env: {} }), signal: stop.signal })
+  const end = (): Promise<void> => {
+    stop.abort()
+    return ended
+  }
+  ends.unshift(end)
+  await Promise.race([first.promise, ended])
+  return { ...(await first.promise), records, end }
+}
+
+const startNode = (id: string, options: Partial<ForegroundOptions> = {}) =>
+  start((context) =>
+    runForeground({
+      id,
+      directory: join(home, id),
+      preferredPort: 0,
+      peers: {},
+      mode: 'auto',
+      security: { plaintext: true },
+      ...options,
+      ...context,
+    }),
+  )
+const startDashboard = (id: string) =>
+  start((context) =>
+    runDashboard({ directories: [join(home, id)], listen: { host: '127.0.0.1', port: 0 }, trustsNetwork: false, ...context }),
+  )
+
+function viewOf(ids: readonly string[], ...workloads: readonly object[]): FleetView {
+  return {
+    name: 'test',
+    self: ids[0] ?? '',
+    nodes: ids.map((id, index) => ({
+      id,
+      state: 'alive',
+      isSelf: index === 0,
+      gossips: true,
+      labels: {},
+      isDraining: false,
+      reputation: 1,
+    })),
+    workloads: workloads.map((each) => ({ id: 'w', node: ids[0] ?? '', epoch: 1, demand: { cpuMilli: 0, memoryBytes: 0 }, ...each })),
+    links: [],
+  }
+}
+
+let a: Awaited<ReturnType<typeof start>>
+beforeAll(async () => {
+  home = await mkdtemp(join(tmpdir(), 'dwcp-dashboard-'))
+  a = await startNode('a', { program: { source: 'hash-chain', id: 'chain' } })
+}, WAIT.timeout)
+afterAll(async () => {
+  for (const end of ends) await end()
+  await rm(home, { recursive: true, force: true })
+}, WAIT.timeout)
+
+test('a link logs in once, and the server answers only its own page', async () => {
+  const { url, records } = await startDashboard('a')
+  const { origin, hash, pathname, host } = new URL(url)
+  const ask = (path: string, headers: Record<string, string>, body?: unknown) =>
+    new Promise<IncomingMessage>((resolve, reject) => {
+      const options = { method: body === undefined ? 'GET' : 'POST', headers, agent: false }
+      request(new URL(path, url), options, (answer) => resolve(answer.destroy()))
+        .on('error', reject)
+        .end(JSON.stringify(body))
+    })
+  const status = async (...words: Parameters<typeof ask>) => (await ask(...words)).statusCode
+  const [login, move] = [{ token: hash.slice(1) }, { workload: 'unknown', to: 'auto' }]
+
+  expect((await ask('', {})).headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self';/)
+  expect(await status('/', {})).toBe(404)
+  expect(await status('events', { cookie: 'dwcp=wrong' })).toBe(401)
+  expect(await status('migrate', { origin }, move)).toBe(401)
+  expect(await status('login', { origin }, { token: 'wrong' })).toBe(401)
+  const [cookie = '', ...attributes] = (await ask('login', { origin }, login)).headers['set-cookie']?.[0]?.split('; ') ?? []
+  expect(attributes).toEqual([`Path=${pathname}`, 'HttpOnly', 'SameSite=Strict'])
+  expect(await status('login', { origin }, login)).toBe(401)
+  expect(await status('login', { origin }, { token: records[1]?.url.split('#')[1] })).toBe(200)
+
+  expect(await status('events', { cookie })).toBe(200)
+  expect(await status('events', { cookie, host: 'other.example' })).toBe(403)
+  expect(await status('migrate', { cookie }, move)).toBe(403)
+  expect(await status('migrate', { cookie, origin: 'http://127.0.0.1:1' }, move)).toBe(403)
+  for (const body of [null, { to: 1 }, { ...move, padding: 'x'.repeat(4096) }])
+    expect(await status('migrate', { cookie, origin }, body)).toBe(400)
+  expect(await status('migrate', { cookie, origin }, move)).toBe(502)
+  expect((await run('dashboard', '--dir', join(home, 'a'), '--listen', host)).stderr).toContain('EADDRINUSE')
+})
+
+test('the command needs a node, and consent to listen beyond loopback', async () => {
+  expect((await run('dashboard', '--dir', home)).stderr).toContain('ERR_CLI_NO_NODE')
+  expect((await run('dashboard', '--dir', home, '--listen', '0.0.0.0:0')).stderr).toContain('--plaintext trusted-network')
+})
+
+test('a migration is noted once, whether it was given up or its workload was briefly listed nowhere', () => {
+  const ids = ['a', 'b']
+  const moving = viewOf(ids, { migration: { to: 'b' } })
+  const arrived = viewOf(ids, { node: 'b', from: 'a', epoch: 2 })
+  const noted = (...views: FleetView[]) => views.reduce(withFleet, { fleet: moving, isNodeLost: false, migrations: [] }).migrations
+  expect(noted(viewOf(ids, {}))).toMatchObject([{ to: 'b', hasMoved: false }])
+  expect(noted(viewOf(ids, {}), viewOf(ids), arrived, arrived)).toMatchObject([{ from: 'a', to: 'b', hasMoved: true }])
+  expect(noted(viewOf(['a']), arrived)).toEqual([])
+})
+
+describe.skipIf(executablePath === '')('in Chromium', { timeout: 120_000 }, () => {
+  let browser: Browser
+  let page: Page
+  beforeAll(async () => {
+    browser = await chromium.launch({ executablePath, args: OFFLINE })
+    page = await browser.newPage({ colorScheme: 'dark', reducedMotion: 'reduce' })
+    page.setDefaultTimeout(WAIT.timeout)
+  }, WAIT.timeout)
+  afterAll(() => browser.close(), WAIT.timeout)
+
+  const see = (selector: string, hasText: string | RegExp) => page.locator(selector, { hasText }).first().waitFor()
+
+  test('the page shows a fleet, moves a workload by keyboard, and outlives its node', async () => {
+    const faults: string[] = []
+    // Chromium reports here whatever the content security policy has blocked.
+    page.on('console', (message) => message.type() === 'error' && faults.push(message.text()))
+    page.on('pageerror', (error) => faults.push(error.message))
+    const dashboard = await startDashboard('a')
+    await page.goto(dashboard.url)
+    await see('[role=option]', 'a, alive, 1 workload')
+    expect(page.url()).not.toContain('#')
+    await startNode('b', { fleet: { join: [writeAddress(a.address)], labels: { note: '<b>plain</b>' } } })
+    await see('[role=option]', 'b, alive')
+
+    await see('[data-theme=dark]', 'Light theme')
+    for (const key of ['Tab', 'Enter', 'Tab', 'ArrowRight']) await page.keyboard.press(key)
+    await see('[data-theme=light] .details', 'note=<b>plain</b>')
+    await see('.details', 'Memory reserved')
+    for (let tabs = 0; tabs < 6 && (await page.locator('[aria-label="Move chain"]:focus').count()) === 0; tabs++)
+      await page.keyboard.press('Tab')
+    await page.keyboard.press('Enter')
+    await see('select:focus', 'auto')
+    for (const key of ['Tab', 'Space', 'Tab', 'Enter']) await page.keyboard.press(key)
+    // On a busy machine b may be suspect for a moment, and then gets nothing.
+    await expect
+      .poll(async () => {
+        const text = await page.getByRole('status').innerText()
+        if (text.includes('suspect')) await page.keyboard.press('Enter')
+        return text
+      }, WAIT)
+      .toContain('now runs')
+    await see('dialog', /chain now runs on b.*Why there: \w+/)
+    await see('[role=option]', 'b, alive, 1 workload')
+    await page.keyboard.press('Escape')
+    await see('tr:has(:focus)', 'chain')
+    await see('[role=log]', 'moved chain a → b')
+    await see('[aria-label=Links]:has(canvas) tr', /→.*\d [mµ]?s/)
+
+    await a.end()
+    await see('[role=alert]', 'Node a does not answer')
+    await startNode('a')
+    await see('header', 'Live')
+    expect(faults).toEqual([])
+
+    await page.context().clearCookies()
+    await page.reload()
+    await see('[role=alert]', 'not logged in')
+    await page.evaluate(`location.assign(${JSON.stringify(dashboard.records.at(-1)?.url)})`)
+    await see('header', 'Live')
+    await dashboard.end()
+    await see('[role=alert]', 'dwcp dashboard does not answer')
+  })
+
+  test('a hundred nodes do not overlap, a running migration is drawn, and a failed move says why', async () => {
+    const ids = Array.from({ length: 100 }, (_, index) => `node-${index}`)
+    const view = viewOf(ids, { migration: { to: 'node-50', phase: 'copying', round: 2, ackedBytes: 2048 } }, { id: 'x' })
+    await using _socket = await openControlSocket(home, {
+      fleet: async () => view,
+      'fleet-watch': async () => undefined,
+      'fleet-migrate': ({ to }) => Promise.reject(new Error(`${String(to)} is full`)),
+    })
+    await page.goto((await startDashboard('.')).url)
+    await see('main:has(.picture .migration) [role=log]', 'round 2, 2 KiB arrived')
+    const discs: { x: number; y: number; width: number }[] = await page
+      .locator('.disc')
+      .evaluateAll((all) => all.map((disc) => disc.getBoundingClientRect().toJSON()))
+    const apart = discs.filter((one) => discs.every((other) => one === other || Math.hypot(one.x - other.x, one.y - other.y) > one.width))
+    expect(apart).toHaveLength(100)
+    await page.getByLabel('Move x').click()
+    await page.locator('select').selectOption('node-7')
+    await page.locator('.primary').click()
+    await see('dialog', 'node-7 is full')
+  })
+})

@@ -27,7 +27,7 @@ export class SimulatedFleet {
   readonly #members = new Map<string, SimulatedMember>()
 
   constructor(count: number, options: Partial<WorldOptions> = {}, tuning: Partial<SwimTuning> = {}) {
-    this.world = createWorld({ seed: SEED, tickMs: 100, ...options })
+    this.world = createWorld({ seed: 1, tickMs: 100, ...options })
     this.ids = Array.from({ length: count }, (_, index) => `n${index}`)
     for (const id of this.ids) {
       this.#add(id, { ...SWIM_DEFAULTS, ...tuning })

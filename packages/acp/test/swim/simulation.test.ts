@@ -1,9 +1,14 @@
-import { exponential, weather } from '@dwcp/sim'
+import { exponential, shareOf, weather } from '@dwcp/sim'
 import { describe, expect, it } from 'vitest'
 import { type Accusation, NO_BYTES } from '../../src/swim/messages.js'
-import { IS_WHOLE, SEED, SimulatedFleet } from './simulated-fleet.js'
+import { IS_WHOLE, SimulatedFleet } from './simulated-fleet.js'
 
-const SEEDS = Array.from({ length: Number(process.env['DWCP_SWIM_SEEDS'] ?? (IS_WHOLE ? 20 : 1)) }, (_, index) => SEED + index)
+// Gossip keeps its time bounds only with high probability, so each run draws from the same seeds.
+const SEEDS = shareOf(
+  'swim seeds',
+  Array.from({ length: Number(process.env['DWCP_SWIM_SEEDS'] ?? 20) }, (_, index) => index + 1),
+  1,
+)
 const FAR = { delayMs: exponential(160, 150) }
 
 function formed(...parameters: ConstructorParameters<typeof SimulatedFleet>): SimulatedFleet {

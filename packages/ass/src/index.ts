@@ -3,7 +3,7 @@ export type { AssErrorCode } from './errors.js'
 export { Replica } from './replica/replica.js'
 export type { ReplicaLimits } from './replica/replica-types.js'
 export { openState } from './store/open-state.js'
-export type { OpenedState, StateGroup, StateOptions, SystemState } from './store/state-options.js'
+export type { OpenedState, StateOptions, SystemState } from './store/state-options.js'
 export type {
   Consistency,
   EventualOptions,
@@ -24,4 +24,5 @@ export type {
   Watchable,
   WrittenValue,
 } from './store/state-types.js'
+export type { StateGroup } from './strong/state-group.js'
 export type { SyncTuning } from './sync/tuning.js'

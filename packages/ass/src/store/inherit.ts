@@ -1,7 +1,7 @@
 import type { Replica } from '../replica/replica.js'
+import { nameOf } from '../spaces.js'
 import { StrongCopies } from '../strong/strong-copies.js'
 import { rulesOf } from './maps.js'
-import { nameOf } from './spaces.js'
 
 /**
  * Writes the values of a former fleet anew, since its records are signed for that fleet alone. Entries that other nodes own are left

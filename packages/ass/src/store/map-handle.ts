@@ -1,6 +1,6 @@
 import { isFields } from '../crdt/value.js'
+import { spaceOf } from '../spaces.js'
 import type { Maps, MapWrite } from './maps.js'
-import { spaceOf } from './spaces.js'
 import type {
   Consistency,
   EventualOptions,

@@ -1,16 +1,9 @@
-import type { Clock, Logger, MessageTransport, NodeId, ReplicatedLog, Roster, Signer } from '@dwcp/interface'
+import type { Clock, Logger, MessageTransport, NodeId, Roster, Signer } from '@dwcp/interface'
 import type { DocumentLimits } from '../documents/document-types.js'
 import type { ReplicaLimits } from '../replica/replica-types.js'
+import type { StateGroup } from '../strong/state-group.js'
 import type { SyncTuning } from '../sync/tuning.js'
 import type { OwnedMap, State } from './state-types.js'
-
-/** The replicated group that strong state goes through. Every member must open the state with it. */
-export interface StateGroup {
-  readonly log: ReplicatedLog
-  members(): readonly NodeId[]
-  /** The members that are known to run software without strong state. It does not begin while there are any. */
-  outdated?(): readonly NodeId[]
-}
 
 /** The options of {@link openState}. */
 export interface StateOptions {

@@ -1,8 +1,8 @@
 import { sleep } from '@dwcp/base'
 import type { Clock, Logger, LogPartition, NodeId } from '@dwcp/interface'
 import { stateError } from '../errors.js'
-import type { StateGroup } from '../store/state-options.js'
 import { COMMAND_VERSION, MapMachine, type StrongEntry, type StrongWrite } from './map-machine.js'
+import type { StateGroup } from './state-group.js'
 import type { StrongCopies } from './strong-copies.js'
 import { WriteQueue } from './write-queue.js'
 

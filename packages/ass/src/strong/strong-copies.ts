@@ -1,6 +1,6 @@
 import type { Version } from '../crdt/resolve.js'
 import type { Replica } from '../replica/replica.js'
-import { spaceOf } from '../store/spaces.js'
+import { spaceOf } from '../spaces.js'
 import type { StrongEntry } from './map-machine.js'
 
 /** Which write of a key counts: a strong `entry`, or without one the eventual value, which follows the strong writes up to `rank`. */

@@ -1,4 +1,4 @@
-import type { Space } from '../crdt/write.js'
+import type { Space } from './crdt/write.js'
 
 /** Each type has its own names, because the name of a key space begins with a letter for the type. These letters are stored and sent. */
 const LETTERS = {

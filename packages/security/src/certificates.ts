@@ -126,7 +126,7 @@ const importPrivateKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
   crypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), ED25519, false, ['sign'])
 
 const importPublicKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
-  crypto.subtle.importKey('spki', publicKeyDer(key), ED25519, true, ['verify'])
+  crypto.subtle.importKey('spki', new Uint8Array(publicKeyDer(key)), ED25519, true, ['verify'])
 
 const toPem = (certificate: X509.X509Certificate): string => `${certificate.toString('pem')}\n`
 

@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { SeededRandom } from '@dwcp/sim'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { cellsOf, decodeDifference } from '../../src/reconcile/cells.js'
 import { KeyedSet } from '../../src/reconcile/keyed-set.js'
 import { type Answer, answerQuery, MAX_CELLS, type Query } from '../../src/reconcile/queries.js'
@@ -43,6 +43,10 @@ test.each(Object.entries(SAMPLES))('%s are read as written, and their mutants ar
   const encoded = samples.map((message) => codec.encode(message))
   expect(encoded.map((bytes) => codec.decode(bytes))).toEqual(samples)
   for (const bytes of encoded) expect(() => codec.decode(bytes.subarray(0, -1))).toThrow('cannot be read')
+  // Stack traces would take most of the time.
+  const { stackTraceLimit } = Error
+  onTestFinished(() => void (Error.stackTraceLimit = stackTraceLimit))
+  Error.stackTraceLimit = 0
   let refused = 0
   for (let count = 0; count < MUTANTS; count++) {
     try {

@@ -35,5 +35,7 @@ for (const { id, port, tls } of members) {
     console.log(member.state, id, member.id)
   })
   membership.join(seed.id)
+  // Members join one after the other, as those of memberlist do.
+  if (id !== seed.id) await new Promise((resolve) => membership.onChange(resolve))
 }
 console.log('started')

@@ -197,6 +197,20 @@ describe('placement', () => {
     await expect(a.run(module, { id: 'store', on: 'auto' })).rejects.toThrow('it was sent to b, which does not say whether it runs there')
   })
 
+  test('other nodes see a migration while it is in progress', async () => {
+    const nodes = new TestNodes()
+    const a = await nodes.start('a', { peers: { away: `127.0.0.1:${await reservePort()}` } })
+    const b = await nodes.start('b', { join: [a.address] })
+    await a.run(module, { id: 'store' })
+    await eventually(() => expect(places(b)).toEqual(['store on a']))
+    const giveUp = new AbortController()
+    const moving = a.migrate('store', 'away', { signal: giveUp.signal }).catch(() => undefined)
+    await eventually(() => expect(b.fleet.workloads()[0]?.migration).toMatchObject({ to: 'away', phase: 'preparing' }))
+    giveUp.abort()
+    await moving
+    await eventually(() => expect(b.fleet.workloads().map(({ migration }) => migration)).toEqual([undefined]))
+  })
+
   test('a peer that is named auto gets what is sent to it', async () => {
     const nodes = new TestNodes()
     const auto = await nodes.start('auto')

@@ -29,7 +29,7 @@ export function openRequestServer(parts: {
   readonly transport: MessageTransport
   readonly find: (workload: WorkloadId) => Pick<WasmWorkload, 'request'> | undefined
   readonly location: (workload: WorkloadId) => WorkloadLocation | undefined
-  /** Asks the fleet for a workload of which this node has no record. Never rejects. */
+  /** Asks the fleet for a workload of which this node has no record. The epoch is 0 while it is arriving. Never rejects. */
   readonly search: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Settles when an incoming workload runs here, or will not. Undefined if none is on its way. */
   readonly incoming: (workload: WorkloadId) => Promise<void> | undefined
@@ -62,7 +62,8 @@ export function openRequestServer(parts: {
       reply(client, there === undefined ? { kind: 'unknown', workload, sequence } : { kind: 'moved', workload, ...there })
       // After `unknown` a client accepts any epoch. It may remember a higher one from an earlier workload of this name.
       const found = there === undefined ? await search(workload) : undefined
-      if (found !== undefined) reply(client, { kind: 'moved', workload, ...found })
+      // A node to which the workload is only on its way may never get it, and would then say that there is none.
+      if (found !== undefined && found.epoch > 0) reply(client, { kind: 'moved', workload, ...found })
       return
     }
     try {

@@ -129,7 +129,7 @@ export class FleetCalls implements Disposable {
     try {
       await this.#parts.transport.sendObject(to, CHANNEL, encode(ask), { class: 'migration', signal, onProgress })
     } catch (cause) {
-      const code = isDwcpError(cause, 'ERR_AMST_REJECTED') ? cause.details['peerCode'] : undefined
+      const code = isDwcpError(cause) ? cause.details['peerCode'] : undefined
       // After any other failure, the next poll shows whether the request has arrived.
       if (typeof code === 'string' && /^ERR_(CORE|MIGRATION)_/.test(code)) throw new DwcpError(code, messageOf(cause), { cause })
     }

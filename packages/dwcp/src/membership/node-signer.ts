@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
+import type { TransportOptions } from '@dwcp/amst'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import {
   type Clock,
@@ -11,7 +12,6 @@ import {
   type TlsCredentials,
   type TrustStore,
 } from '@dwcp/interface'
-import type { NodeOptions } from '../node/node-options.js'
 
 const SIGNATURE_BYTES_MAX = 4096
 const CHAINS_MAX = 4096
@@ -31,7 +31,7 @@ interface Keys {
  * Makes the signer of a node, or none if it has no TLS. It signs with the key of its certificate. A trust store knows the keys of all
  * members; without one, each signature carries the signer's certificates (docs/wire/swim.md).
  */
-export function nodeSigner({ tls, trust, clock = systemClock }: Pick<NodeOptions, 'tls' | 'trust' | 'clock'>): Signer | undefined {
+export function nodeSigner({ tls, trust, clock = systemClock }: Pick<TransportOptions, 'tls' | 'trust' | 'clock'>): Signer | undefined {
   return tls && new CertificateSigner(() => ('credentials' in tls ? tls.credentials() : tls), trust, clock)
 }
 

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { isLoopback } from '../links/advertised-address.js'
 import type { Network } from '../links/network.js'
 import { formatAddress, type PeerList, parseAddress } from '../links/peer-directory.js'
-import { membersOf } from './node-group.js'
+import { membersOf } from '../membership/group-members.js'
 
 const CHANNEL = 'member-addresses'
 const MESSAGE_BYTES_MAX = 65_536

@@ -3,6 +3,7 @@ import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } f
 import { sleep } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type Logger, type MessageTransport, type NodeId } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
+import { membersOf } from '../membership/group-members.js'
 
 /**
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
@@ -80,12 +81,6 @@ export async function openNodeGroup(
     await storage.close()
     throw error
   }
-}
-
-/** All members of the group: voters and learners, also while its configuration changes. */
-export function membersOf(group: Group): readonly NodeId[] {
-  const { incoming, learners, outgoing } = group.status().members
-  return [...new Set([...incoming, ...learners, ...outgoing])]
 }
 
 async function reportRestart(

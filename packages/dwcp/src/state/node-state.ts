@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import { openState, type State, type StateGroup, type StateOptions, type SystemState } from '@dwcp/ass'
 import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
-import { membersOf } from '../node/node-group.js'
+import { membersOf } from '../membership/group-members.js'
 
 export interface NodeStateOptions extends Pick<StateOptions, 'roster' | 'signer' | 'region' | 'clock' | 'logger'> {
   readonly dataDirectory: string

@@ -1,5 +1,6 @@
 // This is preloaded into the process of a node, and counts its writes through node:fs/promises. At a given write it kills the process,
 // either before, in the middle of or after the write; or it lets that write and later ones fail, as on a disk that is full or broken.
+import { readlinkSync } from 'node:fs'
 import fs from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 
@@ -15,6 +16,9 @@ const die = () => process.kill(process.pid, 'SIGKILL')
 
 function counted(name, act, half) {
   return async function (...parameters) {
+    // Only the journal's directory counts. The shared state is written at moments that gossip chooses.
+    const path = this?.fd >= 0 ? readlinkSync(`/proc/self/fd/${this.fd}`) : String(parameters[0])
+    if (!/\/(ownership|journal)(\/|$)/.test(path)) return act.apply(this, parameters)
     const mine = ++done
     names.push(name)
     const isFailing = failure !== undefined && mine >= failure.at && mine < failure.at + failure.count

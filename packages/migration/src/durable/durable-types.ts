@@ -1,0 +1,120 @@
+import type { DwcpError, Grant, WorkloadTarget } from '@dwcp/interface'
+import type { WasmRunOptions } from '../wasm/driver/wasm-driver.js'
+import type { WasmWorkload } from '../wasm/driver/wasm-workload.js'
+import type { DiskContent, StateDisk } from './state-disk.js'
+
+/** How a workload is kept. The settings are stored in each checkpoint, and move with the workload. */
+export interface DurableSettings {
+  /** How many other nodes keep a copy. @defaultValue 0 */
+  readonly replicas: number
+  /** How long the owner may be silent before a keeper takes over, in ms. @defaultValue 3_000 */
+  readonly takeOverMs: number
+  /** Whether answers go out while there are fewer copies than wanted. @defaultValue 'go on' */
+  readonly whenFewer: 'go on' | 'wait'
+  /** A checkpoint is taken after the program has worked for this long, in ms. @defaultValue 1_000 */
+  readonly replayMs: number
+  /** A checkpoint is taken when the log has this many bytes. @defaultValue 64 MiB */
+  readonly logBytes: number
+}
+
+/** The state of a durable workload, and its counters since it was loaded on this node. */
+export interface DurableStats {
+  /** `failed` lasts from a trap until `revive`. While the disk is full, writes are tried again. */
+  readonly state: 'running' | 'failed' | 'disk full'
+  /** Why the program has failed. */
+  readonly error: DwcpError | undefined
+  /** The bytes of the records that not all disks have yet. */
+  readonly unsafeBytes: number
+  readonly checkpointAgeMs: number
+  readonly answers: number
+  readonly records: number
+  /** The bytes of all records, without the framing of the write-ahead log. */
+  readonly recordBytes: number
+  /** How often records were written to this node's disk. Each write takes one sync, which workloads may share. */
+  readonly syncs: number
+  readonly checkpoints: number
+  /** How many pages the last checkpoint copied. */
+  readonly checkpointPages: number
+  /** The longest time for which the last checkpoint kept the program from running, in ms. */
+  readonly checkpointPauseMs: number
+  readonly replayedRecords: number
+}
+
+/** Options of {@link DurableWorkload.addDisk}. */
+export interface AddDiskOptions {
+  /** What the disk has. Undefined if it has nothing that can be used. */
+  readonly content: DiskContent | undefined
+  /** Called once if a write to the disk fails. Nothing more is sent to it, and answers that wait for it go on waiting. */
+  readonly onError?: (error: unknown) => void
+}
+
+/**
+ * A program whose answers go out only when all of its disks have what led to them. A trap does not settle `finished`, since the workload
+ * can be revived. `close` takes a last checkpoint. Neither `close` nor `release` deletes anything.
+ */
+export interface DurableWorkload extends WasmWorkload {
+  readonly settings: DurableSettings
+  /** The digest of the module, as `programDigest` gives it. */
+  readonly program: string
+  durableStats(): DurableStats
+  /** Calls `listener` whenever `durableStats().state` changes. */
+  onChange(listener: () => void): Disposable
+  /** From now on, answers wait for the disk with this name, also while it is not added or has not caught up. */
+  requireDisk(name: string): void
+  /**
+   * Sends a disk what it lacks, and from then on every record and checkpoint. It replaces an earlier disk with this name. When this
+   * resolves, the disk is required and has everything that was ever answered. Rejects if the disk fails or is removed before.
+   */
+  addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
+  /** Stops writing to a disk and waiting for it. */
+  removeDisk(name: string): void
+  /** Holds all answers back, or lets them go out again. */
+  holdAnswers(isHeld: boolean): void
+  /** Takes a checkpoint now. */
+  checkpoint(): Promise<void>
+  /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
+  revive(): Promise<void>
+  /**
+   * Replaces the program, which also revives a failed one. Requests wait meanwhile.
+   *
+   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
+   */
+  upgrade(module: Uint8Array): Promise<void>
+}
+
+/** A workload on this node's disk. All but `id` is undefined if the copy is known to be damaged. */
+export interface StoredWorkload {
+  readonly id: string
+  readonly content: DiskContent | undefined
+  readonly settings: DurableSettings | undefined
+  readonly program: string | undefined
+}
+
+/** Receives a durable workload. When `import` resolves, the state is on this node's disk, and `discard` leaves it there. */
+export interface DurableTarget extends WorkloadTarget {
+  start(grant: Grant): Promise<DurableWorkload>
+}
+
+/** The durable workloads on one node's disk: those that it runs, and those that it keeps for others. */
+export interface DurableStore extends AsyncDisposable {
+  list(): readonly StoredWorkload[]
+  /** What the disk has of a workload, once the records that it was given are written. */
+  find(id: string): Promise<StoredWorkload | undefined>
+  /** The disk to which a keeper writes what the owner sends. It refuses writes while the workload is loaded here. */
+  disk(id: string): StateDisk
+  /** Loads a new workload and writes its first checkpoint, which replaces any stored one with this id. It runs after `start`. */
+  create(options: WasmRunOptions & { readonly epoch: number; readonly settings?: Partial<DurableSettings> }): Promise<DurableWorkload>
+  /**
+   * Loads a workload from the disk, verifies it and replays its log. It runs after `start`.
+   *
+   * @param epoch - If other disks have copies, this must be higher than every epoch under which the workload has run.
+   * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`
+   */
+  recover(id: string, epoch: number): Promise<DurableWorkload>
+  /** A target for a workload whose manifest has `requires.durable`. */
+  target(): DurableTarget
+  /** Deletes a workload from the disk. If it is loaded, it is closed first. */
+  remove(id: string): Promise<void>
+  /** Closes the loaded workloads and the write-ahead log. */
+  close(): Promise<void>
+}

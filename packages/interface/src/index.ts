@@ -40,7 +40,7 @@ export type {
 } from './identity.js'
 export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } from './log.js'
 export { type Logger, silentLogger } from './logger.js'
-export type { Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
+export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
 export {

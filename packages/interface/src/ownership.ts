@@ -12,6 +12,8 @@ export interface Grant {
   readonly active: boolean
   /** The reason why the workload has ended. Absent while it has not. */
   readonly ended?: string
+  /** The nodes whose disks have all that the workload has answered, including the owner. Only a durable workload of a group has them. */
+  readonly keepers?: readonly NodeId[]
 }
 
 /** A change of a grant while it is held. */
@@ -68,4 +70,25 @@ export interface OwnershipLedger extends Ownership {
   known(workload: WorkloadId): Grant | undefined
   /** Returns all grants that this node knows. */
   allKnown(): readonly Grant[]
+}
+
+/** An {@link OwnershipLedger} that also records who keeps copies of a durable workload, so that one of these nodes can take it over. */
+export interface DurableOwnership extends OwnershipLedger {
+  /**
+   * With `durable`, this node is the first keeper, and the workload does not end with its process. That is refused with
+   * `ERR_OWNERSHIP_REFUSED` while a member runs software without durable workloads.
+   */
+  create(workload: WorkloadId, options?: { readonly durable?: boolean }): Promise<Grant>
+  /**
+   * Sets the keepers: at most 16, including the owner, which alone may call this. It must wait for the disk of a new keeper before the
+   * call, and for that of a former one until the call has resolved.
+   */
+  keep(grant: Grant, keepers: readonly NodeId[]): Promise<Grant>
+  /**
+   * Makes this node the active owner at the next epoch, if it is a keeper and the epoch is still `expectEpoch`. From before the call until
+   * its outcome is known, this node must acknowledge nothing to the former owner.
+   */
+  succeed(workload: WorkloadId, expectEpoch: number): Promise<Grant>
+  /** Calls `watcher` when this node learns of a change to a durable workload. */
+  watchDurable(watcher: (workload: WorkloadId) => void): Disposable
 }

@@ -1,11 +1,11 @@
 import { disposable, KeyedSerialQueue, Notifier, onAbort, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
+  type DurableOwnership,
   DwcpError,
   type Grant,
   type GrantChange,
   type NodeId,
-  type OwnershipLedger,
   type ReplicatedLog,
   systemClock,
   type WorkloadId,
@@ -18,8 +18,8 @@ import type { LocalRecords } from './local-records.js'
 import { OwnershipMachine } from './machine.js'
 import { ownershipClient } from './ownership-client.js'
 import { type Answer, TEXT_CHARACTERS } from './ownership-command.js'
-import type { CommandOptions, OwnershipStore } from './ownership-store.js'
-import { describe, grantOf, type OwnershipRecord } from './record.js'
+import type { CommandOptions, OwnershipStore, StoreCommand } from './ownership-store.js'
+import { describe, grantOf, MAX_KEEPERS, type OwnershipRecord } from './record.js'
 
 /** How long a node waits for its group, and what it does when it is cut off. */
 export interface GroupOwnershipOptions {
@@ -49,7 +49,9 @@ export interface GroupOwnershipOptions {
 }
 
 /** The group's agreement on which node may run a workload. */
-export interface GroupOwnership extends OwnershipLedger {
+export interface GroupOwnership extends DurableOwnership {
+  /** Resolves as soon as this node knows of a durable workload. */
+  durableInUse(options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
    * The grants of all workloads, including those that ended recently. Everything that was decided before the call is in it.
    *
@@ -59,6 +61,7 @@ export interface GroupOwnership extends OwnershipLedger {
   /**
    * Ends the workloads that an earlier process of this node ran, which were lost with it. Workloads that it was given and had not started
    * go back to their former owner. Call this when a process starts, before any other call. Repeat it if the outcome is unknown.
+   * Durable workloads are not affected.
    *
    * @returns how many workloads have ended.
    * @throws `ERR_OWNERSHIP_REFUSED`, `ERR_OWNERSHIP_OUTCOME_UNKNOWN`, or `signal.reason`.
@@ -71,7 +74,7 @@ export interface GroupOwnership extends OwnershipLedger {
    * its workloads, while others may now start them again. The group cannot tell the difference; the caller must.
    *
    * The workloads that the node ran end, and can be created again. Workloads that it was given and had not started go back to their former
-   * owner. Repeat the call if the outcome is unknown.
+   * owner. A durable workload ends only if the node was its last keeper. Repeat the call if the outcome is unknown.
    *
    * @returns how many workloads have ended.
    * @throws `ERR_OWNERSHIP_REFUSED`, `ERR_OWNERSHIP_OUTCOME_UNKNOWN`, or `signal.reason`.
@@ -150,8 +153,30 @@ class AgreedOwnership implements GroupOwnership {
     return this.#records.records().map(grantOf)
   }
 
-  create(workload: WorkloadId): Promise<Grant> {
-    return this.#submit('create', workload)
+  create(workload: WorkloadId, { durable = false }: { readonly durable?: boolean } = {}): Promise<Grant> {
+    return this.#submit('create', workload, durable ? { keepers: [this.#self] } : {})
+  }
+
+  async keep({ epoch, workload }: Grant, keepers: readonly NodeId[]): Promise<Grant> {
+    if (keepers.length > MAX_KEEPERS || !keepers.includes(this.#self))
+      throw new RangeError(`the keepers of ${workload} must be at most ${MAX_KEEPERS} nodes, and include its owner`)
+    return this.#submit('keep', workload, { epoch, keepers })
+  }
+
+  succeed(workload: WorkloadId, expectEpoch: number): Promise<Grant> {
+    return this.#submit('succeed', workload, { epoch: expectEpoch })
+  }
+
+  watchDurable(watcher: (workload: WorkloadId) => void): Disposable {
+    return this.#records.watchDurable(watcher)
+  }
+
+  async durableInUse({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    await firstResult(
+      () => this.#records.records().find(({ keepers }) => keepers !== undefined),
+      [(look) => this.watchDurable(look)],
+      signal,
+    )
   }
 
   transfer(workload: WorkloadId, expectEpoch: number, to: NodeId, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Grant> {
@@ -231,7 +256,7 @@ class AgreedOwnership implements GroupOwnership {
     return `the group has not answered for up to ${this.#failureTimeoutMs} ms, so this node cannot know who owns the workload`
   }
 
-  #submit(what: 'create' | 'transfer' | 'activate' | 'end', workload: WorkloadId, options: CommandOptions = {}): Promise<Grant> {
+  #submit(what: Exclude<StoreCommand, 'bury'>, workload: WorkloadId, options: CommandOptions = {}): Promise<Grant> {
     return this.#queues.run(workload, async () => this.#grantOrThrow(workload, await this.#store.submit(what, workload, options)))
   }
 

@@ -16,6 +16,8 @@ const RETRY_MS = 50
 /** How many workloads one transaction ends. A transaction has 128 conditions at most, and one of them is for the session. */
 const ENDED_AT_ONCE = 64
 const FORGOTTEN_AT_ONCE = 8
+/** The value of a session's key. Software that cannot read the records of durable workloads leaves it empty. */
+const KNOWS_DURABLE = '2'
 
 /**
  * Keeps ownership in a key-value store with transactions, with one key for each workload.
@@ -41,7 +43,7 @@ export class KvOwnershipStore implements OwnershipStore {
     this.#timeoutMs = timeoutMs
   }
 
-  async submit(what: StoreCommand, subject: string, { epoch = 0, object = '', signal }: CommandOptions = {}): Promise<Answer> {
+  async submit(what: StoreCommand, subject: string, { epoch = 0, keepers, object = '', signal }: CommandOptions = {}): Promise<Answer> {
     using deadline = deadlineIn(this.#clock, this.#timeoutMs, signal)
     let cause: unknown
     let ended = 0
@@ -52,10 +54,10 @@ export class KvOwnershipStore implements OwnershipStore {
         const answer =
           what === 'bury'
             ? await this.#endWorkloadsOf(subject, object, (many) => (ended += many), session, deadline.signal)
-            : await this.#applyCommand({ what, from: this.#self, subject, epoch, object }, session, deadline.signal)
+            : await this.#applyCommand({ what, from: this.#self, subject, epoch, object, keepers }, session, deadline.signal)
         if (answer !== undefined) return { ...answer, number: ended }
       } catch (error) {
-        if (isDwcpError(error, 'ERR_OWNERSHIP_OUTCOME_UNKNOWN')) throw error
+        if (isDwcpError(error, 'ERR_OWNERSHIP_OUTCOME_UNKNOWN') || isDwcpError(error, 'ERR_OWNERSHIP_REFUSED')) throw error
         if (error instanceof KvError)
           throw new DwcpError('ERR_OWNERSHIP_REFUSED', `the store refused the change: ${error.message}`, { cause: error })
         cause = error
@@ -96,7 +98,7 @@ export class KvOwnershipStore implements OwnershipStore {
   /** Returns the current session, or begins one. If the write was repeated, the later revision counts. */
   #ensureSession(signal: AbortSignal): Promise<number> {
     if (this.#session !== undefined) return this.#session
-    const session = this.#kv.put(this.#keys.session(this.#self), '', { signal }).then(({ revision }) => revision)
+    const session = this.#kv.put(this.#keys.session(this.#self), KNOWS_DURABLE, { signal }).then(({ revision }) => revision)
     this.#session = session
     session.catch(() => this.#session === session && (this.#session = undefined))
     return session
@@ -104,6 +106,7 @@ export class KvOwnershipStore implements OwnershipStore {
 
   async #applyCommand(command: WorkloadCommand, session: number, signal: AbortSignal): Promise<Answer | undefined> {
     const { subject, what } = command
+    if (what === 'create' && command.keepers !== undefined) await this.#requireUpgraded(signal)
     const key = this.#keys.workload(subject)
     const { results } = await this.#kv.txn([{ range: key }, { range: this.#keys.forgotten }], { signal })
     const [entry, forgotten] = results.map(({ entries }) => entries[0])
@@ -118,6 +121,14 @@ export class KvOwnershipStore implements OwnershipStore {
     return isWritten ? answer : undefined
   }
 
+  async #requireUpgraded(signal: AbortSignal): Promise<void> {
+    for await (const entry of entriesIn(this.#kv, this.#keys.sessions, signal)) {
+      if (entry.value.length > 0) continue
+      const node = entry.key.slice(this.#keys.sessions.from.length)
+      throw new DwcpError('ERR_OWNERSHIP_REFUSED', `the software of "${node}" has no durable workloads: upgrade it, or declare it dead`)
+    }
+  }
+
   /** Ends a node's session, so that it can change nothing more, and then its workloads. If this fails halfway, it can be repeated. */
   async #endWorkloadsOf(
     node: NodeId,
@@ -126,7 +137,7 @@ export class KvOwnershipStore implements OwnershipStore {
     session: number,
     signal: AbortSignal,
   ): Promise<Answer | undefined> {
-    if (node !== this.#self) await this.#kv.put(this.#keys.session(node), '', { signal })
+    if (node !== this.#self) await this.#kv.put(this.#keys.session(node), KNOWS_DURABLE, { signal })
     let concerned: { readonly entry: KvEntry; readonly next: OwnershipRecord }[] = []
     const write = async (): Promise<boolean> => {
       const conditions = concerned.map(({ entry }) => isAt(entry.key, entry))
@@ -137,7 +148,7 @@ export class KvOwnershipStore implements OwnershipStore {
       return true
     }
     for await (const entry of entriesIn(this.#kv, this.#keys.workloads, signal)) {
-      const next = recordAfterNodeDeath(decodeRecord(entry.value), node, reason)
+      const next = recordAfterNodeDeath(decodeRecord(entry.value), node, reason, this.#self)
       if (next !== undefined) concerned.push({ entry, next })
       if (concerned.length === ENDED_AT_ONCE && !(await write())) return undefined
     }

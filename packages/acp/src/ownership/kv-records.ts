@@ -12,15 +12,15 @@ const RETRY_MS = 250
 export class OwnershipKeys {
   readonly all: { readonly from: string; readonly to: string }
   readonly workloads: { readonly from: string; readonly to: string }
+  readonly sessions: { readonly from: string; readonly to: string }
   /** The key of the highest epoch among forgotten workloads. */
   readonly forgotten: string
-  readonly #name: string
 
   constructor(name: string) {
-    this.#name = name
     // "0" is the next character after "/", so it ends the range of all keys that start with the prefix.
     this.all = { from: `${name}/`, to: `${name}0` }
     this.workloads = { from: `${name}/workload/`, to: `${name}/workload0` }
+    this.sessions = { from: `${name}/session/`, to: `${name}/session0` }
     this.forgotten = `${name}/forgotten`
   }
 
@@ -30,7 +30,7 @@ export class OwnershipKeys {
 
   /** Written whenever a node begins a session. The revision of this key identifies the session. */
   session(node: string): string {
-    return `${this.#name}/session/${node}`
+    return `${this.sessions.from}${node}`
   }
 }
 

@@ -5,6 +5,7 @@ import type { OwnershipRecord } from './record.js'
 /** The ownership records that a node knows. They may be outdated. */
 export abstract class LocalRecords {
   readonly #watchers = new Map<WorkloadId, Set<() => void>>()
+  readonly #durableWatchers = new Set<(workload: WorkloadId) => void>()
 
   abstract get(workload: WorkloadId): OwnershipRecord | undefined
   abstract records(): readonly OwnershipRecord[]
@@ -21,11 +22,18 @@ export abstract class LocalRecords {
     })
   }
 
+  watchDurable(watcher: (workload: WorkloadId) => void): Disposable {
+    this.#durableWatchers.add(watcher)
+    return disposable(() => void this.#durableWatchers.delete(watcher))
+  }
+
   protected notify(workload: WorkloadId): void {
     for (const watcher of [...(this.#watchers.get(workload) ?? [])]) watcher()
+    if (this.get(workload)?.keepers !== undefined) for (const watcher of [...this.#durableWatchers]) watcher(workload)
   }
 
   protected notifyAll(): void {
-    for (const workload of [...this.#watchers.keys()]) this.notify(workload)
+    const durable = this.records().flatMap(({ keepers, workload }) => (keepers === undefined ? [] : [workload]))
+    for (const workload of new Set([...this.#watchers.keys(), ...durable])) this.notify(workload)
   }
 }

@@ -2,12 +2,19 @@ import { ByteWriter } from '@dwcp/base'
 import { isDwcpError, type NodeId, type StateMachine, type WorkloadId } from '@dwcp/interface'
 import { wireReader } from '../wire/wire-reader.js'
 import { LocalRecords } from './local-records.js'
-import { type Answer, decodeCommand, encodeAnswer, type OwnershipCommand } from './ownership-command.js'
+import {
+  type Answer,
+  DURABLE_VERSION,
+  decodeCommand,
+  encodeAnswer,
+  FIRST_VERSION,
+  type OwnershipCommand,
+  versionOf,
+  WANTS_DURABLE,
+} from './ownership-command.js'
 import type { OwnershipRecord } from './record.js'
 import { applyCommand, recordAfterNodeDeath } from './rules.js'
 import { OwnershipState } from './state.js'
-
-export const COMMAND_VERSION = 1
 
 /**
  * The state machine that decides which node may run a workload. All members apply the same commands in the order of the log.
@@ -16,10 +23,21 @@ export const COMMAND_VERSION = 1
  * that arrive later have no effect, so what the node reads after that is final.
  */
 export class OwnershipMachine extends LocalRecords implements StateMachine {
-  readonly versions: readonly [number, number] = [COMMAND_VERSION, COMMAND_VERSION]
+  readonly versions: readonly [number, number] = [FIRST_VERSION, DURABLE_VERSION]
+  /** Stays at the first version until somebody runs a durable workload, so that members with older software can join until then. */
+  wantedVersion: number = FIRST_VERSION
   #state = new OwnershipState()
 
-  apply({ command, index }: { readonly index: number; readonly command: Uint8Array }): Uint8Array {
+  apply({
+    command,
+    index,
+    version = FIRST_VERSION,
+  }: {
+    readonly index: number
+    readonly version?: number
+    readonly command: Uint8Array
+  }): Uint8Array {
+    if (command[0] === WANTS_DURABLE) this.wantedVersion = DURABLE_VERSION
     let decoded: OwnershipCommand
     try {
       decoded = decodeCommand(command)
@@ -28,6 +46,8 @@ export class OwnershipMachine extends LocalRecords implements StateMachine {
       if (!isDwcpError(error, 'ERR_ACP_MALFORMED')) throw error
       return encodeAnswer({ outcome: 'unreadable', number: 0 })
     }
+    // Older members cannot read such a command, and all members must come to the same result.
+    if (versionOf(decoded) > version) return encodeAnswer({ outcome: 'unreadable', number: 0 })
     return encodeAnswer(this.#applyCommand(decoded, index))
   }
 
@@ -71,7 +91,7 @@ export class OwnershipMachine extends LocalRecords implements StateMachine {
       return { outcome: 'done', number: index }
     }
     if (this.#state.sessionOf(from) !== session) return { outcome: 'old session', number: 0 }
-    if (what === 'bury') return this.#endWorkloadsOf(subject, object)
+    if (what === 'bury') return this.#endWorkloadsOf(subject, object, from)
     const record = this.get(subject)
     const answer = applyCommand({ ...command, what }, record, this.#state.nextEpoch(subject))
     if (answer.outcome !== 'done' || answer.record === undefined || answer.record === record) return answer
@@ -80,10 +100,10 @@ export class OwnershipMachine extends LocalRecords implements StateMachine {
     return answer
   }
 
-  #endWorkloadsOf(node: NodeId, reason: string): Answer {
+  #endWorkloadsOf(node: NodeId, reason: string, reporter: NodeId): Answer {
     let ended = 0
     for (const record of this.records()) {
-      const buried = recordAfterNodeDeath(record, node, reason)
+      const buried = recordAfterNodeDeath(record, node, reason, reporter)
       if (buried === undefined) continue
       this.#put(buried)
       if (buried.ended !== undefined) ended += 1

@@ -1,11 +1,22 @@
-import { unlessAborted } from '@dwcp/base'
+import { sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type LogPartition, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { proposeUntilKnown } from '../group/propose-until-known.js'
 import type { LocalRecords } from './local-records.js'
-import { COMMAND_VERSION, encodeQuery } from './machine.js'
-import { type Answer, decodeAnswer, encodeCommand, type OwnershipCommand } from './ownership-command.js'
+import { encodeQuery } from './machine.js'
+import {
+  type Answer,
+  DURABLE_VERSION,
+  decodeAnswer,
+  encodeCommand,
+  FIRST_VERSION,
+  type OwnershipCommand,
+  versionOf,
+  WANTS_DURABLE,
+} from './ownership-command.js'
 import { deadlineIn, type OwnershipStore } from './ownership-store.js'
 import type { OwnershipRecord } from './record.js'
+
+const AGREEMENT_POLL_MS = 100
 
 /** Sends this node's commands to its group, in sessions. See {@link OwnershipStore} for what it guarantees. */
 export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRecords, clock: Clock, timeoutMs: number): OwnershipStore {
@@ -13,7 +24,7 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
   let current: Promise<number> | undefined
 
   const propose = async (command: Omit<OwnershipCommand, 'from'>, signal: AbortSignal): Promise<Answer> => {
-    const options = { id: crypto.randomUUID(), version: COMMAND_VERSION, clock, signal, repeatsRefused: true }
+    const options = { id: crypto.randomUUID(), version: versionOf(command), clock, signal, repeatsRefused: true }
     const bytes = encodeCommand({ ...command, from: self })
     try {
       return decodeAnswer(await proposeUntilKnown(log, bytes, options))
@@ -46,10 +57,21 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
       throw unknown(`the group cannot be asked who owns ${workload || 'what'}: nothing that may have been given away may run`, cause)
     }
   }
+  const agreeOnDurable = async (signal: AbortSignal): Promise<void> => {
+    let isReached = false
+    while (log.version < DURABLE_VERSION) {
+      if (signal.aborted) throw isReached ? notUpgraded() : refused(signal.reason)
+      // The wish is repeated, because a member that starts from a snapshot has not heard it.
+      const wish = log.propose(Uint8Array.of(WANTS_DURABLE), { id: crypto.randomUUID(), version: FIRST_VERSION, signal })
+      if (await wish.catch(() => undefined)) isReached = true
+      await sleepUntilAborted(clock, AGREEMENT_POLL_MS, signal)
+    }
+  }
   return {
     read,
-    async submit(what, subject, { epoch = 0, object = '', signal } = {}) {
+    async submit(what, subject, { epoch = 0, keepers, object = '', signal } = {}) {
       using deadline = deadlineIn(clock, timeoutMs, signal)
+      if (versionOf({ what, keepers }) > log.version) await agreeOnDurable(deadline.signal)
       // This runs until the command arrives within its session. A new session begins only after an unknown outcome.
       for (;;) {
         const session = currentSession()
@@ -57,11 +79,13 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
           signal?.throwIfAborted()
           throw refused(cause)
         })
-        const answer = await propose({ what, session: number, subject, epoch, object }, deadline.signal).catch((error: unknown) => {
-          if (isDwcpError(error, 'ERR_OWNERSHIP_OUTCOME_UNKNOWN')) endSession(session)
-          else signal?.throwIfAborted()
-          throw error
-        })
+        const answer = await propose({ what, session: number, subject, epoch, object, keepers }, deadline.signal).catch(
+          (error: unknown) => {
+            if (isDwcpError(error, 'ERR_OWNERSHIP_OUTCOME_UNKNOWN')) endSession(session)
+            else signal?.throwIfAborted()
+            throw error
+          },
+        )
         if (answer.outcome !== 'old session') return answer
         endSession(session)
       }
@@ -74,6 +98,12 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
     ping: (signal) => log.read(encodeQuery(''), { signal }),
   }
 }
+
+const notUpgraded = (): DwcpError =>
+  new DwcpError(
+    'ERR_OWNERSHIP_REFUSED',
+    'the first durable workload of a group needs all members up, with software that knows durable workloads: start, upgrade or remove the others',
+  )
 
 export const refused = (cause: unknown): DwcpError =>
   new DwcpError('ERR_OWNERSHIP_REFUSED', 'the group could not be asked; nothing has changed', { cause, retryable: true })

@@ -1,5 +1,5 @@
 import { LinkedAbort } from '@dwcp/base'
-import type { Clock, WorkloadId } from '@dwcp/interface'
+import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Answer } from './ownership-command.js'
 import type { OwnershipRecord } from './record.js'
 import type { WorkloadCommand } from './rules.js'
@@ -9,6 +9,7 @@ export type StoreCommand = WorkloadCommand['what'] | 'bury'
 export interface CommandOptions {
   readonly epoch?: number
   readonly object?: string
+  readonly keepers?: readonly NodeId[]
   readonly signal?: AbortSignal | undefined
 }
 

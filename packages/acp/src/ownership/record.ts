@@ -8,22 +8,44 @@ export interface OwnershipRecord extends Grant {
 }
 
 const NOBODY = ''
+/** Bits of the byte that says which optional fields follow. */
+const [HAS_ENDED, HAS_KEEPERS] = [1, 2] as const
+export const MAX_KEEPERS = 16
 
-export function writeRecord(to: ByteWriter, { active, ended, epoch, givenBy, owner, workload }: OwnershipRecord): void {
+export function writeRecord(to: ByteWriter, { active, ended, epoch, givenBy, keepers, owner, workload }: OwnershipRecord): void {
   to.text16(workload).u64(epoch).text16(owner).flag(active)
-  to.text16(givenBy ?? NOBODY).flag(ended !== undefined)
+  to.text16(givenBy ?? NOBODY).u8((ended === undefined ? 0 : HAS_ENDED) | (keepers === undefined ? 0 : HAS_KEEPERS))
   if (ended !== undefined) to.text16(ended)
+  if (keepers !== undefined) writeKeepers(to, keepers)
 }
+
+export function writeKeepers(to: ByteWriter, keepers: readonly NodeId[]): void {
+  to.u8(keepers.length)
+  for (const keeper of keepers) to.text16(keeper)
+}
+
+export function readKeepers(from: ByteReader): readonly NodeId[] {
+  const length = from.u8()
+  if (length > MAX_KEEPERS) throw from.error(`${length} keepers are too many`)
+  return Array.from({ length }, () => from.text16())
+}
+
+/** Puts the owner first. If that makes them too many, the last one is left out, which is always safe. */
+export const keepersWith = (owner: NodeId, keepers: readonly NodeId[]): readonly NodeId[] =>
+  [...new Set([owner, ...keepers])].slice(0, MAX_KEEPERS)
 
 /** @throws `ERR_ACP_MALFORMED` */
 export function readRecord(from: ByteReader): OwnershipRecord {
   const [workload, epoch, owner, active, givenBy] = [from.text16(), from.u64(), from.text16(), from.flag(), from.text16()]
-  const ended = from.flag() ? { ended: from.text16() } : {}
-  return { workload, epoch, owner, active, ...(givenBy === NOBODY ? {} : { givenBy }), ...ended }
+  const fields = from.u8()
+  if (fields > (HAS_ENDED | HAS_KEEPERS)) throw from.error('a record has unknown fields')
+  const ended = fields & HAS_ENDED ? { ended: from.text16() } : {}
+  const keepers = fields & HAS_KEEPERS ? { keepers: readKeepers(from) } : {}
+  return { workload, epoch, owner, active, ...(givenBy === NOBODY ? {} : { givenBy }), ...ended, ...keepers }
 }
 
-export function grantOf({ active, ended, epoch, owner, workload }: OwnershipRecord): Grant {
-  return { workload, epoch, owner, active, ...(ended === undefined ? {} : { ended }) }
+export function grantOf({ active, ended, epoch, keepers, owner, workload }: OwnershipRecord): Grant {
+  return { workload, epoch, owner, active, ...(ended === undefined ? {} : { ended }), ...(keepers && { keepers }) }
 }
 
 export function describe(record: OwnershipRecord | undefined): string {

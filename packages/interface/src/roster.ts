@@ -20,8 +20,13 @@ export interface Roster {
 
 /** Signs in this node's name, and verifies what other nodes have signed, whoever has relayed it. Nodes without TLS have none. */
 export interface Signer {
-  /** A signature is opaque and has at most 4 KiB, since it may contain the signer's certificate. */
-  sign(domain: SigningDomain, message: Uint8Array): Promise<Uint8Array>
+  /**
+   * A signature is opaque and has at most 4 KiB, since it may contain the signer's certificate. One that `isLasting` can still be checked
+   * after this node has left the fleet.
+   */
+  sign(domain: SigningDomain, message: Uint8Array, options?: { readonly isLasting?: boolean }): Promise<Uint8Array>
   /** A signature fails too if its signer is not admitted here yet, was revoked, or has replaced its key since. */
   verify(items: readonly SignedItem[]): Promise<readonly boolean[]>
+  /** Whether a lasting signature was made with a key that was once the signer's, even if that is revoked or expired now. */
+  verifyFormer?(item: SignedItem): Promise<boolean>
 }

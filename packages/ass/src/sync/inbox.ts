@@ -24,7 +24,7 @@ export class Inbox {
   readonly #replica: SyncedReplica
   readonly #authors: Budget
   /**
-   * Authors and records of former members whose endorsement does not verify here, for example after a revocation. Nothing waits for
+   * Authors and records of former members whose endorsement does not verify here, as under a retired authority. Nothing waits for
    * them. They are noted with the peer that sent them, so that a liar cannot keep this node from getting a record from others.
    */
   readonly #unverifiable = new Set<string>()
@@ -62,7 +62,8 @@ export class Inbox {
     }
     if (unendorsed.length === 0) return apply()
     host.verify(
-      unendorsed.map(({ item }) => item),
+      // A member signs its data anew with its present key. A node that has left cannot, so others hand on what it wrote.
+      unendorsed.map(({ item }) => ({ ...item, acceptsFormerKey: item.signer !== peer && !view.isPresent(item.signer) })),
       (results) => {
         for (const [at, { item, bytes, parcel }] of unendorsed.entries()) {
           if (results[at] === true) this.#replica.receive(bytes, true)

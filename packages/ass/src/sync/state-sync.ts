@@ -16,7 +16,7 @@ import { ENDORSEMENT_DOMAIN } from '../batch/author.js'
 import type { Replica } from '../replica/replica.js'
 import { SyncChannel } from './sync-channel.js'
 import { SyncCore } from './sync-core.js'
-import type { SyncHost } from './sync-host.js'
+import type { Endorsement, SyncHost } from './sync-host.js'
 import { SYNC_DEFAULTS, type SyncStats, type SyncTuning } from './tuning.js'
 
 export interface StateSyncOptions {
@@ -128,7 +128,7 @@ export class StateSync {
   }
 
   #host(): SyncHost {
-    const { persist, signer, onSuspicion, pushesEverything = () => false } = this.#options
+    const { persist, onSuspicion, pushesEverything = () => false } = this.#options
     const unlessClosed = <Value>(promise: Promise<Value>, then: (value: Value) => void): void =>
       void promise
         .then((value) => (this.#closed.signal.aborted ? undefined : then(value)))
@@ -142,10 +142,21 @@ export class StateSync {
           .send(peer, bytes)
           .catch((error: unknown) => this.#logger.debug({ peer, error: messageOf(error) }, 'State was not sent')),
       save: (onSaved) => unlessClosed(persist(), onSaved),
-      verify: (items, done) => unlessClosed(signer?.verify(items).catch(() => []) ?? Promise.resolve([]), done),
+      verify: (items, done) =>
+        unlessClosed(
+          this.#verify(items).catch(() => []),
+          done,
+        ),
       suspect: (peer, reason) => onSuspicion?.(peer, reason),
       pushesEverything,
     }
+  }
+
+  async #verify(items: readonly Endorsement[]): Promise<boolean[]> {
+    const { signer } = this.#options
+    const results = [...((await signer?.verify(items)) ?? [])]
+    for (const [at, item] of items.entries()) results[at] ||= item.acceptsFormerKey && (await signer?.verifyFormer?.(item)) === true
+    return results
   }
 
   #readRoster(): void {
@@ -208,7 +219,8 @@ export class StateSync {
     this.#closed.signal.throwIfAborted()
     try {
       const message = needsKey ? this.#replica.unendorsed() : undefined
-      if (message !== undefined && signer !== undefined) this.#replica.endorse(await signer.sign(ENDORSEMENT_DOMAIN, message))
+      if (message !== undefined && signer !== undefined)
+        this.#replica.endorse(await signer.sign(ENDORSEMENT_DOMAIN, message, { isLasting: true }))
       const release = this.#core.stage(sign)
       await persist()
       release()
@@ -225,7 +237,8 @@ export class StateSync {
     const [first] = endorsements
     if (signer === undefined || first === undefined || (await signer.verify(endorsements)).every(Boolean)) return
     // A node that was revoked would gain nothing by it.
-    const [canSign] = await signer.verify([{ ...first, signer: transport.self, signature: await signer.sign(first.domain, first.message) }])
+    const signature = await signer.sign(first.domain, first.message, { isLasting: true })
+    const [canSign] = await signer.verify([{ ...first, signer: transport.self, signature }])
     if (canSign !== true) return
     await this.#signing.run(() => {
       this.#replica.renew()

@@ -4,6 +4,11 @@ import type { Replica } from '../replica/replica.js'
 /** The part of a replica that travels. */
 export type SyncedReplica = Pick<Replica, 'records' | 'onRecord' | 'introduction' | 'receive' | 'excluded' | 'onExcluded'>
 
+export interface Endorsement extends SignedItem {
+  /** Whether a key that has since been revoked, replaced or has expired is good enough. */
+  readonly acceptsFormerKey: boolean
+}
+
 /** Everything that the core needs of the world. A simulator passes its own. No callback may be called before its method has returned. */
 export interface SyncHost {
   readonly random: Random
@@ -12,7 +17,7 @@ export interface SyncHost {
   send(to: NodeId, bytes: Uint8Array): void
   /** Calls `onSaved` once all that the replica holds now is on disk, and never if that fails. */
   save(onSaved: () => void): void
-  verify(items: readonly SignedItem[], done: (results: readonly boolean[]) => void): void
+  verify(items: readonly Endorsement[], done: (results: readonly boolean[]) => void): void
   suspect(peer: NodeId, reason: string): void
   pushesEverything(): boolean
 }

@@ -33,6 +33,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
       signer: {
         sign: async (_, message) => endorsementOf(keys.get(id) ?? id, message),
         verify: async (items) => items.map((item) => isEndorsed({ ...item, signer: keys.get(item.signer) ?? item.signer })),
+        verifyFormer: async (item) => item.signer === 'retired' && isEndorsed(item),
       },
       async persist() {
         if (!disk.isFull) return
@@ -98,7 +99,7 @@ test('a wait for an unreachable member ends by its signal, when the member is go
   await expect(Promise.all([a.sync.catchUp(['b']), a.sync.close()])).rejects.toMatchObject({ code: 'ERR_ASS_CLOSED' })
 })
 
-test('a node signs its data anew after its key was replaced, and catching up does not wait for that of a revoked node', async () => {
+test('a node signs its data anew after its key was replaced, and catching up does not wait for what cannot be verified', async () => {
   const { start, keys, declare } = openFleet({ antiEntropyMs: 20 })
   const [a, revoked] = [start('a'), start('revoked')]
   a.replica.set(SPACE, 'a', 1)
@@ -110,6 +111,23 @@ test('a node signs its data anew after its key was replaced, and catching up doe
   const late = start('late')
   await late.sync.catchUp(['a'])
   expect([late.has('a'), late.has('revoked')]).toEqual([true, false])
+})
+
+test('a revoked node cannot hand in a new author itself, while members hand on what it wrote before', async () => {
+  const { start, keys, declare } = openFleet({ antiEntropyMs: 3_600_000 })
+  const [a, retired] = [start('a'), start('retired')]
+  retired.replica.set(SPACE, 'old', 1)
+  await retired.sync.flush()
+  retired.replica.renew()
+  retired.replica.endorse(endorsementOf('retired', retired.replica.unendorsed() as Uint8Array))
+  keys.set('retired', 'none')
+  declare('retired', 'gone')
+  retired.replica.set(SPACE, 'new', 2)
+  await retired.sync.flush({ copies: 0 })
+  await a.sync.catchUp(['retired'])
+  const late = start('late')
+  await late.sync.catchUp(['a'])
+  expect([a, late].map(({ replica }) => replica.keys(SPACE))).toEqual([['old'], ['old']])
 })
 
 test('deletion marks disappear by themselves', async () => {

@@ -49,10 +49,10 @@ class CertificateSigner implements Signer {
     this.#clock = clock
   }
 
-  async sign(domain: SigningDomain, message: Uint8Array): Promise<Uint8Array> {
+  async sign(domain: SigningDomain, message: Uint8Array, { isLasting = false } = {}): Promise<Uint8Array> {
     const { privateKey, chain } = this.#keys()
     const signature = await promisify(sign)(digestFor(privateKey), inDomain(domain, message), privateKey)
-    if (this.#store) return signature
+    if (this.#store && !isLasting) return signature
     const writer = new ByteWriter().u16(signature.length).raw(signature)
     // A verifier has the root already.
     for (const { raw } of chain.filter((one, index) => index === 0 || one.subject !== one.issuer)) writer.u16(raw.length).raw(raw)
@@ -72,12 +72,25 @@ class CertificateSigner implements Signer {
     )
   }
 
+  async verifyFormer(item: SignedItem): Promise<boolean> {
+    try {
+      const reader = readerOf(item.signature)
+      const signature = reader.take(reader.u16())
+      return await isSignedBy(checkedChain(reader.rest(), this.#keys())[0], { ...item, signature })
+    } catch {
+      // Bytes that cannot be read are a failed signature.
+      return false
+    }
+  }
+
   async #verifyByCertificate(item: SignedItem, keys: Keys): Promise<boolean> {
     // A trust store need not list its own node.
     if (this.#store && item.signature.length === ED25519_BYTES) return isSignedBy(keys.chain[0], item)
     if (item.signature.length > SIGNATURE_BYTES_MAX) return false
     const reader = readerOf(item.signature)
     const signature = reader.take(reader.u16())
+    // With a trust store, a lasting signature holds as long as the key, however often its certificate is renewed.
+    if ((await this.#store?.verify([{ ...item, signature }]))?.[0] === true) return true
     const nowMs = this.#clock.nowMs()
     const chain = checkedChain(reader.rest(), keys, nowMs)
     const certificates = chain.slice(0, 2).map(({ raw }) => raw)
@@ -102,9 +115,10 @@ class CertificateSigner implements Signer {
 
 const knowsKeys = (trust: PeerTrust): trust is PeerTrust & Pick<TrustStore, 'verify'> => 'verify' in trust
 
-/** Reads certificates and follows them to an authority. @returns none if they do not lead to one, or are not valid now. */
-function checkedChain(bytes: Uint8Array, { authorities, checkedChains }: Keys, nowMs: number): readonly X509Certificate[] {
-  const isValid = ({ validFrom, validTo }: X509Certificate): boolean => Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo)
+/** Reads certificates and follows them to an authority. @returns none if they do not lead to one, or are not valid at `nowMs`. */
+function checkedChain(bytes: Uint8Array, { authorities, checkedChains }: Keys, nowMs?: number): readonly X509Certificate[] {
+  const isValid = ({ validFrom, validTo }: X509Certificate): boolean =>
+    nowMs === undefined || (Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo))
   const cacheKey = Buffer.from(bytes).toString('latin1')
   const known = checkedChains.get(cacheKey)
   if (known?.every(isValid)) return known

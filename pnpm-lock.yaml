@@ -148,6 +148,9 @@ importers:
         specifier: 6.2.3
         version: 6.2.3
     devDependencies:
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../packages/sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -514,6 +517,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -622,6 +628,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

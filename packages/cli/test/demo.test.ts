@@ -5,6 +5,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { runDemo } from '../src/demo/demo.ts'
 import type { DemoReport, DemoStep } from '../src/demo/demo-options.ts'
@@ -83,7 +84,7 @@ test('an abort in the middle of a migration leaves no process and no folder behi
   expect(await demoFolders()).toEqual(before)
 })
 
-test.each(['SIGINT', 'SIGTERM'] as const)(
+test.each(shareOf('signal', ['SIGINT', 'SIGTERM'] as const, 1))(
   '%s in the middle of a demo ends with 130 and leaves no process behind',
   { timeout: 60_000 },
   async (signal) => {

@@ -1,3 +1,4 @@
+import { shareOf } from '@dwcp/sim'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { NodeFleet, type NodeProcess } from './node-fleet.ts'
 import { hasMoved, hasStayed, settled } from './settled.ts'
@@ -33,18 +34,22 @@ describe.each(['source', 'target'] as const)('a disk that fails at the %s of a m
     await witness.epochs()
   })
 
-  test.each([1, 3])('from write %i on until there is room again loses nothing', { timeout: 60_000 }, async (at) => {
-    await run('w')
-    await nodes[side].call('fail', { at, count: Number.MAX_SAFE_INTEGER, code: 'ENOSPC' })
-    const over = migrate('w')
-    const isHit = (writes: readonly string[]): boolean => writes.length >= at
-    await fleet.until('a write that fails', () => nodes[side].call('writes', undefined), isHit)
-    await nodes[side].call('fail', { at: 0, count: 0, code: '' })
-    await over
-    const seen = await settled(fleet, 'w', 'a', 'b')
-    expect(hasMoved(...seen) || hasStayed(...seen), JSON.stringify(seen)).toBe(true)
-    await new Witness(fleet, ['a', 'b']).slices()
-  })
+  test.each(shareOf(`first failed write at the ${side}`, [1, 3], 1))(
+    'from write %i on until there is room again loses nothing',
+    { timeout: 60_000 },
+    async (at) => {
+      await run('w')
+      await nodes[side].call('fail', { at, count: Number.MAX_SAFE_INTEGER, code: 'ENOSPC' })
+      const over = migrate('w')
+      const isHit = (writes: readonly string[]): boolean => writes.length >= at
+      await fleet.until('a write that fails', () => nodes[side].call('writes', undefined), isHit)
+      await nodes[side].call('fail', { at: 0, count: 0, code: '' })
+      await over
+      const seen = await settled(fleet, 'w', 'a', 'b')
+      expect(hasMoved(...seen) || hasStayed(...seen), JSON.stringify(seen)).toBe(true)
+      await new Witness(fleet, ['a', 'b']).slices()
+    },
+  )
 })
 
 test('a node whose disk is full refuses to run a workload, keeps no name for it, and closes', { timeout: 60_000 }, async () => {

@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { isTurnOf } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 const run = promisify(execFile)
@@ -29,6 +30,7 @@ test('training learns what no simple rule knows, and gives the same weights for 
   }
   const [{ gaps }] = JSON.parse(await train('one'))
   expect(gaps.pba.h1.acc).toBeGreaterThan(gaps.last.h1.acc + 1)
+  if (!isTurnOf('repeated training')) return
   await train('other')
   const [one, other] = await Promise.all(['one', 'other'].map((name) => readFile(join(home, 'src', 'weights', `${name}.ts`), 'utf8')))
   expect(one).toContain('export const one: TrainedWeights = {')

@@ -15,7 +15,7 @@ export function shareOf<Value>(name: string, values: readonly Value[], count: nu
 }
 
 /** Tests that take more than half a minute together. Each run takes one of them, and a whole run all. */
-const TURNS = ['sanitizers', 'endurance'] as const
+const TURNS = ['sanitizers', 'endurance', 'repeated training'] as const
 
 /** Whether it is this run's turn to do a long test. */
 export const isTurnOf = (long: (typeof TURNS)[number]): boolean => shareOf('turns', TURNS, 1).includes(long)

@@ -1,10 +1,11 @@
 /** The signed header of a batch. See docs/wire/state.md. */
 
 import { hash, type KeyObject, sign, verify } from 'node:crypto'
-import { type ByteReader, ByteWriter } from '@dwcp/base'
+import { ByteWriter } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { readerOf } from '../crdt/reading.js'
 import { AUTHOR_BYTES, RECORD } from './author.js'
+import { readHex } from './read-hex.js'
 
 export interface Header {
   readonly author: string
@@ -28,11 +29,6 @@ export const MAX_RECORD_BYTES: number = 2 ** 20 + 2 ** 16
 export const DIGEST_BYTES = 32
 const SIGNATURE_BYTES = 64
 const [OPENS, CLOSES] = [1, 2] as const
-
-export function readHex(reader: ByteReader, lengthBytes: number): string {
-  const { buffer, byteOffset } = reader.take(lengthBytes)
-  return Buffer.from(buffer, byteOffset, lengthBytes).toString('hex')
-}
 
 export function signBatch(header: Header, body: Uint8Array, privateKey: KeyObject): Batch {
   const writer = new ByteWriter().u8(RECORD.batch).raw(Buffer.from(header.author, 'hex')).varint(header.sequence)

@@ -5,7 +5,8 @@ import type { NodeId } from '@dwcp/interface'
 import { readerOf, readList, readName } from '../crdt/reading.js'
 import { type Context, NO_CONTEXT, type Space, type Write } from '../crdt/write.js'
 import { AUTHOR_BYTES } from './author.js'
-import { type Batch, readHex } from './batch.js'
+import { type Batch } from './batch.js'
+import { readHex } from './read-hex.js'
 
 /** For earlier authors of the same node, the sequence number up to which a checkpoint replaces their batches. */
 export type Replaced = ReadonlyMap<string, number>

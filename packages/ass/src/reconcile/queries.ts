@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
-import { readHex } from '../batch/batch.js'
+import { readHex } from '../batch/read-hex.js'
 import { cellsOf, WORDS_PER_CELL } from './cells.js'
 import { ITEM_BYTES, type Item, type KeyedSet, LEAF_DEPTH, prefixAt, SKETCH_BYTES } from './keyed-set.js'
 

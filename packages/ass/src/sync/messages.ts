@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
-import { readHex } from '../batch/batch.js'
+import { readHex } from '../batch/read-hex.js'
 import { ITEM_BYTES, type Item, SEED_BYTES } from '../reconcile/keyed-set.js'
 import {
   type Answer,

@@ -8,7 +8,7 @@ const map = node.state.map('written')
 const flushed = []
 process.once('disconnect', () => process.exit())
 process.on('message', (key) => {
-  map.set(key, node.id)
+  map.set(String(key), node.id)
   void node.state.flush().then(() => flushed.push(key))
 })
 setInterval(() => {

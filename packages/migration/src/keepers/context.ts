@@ -1,0 +1,22 @@
+import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
+import type { DurableStore } from '../durable/durable-types.js'
+
+/** What {@link Keepers} needs of its node. */
+export interface KeepersOptions {
+  readonly transport: MessageTransport
+  /** This process must have had an answer from the group, so that no order of an earlier process can still take effect. */
+  readonly ownership: DurableOwnership
+  readonly store: Pick<DurableStore, 'disk' | 'find' | 'list' | 'remove'>
+  readonly clock: Clock
+  readonly logger: Logger
+  /** The members that may get a copy, the best first. */
+  readonly candidates: (workload: WorkloadId) => readonly NodeId[]
+  /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */
+  readonly isHere: (workload: WorkloadId) => boolean
+  /** Recovers the workload, calls {@link Keepers.lead} and starts it. If this rejects, another keeper takes over. */
+  readonly resume: (grant: Grant) => Promise<void>
+  /** Called when {@link Keepers.status} has changed. */
+  readonly onChange: (workload: WorkloadId) => void
+}
+
+export const HEARTBEAT_MS = 250

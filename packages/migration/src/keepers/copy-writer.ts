@@ -1,0 +1,83 @@
+import { randomInt } from 'node:crypto'
+import { messageOf, untilAborted } from '@dwcp/base'
+import type { NodeId } from '@dwcp/interface'
+import type { KeepersOptions } from './context.js'
+import { type Body, type LinkId, type Message, post, protocolError } from './messages.js'
+
+export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
+
+/** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
+export class CopyWriter {
+  readonly id: LinkId
+  readonly #options: Pick<KeepersOptions, 'store' | 'transport'>
+  readonly #owner: NodeId
+  readonly #token = randomInt(1, 2 ** 48)
+  readonly #closing = new AbortController()
+  readonly #opening: Promise<void>
+  /** The number of the last write of each kind. Since an append replaces the end of the log, a late one would delete records. */
+  readonly #sequences = { append: 0, checkpoint: 0 }
+  readonly #writing = new Map<Write['kind'], Promise<void>>()
+  #opened: Body | undefined
+
+  /** @param earlier - Resolves when no earlier link can change the disk any more. */
+  constructor(options: Pick<KeepersOptions, 'store' | 'transport'>, owner: NodeId, id: LinkId, earlier: Promise<void> | undefined) {
+    this.id = id
+    this.#options = options
+    this.#owner = owner
+    this.#opening = this.#open(earlier).catch((error: unknown) => void this.close(messageOf(error)))
+  }
+
+  receive(message: Message, isDraining: boolean): void {
+    if (message.kind === 'heartbeat') this.#reply({ kind: isDraining ? 'draining' : 'alive' })
+    else if (message.kind === 'open' && this.#opened !== undefined) this.#reply(this.#opened)
+    else if (message.kind === 'append' && message.token === this.#token && !this.#writing.has('append')) {
+      const { sequence } = message
+      const acknowledge = (): void => this.#reply({ kind: 'synced', sequence })
+      if (sequence === this.#sequences.append) acknowledge()
+      else if (sequence > this.#sequences.append) this.write(message).then(acknowledge, () => undefined)
+    }
+  }
+
+  /** Resolves when the write is synced and may be acknowledged. @param bytes - Those of a checkpoint. */
+  async write(message: Write, bytes?: AsyncIterable<Uint8Array>): Promise<void> {
+    const { signal } = this.#closing
+    const { kind, sequence, token } = message
+    signal.throwIfAborted()
+    if (token !== this.#token || sequence <= this.#sequences[kind] || this.#writing.has(kind))
+      throw protocolError('a write is out of order')
+    this.#sequences[kind] = sequence
+    try {
+      const disk = this.#options.store.disk(this.id.workload)
+      const written =
+        message.kind === 'append' ? disk.append(message.records) : bytes && disk.checkpoint(untilAborted(bytes, signal), signal)
+      if (written === undefined) throw protocolError('a checkpoint has no bytes')
+      this.#writing.set(kind, written)
+      await written
+    } catch (error) {
+      // The owner repeats a refused checkpoint as a whole one, over the same link.
+      if (kind === 'append') void this.close(messageOf(error))
+      throw error
+    } finally {
+      this.#writing.delete(kind)
+    }
+    signal.throwIfAborted()
+  }
+
+  /** Falls silent at once, and resolves when the disk no longer changes. @param reason - If there is one, the owner is told. */
+  async close(reason?: string): Promise<void> {
+    if (reason !== undefined) this.#reply({ kind: 'closed', reason })
+    this.#closing.abort(protocolError('the link to this keeper is closed'))
+    await Promise.allSettled([this.#opening, ...this.#writing.values()])
+  }
+
+  async #open(earlier: Promise<void> | undefined): Promise<void> {
+    await earlier
+    const stored = await this.#options.store.find(this.id.workload)
+    this.#opened = { kind: 'opened', token: this.#token, content: stored?.content }
+    this.#reply(this.#opened)
+  }
+
+  #reply(body: Body): void {
+    if (!this.#closing.signal.aborted) post(this.#options.transport, this.#owner, this.id, body)
+  }
+}

@@ -1,0 +1,93 @@
+// The messages between the owner of a durable workload and its keepers: docs/wire/keepers.md.
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import { DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { DiskContent, LogRecord } from '../durable/state-disk.js'
+
+/** Names one attempt of an owner to write to a keeper. Messages that belong to none have link 0. */
+export interface LinkId {
+  readonly workload: WorkloadId
+  readonly epoch: number
+  readonly link: number
+}
+
+/** The keeper draws the `token` for each link, so that a late write cannot reach a later process of that keeper. */
+export type Body =
+  | { readonly kind: 'open' | 'heartbeat' | 'resign' | 'alive' | 'draining' }
+  | { readonly kind: 'append'; readonly token: number; readonly sequence: number; readonly records: readonly LogRecord[] }
+  | { readonly kind: 'checkpoint'; readonly token: number; readonly sequence: number }
+  | { readonly kind: 'opened'; readonly token: number; readonly content: DiskContent | undefined }
+  | { readonly kind: 'synced'; readonly sequence: number }
+  | { readonly kind: 'closed'; readonly reason: string }
+
+export type Message = LinkId & Body
+
+export const CHANNEL = 'dwcp.keepers.1'
+/** The longest frame of an object. A record must fit into one. */
+export const MAX_FRAME_BYTES: number = 64 * 2 ** 20
+const MAX_ITEMS = 2 ** 17
+const REASON_CHARACTERS = 512
+const KINDS = ['open', 'heartbeat', 'resign', 'append', 'checkpoint', 'opened', 'alive', 'draining', 'synced', 'closed'] as const
+
+export const protocolError = (reason: string): DwcpError => new DwcpError('ERR_MIGRATION_PROTOCOL', reason)
+
+/** Sends a short message ahead of all bulk data. */
+export function post(transport: MessageTransport, to: NodeId, id: LinkId, body: Body): void {
+  transport.send(to, CHANNEL, encodeMessage(id, body), { class: 'consensus' })
+}
+
+export function encodeMessage({ epoch, link, workload }: LinkId, body: Body): Uint8Array {
+  const to = new ByteWriter().u8(KINDS.indexOf(body.kind)).text16(workload).varint(epoch).varint(link)
+  if ('token' in body) to.varint(body.token)
+  if ('sequence' in body) to.varint(body.sequence)
+  if (body.kind === 'closed') to.text16(body.reason.slice(0, REASON_CHARACTERS))
+  if (body.kind === 'append') {
+    to.varint(body.records.length)
+    for (const { data, index, term } of body.records) to.varint(index).varint(term).varint(data.length).raw(data)
+  }
+  if (body.kind === 'opened') {
+    to.flag(body.content !== undefined)
+    if (body.content !== undefined) writeContent(to, body.content)
+  }
+  return to.finish()
+}
+
+/** Returns undefined for bytes that are no message. Records are views of `bytes`. */
+export function decodeMessage(bytes: Uint8Array): Message | undefined {
+  const from = new ByteReader(bytes, protocolError)
+  try {
+    const kind = KINDS[from.u8()]
+    const message = kind && { workload: from.text16(), epoch: from.varint(), link: from.varint(), ...readBody(from, kind) }
+    return from.isAtEnd ? message : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function readBody(from: ByteReader, kind: Body['kind']): Body {
+  if (kind === 'append') {
+    const readRecord = (): LogRecord => ({ index: from.varint(), term: from.varint(), data: from.take(from.varint()) })
+    return { kind, token: from.varint(), sequence: from.varint(), records: readList(from, readRecord) }
+  }
+  if (kind === 'synced') return { kind, sequence: from.varint() }
+  if (kind === 'checkpoint') return { kind, token: from.varint(), sequence: from.varint() }
+  if (kind === 'opened') return { kind, token: from.varint(), content: from.flag() ? readContent(from) : undefined }
+  return kind === 'closed' ? { kind, reason: from.text16() } : { kind }
+}
+
+function writeContent(to: ByteWriter, { checkpointDigest, checkpointIndex, ends, life }: DiskContent): void {
+  to.text16(life).varint(checkpointIndex).text16(checkpointDigest).varint(ends.length)
+  for (const { index, term } of ends) to.varint(index).varint(term)
+}
+
+const readContent = (from: ByteReader): DiskContent => ({
+  life: from.text16(),
+  checkpointIndex: from.varint(),
+  checkpointDigest: from.text16(),
+  ends: readList(from, () => ({ index: from.varint(), term: from.varint() })),
+})
+
+function readList<Item>(from: ByteReader, readItem: () => Item): Item[] {
+  const length = from.varint()
+  if (length > Math.min(MAX_ITEMS, from.leftBytes)) throw from.error(`a list of ${length} items is too long`)
+  return Array.from({ length }, readItem)
+}

@@ -1,0 +1,220 @@
+import { Deferred, messageOf, onAbort } from '@dwcp/base'
+import type { Grant, NodeId } from '@dwcp/interface'
+import type { DurableWorkload } from '../durable/durable-types.js'
+import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { type Message, post } from './messages.js'
+import { RemoteDisk } from './remote-disk.js'
+
+const KEEPER_SILENCE_MS = 1_000
+const LONGEST_RETRY_MS = 8_000
+/** How long the owner's disk may be full before a keeper is asked to take over. */
+const DISK_FULL_MS = 2_000
+/** The group records 16 keepers at most, and the owner is one. */
+const MAX_REPLICAS = 15
+
+interface Link {
+  readonly disk: RemoteDisk
+  /** Whether the keeper has everything that was answered, and further answers wait for it. */
+  isReady: boolean
+}
+
+/**
+ * Chooses, adds and drops the keepers of a workload that this node owns, for one epoch.
+ *
+ * Answers wait for every node that the group may take for a keeper: a node is named to the group only after answers have begun to wait for
+ * it, and they stop waiting only after the group has confirmed a list without it.
+ */
+export class Replication {
+  readonly #options: KeepersOptions
+  readonly #workload: DurableWorkload
+  readonly #grant: Grant
+  readonly #links = new Map<NodeId, Link>()
+  /** The nodes whose last link has failed, and that have not caught up since. */
+  readonly #failures = new Map<NodeId, { readonly count: number; readonly retryAtMs: number }>()
+  readonly #copied = new Deferred()
+  /** The other keepers, as the group has confirmed them. */
+  #confirmed: readonly NodeId[]
+  /** Also has the nodes in orders whose outcome is unknown. */
+  #listed: Set<NodeId>
+  #order: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
+  #lastLink = 0
+  #diskFullMs = 0
+  #isClosed = false
+
+  /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
+  constructor(options: KeepersOptions, workload: DurableWorkload, grant: Grant, gone: NodeId | undefined) {
+    this.#options = options
+    this.#workload = workload
+    this.#grant = grant
+    this.#confirmed = (grant.keepers ?? []).filter((node) => node !== grant.owner)
+    this.#listed = new Set(this.#confirmed)
+    for (const node of this.#listed) workload.requireDisk(node)
+    if (gone !== undefined) this.#noteFailure(gone)
+    this.#holdIfFewer()
+    this.#reconcile()
+  }
+
+  /** The keepers that are not known to have failed, and how many there should be. Both include this node. */
+  get status(): { readonly keepers: readonly NodeId[]; readonly wanted: number } {
+    return { keepers: [this.#grant.owner, ...this.#confirmed.filter((node) => !this.#failures.has(node))], wanted: this.#replicas + 1 }
+  }
+
+  get copied(): Promise<void> {
+    return this.#copied.promise
+  }
+
+  get #replicas(): number {
+    return Math.min(this.#workload.settings.replicas, MAX_REPLICAS)
+  }
+
+  receive(from: NodeId, message: Message): void {
+    this.#links.get(from)?.disk.receive(message)
+  }
+
+  disconnected(node: NodeId): void {
+    this.#links.get(node)?.disk.close('the connection has ended')
+  }
+
+  connected(node: NodeId): void {
+    if (this.#failures.has(node)) this.#failures.set(node, { count: 0, retryAtMs: 0 })
+  }
+
+  tick(): void {
+    const { transport } = this.#options
+    const noLink = { ...this.#grant, link: 0 }
+    for (const { disk } of [...this.#links.values()]) disk.tick(Math.max(KEEPER_SILENCE_MS, this.#workload.settings.takeOverMs / 3))
+    for (const node of this.#listed) if (!this.#links.has(node)) post(transport, node, noLink, { kind: 'heartbeat' })
+    this.#diskFullMs = this.#workload.durableStats().state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
+    if (this.#diskFullMs > DISK_FULL_MS) for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
+    if (this.#order === 'failed') this.#order = 'to repeat'
+    this.#reconcile()
+  }
+
+  /** Stops writing to the keepers. Answers go on waiting for them, which is what fences a former owner. */
+  close(): void {
+    this.#isClosed = true
+    for (const { disk } of [...this.#links.values()]) disk.close('this node no longer runs the workload')
+    this.#copied.resolve()
+  }
+
+  #reconcile(): void {
+    if (this.#isClosed) return
+    // A keeper is tried again as long as it is listed, because it cannot be dropped while the group has no majority.
+    for (const node of this.#listed) if (this.#mayConnect(node)) void this.#connect(node)
+    const hasHope = this.#recruit()
+    if (!hasHope || this.#order === 'failed' || this.#confirmed.length >= this.#replicas) this.#copied.resolve()
+    if (this.#order === 'pending' || this.#order === 'failed') return
+    const chosen = this.#choose(hasHope)
+    if (this.#order === 'to repeat' || chosen.length !== this.#listed.size || chosen.some((node) => !this.#listed.has(node)))
+      void this.#keep(chosen)
+    else if (chosen.filter((node) => this.#isSound(node)).length >= this.#replicas)
+      for (const node of [...this.#links.keys()]) if (!this.#listed.has(node)) this.#drop(node)
+  }
+
+  /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
+  #recruit(): boolean {
+    const useful = [...this.#links].filter(([node, { disk }]) => !disk.isDraining && !(this.#listed.has(node) && this.#failures.has(node)))
+    if (useful.length >= this.#replicas) return true
+    const failuresOf = (node: NodeId): number => this.#failures.get(node)?.count ?? 0
+    const candidates = this.#options
+      .candidates(this.#grant.workload)
+      .filter((node) => node !== this.#grant.owner && !this.#listed.has(node))
+    const free = candidates.filter((node) => this.#mayConnect(node)).toSorted((one, other) => failuresOf(one) - failuresOf(other))
+    for (const node of free.slice(0, this.#replicas - useful.length)) void this.#connect(node)
+    // The first attempt may fail only because the other node is still loading this code.
+    return this.#order === 'pending' || candidates.some((node) => failuresOf(node) < 2)
+  }
+
+  /** The nodes that should be the other keepers now. */
+  #choose(hasHope: boolean): readonly NodeId[] {
+    const sound = [...new Set([...this.#listed, ...this.#links.keys()])].filter((node) => this.#isSound(node))
+    if (sound.length >= this.#replicas) return sound.slice(0, this.#replicas)
+    // While answers wait, a failed keeper still has all of them, so it keeps its right to take over.
+    const stays = (node: NodeId): boolean =>
+      this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (hasHope || !this.#links.get(node)?.disk.isDraining))
+    return [...new Set([...sound, ...[...this.#listed].filter(stays)])].slice(0, MAX_REPLICAS)
+  }
+
+  async #keep(chosen: readonly NodeId[]): Promise<void> {
+    const { logger, onChange, ownership } = this.#options
+    const { owner, workload } = this.#grant
+    this.#order = 'pending'
+    for (const node of chosen) this.#listed.add(node)
+    try {
+      await ownership.keep(this.#grant, [owner, ...chosen])
+    } catch (error) {
+      this.#order = 'failed'
+      if (!this.#isClosed) logger.warn({ workload, error }, 'the group has not confirmed the keepers of the workload; trying again')
+      return
+    }
+    if (this.#isClosed) return
+    const dropped = [...this.#listed].filter((node) => !chosen.includes(node))
+    this.#order = 'confirmed'
+    this.#confirmed = chosen
+    this.#listed = new Set(chosen)
+    this.#holdIfFewer()
+    for (const node of dropped) this.#drop(node)
+    logger.info({ workload, ...this.status }, 'the keepers of the workload have changed')
+    onChange(workload)
+    this.#reconcile()
+  }
+
+  async #connect(node: NodeId): Promise<void> {
+    const disk = new RemoteDisk(this.#options, node, { ...this.#grant, link: ++this.#lastLink })
+    const link = { disk, isReady: false }
+    const onError = (error: unknown): void => disk.close(messageOf(error))
+    this.#links.set(node, link)
+    onAbort(disk.closed, () => this.#lose(node, link))
+    try {
+      const content = await disk.open()
+      disk.closed.throwIfAborted()
+      await this.#workload.addDisk(node, disk, { content, onError })
+      disk.closed.throwIfAborted()
+    } catch (error) {
+      return onError(error)
+    }
+    link.isReady = true
+    if (this.#failures.delete(node) && this.#listed.has(node)) this.#options.onChange(this.#grant.workload)
+    this.#reconcile()
+  }
+
+  #lose(node: NodeId, link: Link): void {
+    if (this.#links.get(node) !== link) return
+    const { logger, onChange } = this.#options
+    const { workload } = this.#grant
+    this.#links.delete(node)
+    if (!this.#listed.has(node)) this.#workload.removeDisk(node)
+    if (this.#isClosed) return
+    const isNews = !this.#failures.has(node)
+    this.#noteFailure(node)
+    if (isNews) logger.warn({ workload, node, error: link.disk.closed.reason }, 'a copy of the workload cannot be written')
+    if (isNews && this.#listed.has(node)) onChange(workload)
+    this.#reconcile()
+  }
+
+  #drop(node: NodeId): void {
+    const link = this.#links.get(node)
+    this.#links.delete(node)
+    this.#workload.removeDisk(node)
+    link?.disk.close('its copy is not needed')
+  }
+
+  #noteFailure(node: NodeId): void {
+    const count = this.#failures.get(node)?.count ?? 0
+    const delayMs = Math.min(HEARTBEAT_MS * 2 ** count, this.#listed.has(node) ? KEEPER_SILENCE_MS : LONGEST_RETRY_MS)
+    this.#failures.set(node, { count: count + 1, retryAtMs: this.#options.clock.monotonicMs() + delayMs })
+  }
+
+  #mayConnect(node: NodeId): boolean {
+    return !this.#links.has(node) && (this.#failures.get(node)?.retryAtMs ?? 0) <= this.#options.clock.monotonicMs()
+  }
+
+  #isSound(node: NodeId): boolean {
+    const link = this.#links.get(node)
+    return link?.isReady === true && !link.disk.isDraining
+  }
+
+  #holdIfFewer(): void {
+    if (this.#workload.settings.whenFewer === 'wait') this.#workload.holdAnswers(this.#confirmed.length < this.#replicas)
+  }
+}

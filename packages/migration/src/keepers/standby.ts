@@ -1,0 +1,236 @@
+import { sleep, unlessAborted } from '@dwcp/base'
+import { type Grant, type NodeId } from '@dwcp/interface'
+import type { StoredWorkload } from '../durable/durable-types.js'
+import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { CopyWriter, type Write } from './copy-writer.js'
+import { type Message, post, protocolError } from './messages.js'
+
+/** After its connection has ended, an owner that lives has this long to send another heartbeat. */
+const DISCONNECTED_MS = 300
+/** Each keeper tries this much later than the one before it. */
+const STAGGER_MS = 1_000
+/** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. */
+const CALM_MS = 10_000
+const FIRST_RETRY_MS = 2_000
+const LONGEST_RETRY_MS = 60_000
+/** How long a copy that is not needed stays after the owner's last message. */
+const SPARE_COPY_MS = 10_000
+
+export interface NodeState {
+  readonly closing: AbortSignal
+  isDraining: boolean
+}
+
+/** This node's copy of one workload. It lets the owner write to it, takes the workload over when the owner is gone, and deletes it. */
+export class Standby {
+  /** The node from which this one is taking over. */
+  formerOwner: NodeId | undefined
+  /** Whether there is neither a copy nor a reason to expect one. */
+  isGone = false
+  readonly #options: KeepersOptions
+  readonly #node: NodeState
+  #grant: Grant
+  #writer: CopyWriter | undefined
+  #isBusy = false
+  /** While this is set, no link is opened. */
+  #isSilent = false
+  #heardMs: number
+  #disconnectedMs = Number.POSITIVE_INFINITY
+  #resignedMs = Number.POSITIVE_INFINITY
+  #calmUntilMs = 0
+  #retryAtMs = 0
+  #retryMs = FIRST_RETRY_MS
+  /** What this process has done with the workload in the present epoch. */
+  #role: 'none' | 'runs' | 'failed' = 'none'
+
+  constructor(options: KeepersOptions, node: NodeState, grant: Grant) {
+    this.#options = options
+    this.#node = node
+    this.#grant = grant
+    this.#heardMs = this.#nowMs
+  }
+
+  get keepsForOther(): boolean {
+    return this.#isKeeper && !this.#isOwner
+  }
+
+  get #nowMs(): number {
+    return this.#options.clock.monotonicMs()
+  }
+
+  get #isOwner(): boolean {
+    return this.#grant.ended === undefined && this.#grant.owner === this.#options.transport.self
+  }
+
+  get #isKeeper(): boolean {
+    return this.#grant.ended === undefined && this.#grant.keepers?.includes(this.#options.transport.self) === true
+  }
+
+  update(grant: Grant): void {
+    if (grant.epoch < this.#grant.epoch) return
+    if (grant.epoch > this.#grant.epoch || grant.ended !== undefined) {
+      void this.#writer?.close()
+      if (this.#role === 'runs' && grant.active && grant.ended === undefined) this.#calmUntilMs = this.#nowMs + CALM_MS
+      this.#role = 'none'
+      this.#resignedMs = Number.POSITIVE_INFINITY
+      this.#hear()
+    }
+    this.#grant = grant
+    this.isGone = false
+  }
+
+  /** Notes that the workload runs here. If it stops without a failure, this node has stopped it on purpose. */
+  started(epoch: number): void {
+    if (epoch === this.#grant.epoch) this.#role = 'runs'
+  }
+
+  /** Leaves the workload to the other keepers. If none of them takes it, this node tries again later. */
+  failed(epoch: number, error: unknown): void {
+    this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot go on from the disk of this node')
+    this.#retryAtMs = this.#nowMs + this.#retryMs
+    this.#retryMs = Math.min(2 * this.#retryMs, LONGEST_RETRY_MS)
+    if (epoch === this.#grant.epoch) this.#role = 'failed'
+  }
+
+  receive(from: NodeId, message: Message): void {
+    const { ended, epoch, owner } = this.#grant
+    if (from !== owner || message.epoch !== epoch || ended !== undefined) return
+    if (message.kind === 'resign') {
+      this.#resignedMs = Math.min(this.#resignedMs, this.#nowMs)
+      return void this.check()
+    }
+    this.#hear()
+    const link = this.#writer?.id.epoch === epoch ? this.#writer.id.link : 0
+    if (message.link === link) this.#writer?.receive(message, this.#node.isDraining)
+    else if (message.kind === 'open' && message.link > link) this.#open(message)
+  }
+
+  async write(from: NodeId, message: Write, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    if (from !== this.#grant.owner || this.#writer === undefined) throw protocolError(`"${from}" has no link to this keeper`)
+    await this.#writer.write(message, bytes)
+  }
+
+  disconnected(node: NodeId): void {
+    if (node !== this.#grant.owner) return
+    this.#disconnectedMs = Math.min(this.#disconnectedMs, this.#nowMs)
+    // Timers may fire a millisecond early.
+    this.#options.clock.after(DISCONNECTED_MS + 2, () => void this.check())
+  }
+
+  /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
+  announce(): void {
+    const { keepers = [], owner, workload } = this.#grant
+    const isLeaving = this.#role === 'failed' || this.#node.closing.aborted
+    if (!this.#isOwner || !(isLeaving || this.#isSilent || this.#role === 'runs' || this.#options.isHere(workload))) return
+    for (const node of keepers)
+      if (node !== owner) post(this.#options.transport, node, { ...this.#grant, link: 0 }, { kind: isLeaving ? 'resign' : 'heartbeat' })
+  }
+
+  /** Takes the workload over, or deletes the copy, if it is time for that. */
+  async check(): Promise<void> {
+    const { logger, ownership, store } = this.#options
+    const { workload } = this.#grant
+    if (this.#isBusy || !this.#isUnattended()) return
+    this.#isBusy = true
+    try {
+      const stored = await store.find(workload)
+      if (!this.#isDue(stored)) return
+      // This node may only lag behind. And without a majority, its silence would stop an owner that nobody can replace.
+      const grant = await ownership.current(workload)
+      if (grant !== undefined) this.update(grant)
+      if (!this.#isUnattended() || !this.#isDue(stored)) return
+      this.#isSilent = true
+      await (this.#isKeeper ? this.#takeOver(this.#grant) : this.#delete())
+    } catch (error) {
+      if (!this.#node.closing.aborted) logger.warn({ workload, error }, 'the fate of a copy could not be settled; trying again')
+    } finally {
+      this.#isSilent = false
+      this.#isBusy = false
+    }
+  }
+
+  async close(): Promise<void> {
+    this.announce()
+    await this.#writer?.close('it is closing')
+  }
+
+  #hear(): void {
+    this.#heardMs = this.#nowMs
+    this.#disconnectedMs = Number.POSITIVE_INFINITY
+  }
+
+  #open(message: Message): void {
+    const { isHere, transport } = this.#options
+    const { owner, workload } = this.#grant
+    if (this.#isSilent || isHere(workload)) return
+    if (this.#node.isDraining && !this.#isKeeper) return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
+    this.isGone = false
+    this.#writer = new CopyWriter(this.#options, owner, message, this.#writer?.close())
+  }
+
+  #isUnattended(): boolean {
+    if (this.#node.closing.aborted || this.#role === 'runs' || this.#options.isHere(this.#grant.workload)) return false
+    if (this.#isOwner || this.#grant.ended !== undefined) return true
+    return this.#nowMs >= Math.min(this.#heardMs + 2 * HEARTBEAT_MS, this.#disconnectedMs, this.#resignedMs)
+  }
+
+  #isDue(stored: StoredWorkload | undefined): boolean {
+    const { ended, keepers = [], owner } = this.#grant
+    const { replicas = 0, takeOverMs = 0 } = stored?.settings ?? {}
+    if (ended !== undefined) return true
+    // While keepers are missing, this node may become one again, and then needs only what is new.
+    if (!this.#isKeeper) return keepers.length > replicas && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
+    if (this.#nowMs < this.#retryAtMs) return false
+    if (this.#isOwner) return true
+    const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
+    const silentAtMs = Math.max(this.#heardMs + takeOverMs, this.#calmUntilMs)
+    return this.#nowMs >= Math.min(silentAtMs, this.#disconnectedMs + DISCONNECTED_MS, this.#resignedMs) + rank * STAGGER_MS
+  }
+
+  async #takeOver(former: Grant): Promise<void> {
+    const { logger, ownership, resume, store, transport } = this.#options
+    const { active, epoch, keepers = [], owner, workload } = former
+    await this.#writer?.close()
+    const stored = await store.find(workload)
+    if (stored === undefined && !active && keepers.length === 1 && this.#isOwner)
+      return ownership.end(former, 'lost: the process that created it ended before it had stored it')
+    // The last keeper tries a damaged copy all the same, so that its node can report what is wrong.
+    if (stored?.content === undefined && keepers.length > 1) return this.failed(epoch, new Error('its copy is missing or damaged'))
+    const grant = await this.#succeed(former)
+    if (grant === undefined || this.#node.closing.aborted) return
+    this.formerOwner = owner === transport.self ? undefined : owner
+    if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'this node takes the workload over')
+    try {
+      await resume(grant)
+      this.#retryMs = FIRST_RETRY_MS
+    } catch (error) {
+      if (!this.#node.closing.aborted) this.failed(grant.epoch, error)
+    } finally {
+      this.formerOwner = undefined
+    }
+  }
+
+  /** Settles only when the order can no longer take effect. If it did so unconfirmed, the next check goes on as after a restart. */
+  async #succeed({ epoch, workload }: Grant): Promise<Grant | undefined> {
+    const { clock, ownership } = this.#options
+    const { closing } = this.#node
+    const won = await ownership.succeed(workload, epoch).catch(() => undefined)
+    // This repeats until the group answers, or this node closes.
+    for (;;) {
+      try {
+        this.update(won ?? (await unlessAborted(closing, ownership.current(workload))) ?? this.#grant)
+        return won
+      } catch {
+        await sleep(clock, HEARTBEAT_MS, closing)
+      }
+    }
+  }
+
+  async #delete(): Promise<void> {
+    const grant = this.#grant
+    await this.#writer?.close()
+    if (grant !== this.#grant || this.#options.isHere(grant.workload)) return
+    await this.#options.store.remove(grant.workload)
+    this.isGone = grant === this.#grant
+  }
+}

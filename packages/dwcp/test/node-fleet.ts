@@ -42,7 +42,7 @@ interface Calls {
     readonly gives: readonly WorkloadStatus[]
   }
   readonly run: {
-    readonly takes: { readonly workload: string; readonly program: string; readonly seed: number }
+    readonly takes: { readonly workload: string; readonly program: string; readonly seed: number; readonly durable?: true | object }
     readonly gives: WorkloadStatus
   }
   readonly migrate: {
@@ -51,6 +51,7 @@ interface Calls {
   }
   readonly workloads: { readonly takes: undefined; readonly gives: readonly WorkloadStatus[] }
   readonly end: { readonly takes: { readonly workload: string }; readonly gives: undefined }
+  readonly upgrade: { readonly takes: { readonly workload: string; readonly program: string }; readonly gives: undefined }
   /** The leader of the group, as far as this node knows. */
   readonly leader: { readonly takes: undefined; readonly gives: string | undefined }
   readonly lead: { readonly takes: { readonly to: string }; readonly gives: undefined }

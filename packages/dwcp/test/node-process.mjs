@@ -44,8 +44,8 @@ const calls = {
     if (closeOnTerm) process.once('SIGTERM', () => void leave())
     return node.workloads()
   },
-  async run({ workload, program, seed }) {
-    return node.run(await loadWorkload(program), { id: workload, seed })
+  async run({ workload, program, ...options }) {
+    return node.run(await loadWorkload(program), { id: workload, ...options })
   },
   async migrate({ workload, to, blow }) {
     const startedMs = performance.now()
@@ -74,6 +74,7 @@ const calls = {
   },
   workloads: async () => node.workloads(),
   end: async ({ workload }) => node.end(workload),
+  upgrade: async ({ workload, program }) => void (await node.upgrade(workload, await loadWorkload(program))),
   leader: async () => node.group.status().leader,
   lead: async ({ to }) => node.group.transferLeadership(to),
   endEverythingOfDeadNode: async ({ node: dead }) => node.ownership.endEverythingOfDeadNode(dead),

@@ -72,6 +72,11 @@ export class Keepers implements AsyncDisposable {
       await sleep(this.#options.clock, HEARTBEAT_MS / 5, ending.signal)
   }
 
+  /** Takes copies again after {@link Keepers.drain}. */
+  stopDraining(): void {
+    this.#node.isDraining = false
+  }
+
   /** Tells owners and keepers that this node leaves, so that none waits for its silence. Close the workloads first. */
   async close(): Promise<void> {
     if (this.#node.closing.aborted) return
@@ -141,7 +146,8 @@ export class Keepers implements AsyncDisposable {
 
   async #followWorkload(workload: DurableWorkload, { epoch, workload: id }: Grant): Promise<void> {
     const end = await workload.finished
-    if (this.#led.get(id)?.epoch !== epoch) return
+    // The last answers of a program that has finished still need the keepers.
+    if (end.kind === 'finished' || this.#led.get(id)?.epoch !== epoch) return
     this.#stopLeading(id)
     if (end.kind === 'failed') this.#standbys.get(id)?.failed(epoch, end.error)
   }

@@ -79,7 +79,7 @@ export class RemoteDisk implements StateDisk {
       this.#openTimer?.[Symbol.dispose]()
       this.#opened.resolve(message.content)
     } else if (message.kind === 'closed') this.close(message.reason)
-    else if (message.kind === 'draining') this.isDraining = true
+    else if (message.kind === 'draining' || message.kind === 'alive') this.isDraining = message.kind === 'draining'
   }
 
   /** Sends a heartbeat, and repeats an append that may have been lost. */

@@ -27,6 +27,26 @@ export function step(budget: i32): i32 {
   return MORE
 }
 
+/** Hands each entry to the next version of the program, in the form of a put. */
+export function leave(): void {
+  const keys = entries.keys()
+  for (let index = 0; index < keys.length; index++) {
+    const key = String.UTF8.encode(keys[index])
+    const value = entries.get(keys[index])
+    const put = new ArrayBuffer(3 + key.byteLength + value.byteLength)
+    const at = changetype<usize>(put)
+    store<u8>(at, 1)
+    store<u16>(at + 1, <u16>key.byteLength)
+    memory.copy(at + 3, changetype<usize>(key), key.byteLength)
+    memory.copy(at + 3 + key.byteLength, changetype<usize>(value), value.byteLength)
+    reply(at, put.byteLength)
+  }
+}
+
+export function enter(): void {
+  for (let length = nextRequest(); length != -1; length = nextRequest()) serve(requestAt(), length)
+}
+
 function serve(at: usize, length: i32): void {
   if (length < 3) return answer(NOT_UNDERSTOOD, null)
   const operation = load<u8>(at)

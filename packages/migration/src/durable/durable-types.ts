@@ -15,6 +15,8 @@ export interface DurableSettings {
   readonly replayMs: number
   /** A checkpoint is taken when the log has this many bytes. @defaultValue 64 MiB */
   readonly logBytes: number
+  /** A text of the caller, of at most 512 characters. @defaultValue '' */
+  readonly note: string
 }
 
 /** The state of a durable workload, and its counters since it was loaded on this node. */

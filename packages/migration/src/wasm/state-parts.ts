@@ -1,9 +1,9 @@
 import { invalidState } from './errors.js'
 
 /** The kinds of state that the driver sends besides pages. */
-export type OpaqueKind = 'module' | 'host' | 'since'
+export type OpaqueKind = 'module' | 'host' | 'since' | 'log'
 
-const TYPES: Readonly<Record<OpaqueKind, number>> = { module: 1, host: 2, since: 3 }
+const TYPES: Readonly<Record<OpaqueKind, number>> = { module: 1, host: 2, since: 3, log: 4 }
 const HEADER_BYTES = 9
 const PART_BYTES = 1 << 20
 

@@ -2,6 +2,7 @@ import { LinkedAbort, sleepUntilAborted } from '@dwcp/base'
 import { type ExportControl, type StateChunk, systemClock } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { changedPages } from '@dwcp/native-rdma/memory'
+import { union } from '../page-lists.js'
 import { createPageTree } from '../page-tree.js'
 import { opaqueParts } from '../state-parts.js'
 import { PAGE_BYTES } from '../worker/state-digest.js'
@@ -90,11 +91,6 @@ export async function* exportState(source: ExportSource, control: ExportControl)
     // says so. If the worker is gone, it tracks nothing any more; `finished` reports its end.
     for (const undone of [thread.call('untrack', undefined), thread.call('throttle', 0)]) undone.catch(() => undefined)
   }
-}
-
-/** Merges two ascending lists into one, with each page once. */
-function union(first: Uint32Array, second: Uint32Array): Uint32Array {
-  return Uint32Array.from(new Set([...first, ...second])).sort()
 }
 
 /** Tells the worker of a new throttle ratio within {@link STEERING_POLL_MS}, since the engine only changes a property. */

@@ -3,7 +3,7 @@ import { type Logger, silentLogger, type WorkloadDriver } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { unsupported } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { wasmLimits } from '../worker/worker-limits.js'
+import { type WasmLimits, wasmLimits } from '../worker/worker-limits.js'
 import { Parking } from './parking.js'
 import type { WasmDriverOptions } from './wasm-options.js'
 import { WasmTarget } from './wasm-target.js'
@@ -69,12 +69,9 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     new WorkerThread({ workload, file: options.workerFile, logger, onInput: (input) => record?.(workload, input) })
   return {
     kind: 'wasm',
-    async run({ id, module, seed = randomBytes(6).readUIntBE(0, 6) }) {
-      if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)
-      if (module.length > limits.maxModuleBytes)
-        throw unsupported(`a module of ${module.length} bytes; ${limits.maxModuleBytes} are allowed (maxModuleBytes)`)
-      const own = module.slice()
-      const maxMemoryBytes = checkModule(own, limits.maxMemoryBytes).maximumPages * WASM_PAGE_BYTES
+    async run(run) {
+      const { id } = run
+      const { module: own, seed, maxMemoryBytes } = checkRun(run, limits)
       const thread = newThread(id)
       try {
         const setup = {
@@ -106,6 +103,19 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     close,
     [Symbol.asyncDispose]: close,
   }
+}
+
+/** Checks a program that is about to run, and copies its module. */
+export function checkRun(
+  { module, seed = randomBytes(6).readUIntBE(0, 6) }: WasmRunOptions,
+  limits: WasmLimits,
+): { readonly module: Uint8Array; readonly seed: number; readonly maxMemoryBytes: number } {
+  if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)
+  if (module.length > limits.maxModuleBytes)
+    throw unsupported(`a module of ${module.length} bytes; ${limits.maxModuleBytes} are allowed (maxModuleBytes)`)
+  const own = new Uint8Array(module)
+  const maxMemoryBytes = checkModule(own, limits.maxMemoryBytes).maximumPages * WASM_PAGE_BYTES
+  return { module: own, seed, maxMemoryBytes }
 }
 
 function parkingOf(options: WasmDriverOptions, logger: Logger): Parking | undefined {

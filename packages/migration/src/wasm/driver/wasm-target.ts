@@ -32,6 +32,11 @@ const HOST_STATE_BYTES = 4 << 20
 const REQUEST_OVERHEAD_BYTES = 1 << 10
 const MAX_DIGEST_BYTES = 256
 
+/** The length of the longest host state within these limits. */
+export function maxHostStateBytes(limits: WasmLimits): number {
+  return Math.min(HOST_STATE_BYTES + 2 * (limits.maxMailboxBytes + limits.maxClients * REQUEST_OVERHEAD_BYTES), 2 ** 32 - 1)
+}
+
 /** What has arrived of a workload so far. */
 interface ReceivedState {
   readonly manifest: WorkloadManifest
@@ -189,8 +194,7 @@ class StateReader {
     this.#received = received
     this.#tree = tree
     this.#moduleParts = new PartJoiner('module', limits.maxModuleBytes)
-    const mailboxBytes = 2 * (limits.maxMailboxBytes + limits.maxClients * REQUEST_OVERHEAD_BYTES)
-    this.#hostParts = new PartJoiner('host', Math.min(HOST_STATE_BYTES + mailboxBytes, 2 ** 32 - 1))
+    this.#hostParts = new PartJoiner('host', maxHostStateBytes(limits))
   }
 
   async take(chunk: StateChunk): Promise<void> {

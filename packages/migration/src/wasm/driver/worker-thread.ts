@@ -22,6 +22,8 @@ export interface WorkerThreadOptions {
   readonly file: string | URL | undefined
   readonly logger: Logger
   readonly onInput: (input: SliceInput) => void
+  /** The size of the thread's stack, in MiB. @defaultValue 4 */
+  readonly stackSizeMb?: number
 }
 
 /** The main thread's side of a worker. Each command is one call, which settles once even if the worker dies. */
@@ -32,6 +34,8 @@ export class WorkerThread {
   readonly #exited: Promise<void>
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
+  /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
+  onRecord: ((data: Uint8Array, busyMs: number) => void) | undefined
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
@@ -40,7 +44,11 @@ export class WorkerThread {
     this.#options = options
     this.#replies.setMaxListeners(0)
     // The worker is built code and needs none of the flags with which a process runs from source.
-    this.#worker = new Worker(options.file ?? workerFile(), { name: `dwcp ${options.workload}`, execArgv: [] })
+    this.#worker = new Worker(options.file ?? workerFile(), {
+      name: `dwcp ${options.workload}`,
+      execArgv: [],
+      resourceLimits: { stackSizeMb: options.stackSizeMb ?? 4 },
+    })
     this.ended = new Promise((resolve) => (this.#end = resolve))
     this.#exited = new Promise((resolve) => {
       this.#worker.once('exit', () => {
@@ -104,6 +112,10 @@ export class WorkerThread {
         return void this.#replies.emit(String(message.id), undefined, restoreError(message.error))
       case 'record':
         return this.#options.onInput(message.input)
+      case 'slices':
+        this.onRecord?.(message.data, message.busyMs)
+        for (const [id, payload] of message.replies) this.#replies.emit(String(id), payload)
+        return
       case 'log':
         return this.#options.logger.info({ workload: this.#options.workload }, message.text)
       case 'finished':

@@ -76,7 +76,8 @@ function checkExports(layout: ModuleLayout): void {
   checkFunction(layout, 'init', '->', false)
 }
 
-function checkFunction(layout: ModuleLayout, name: string, signature: string, required: boolean): void {
+/** @throws `ERR_MIGRATION_UNSUPPORTED` if the export has another type, or is required and missing. */
+export function checkFunction(layout: ModuleLayout, name: string, signature: string, required: boolean): void {
   const found = layout.exports.get(name)
   if (found === undefined && !required) return
   if (found?.kind !== 'function') throw unsupported(`it does not export the function ${name} (${signature})`)

@@ -36,6 +36,8 @@ export interface MailboxState {
 }
 
 const NOTHING = new Uint8Array(0)
+/** The most bytes that the numbers of a request take in a record. */
+const REQUEST_HEAD_BYTES = 16
 
 /**
  * Delivers each request once, however often it is sent and wherever the workload has moved meanwhile.
@@ -125,9 +127,14 @@ export class ClientRequests {
     return this.#arrivals.length > 0
   }
 
-  /** Makes the requests that have arrived visible to the slice that begins now. */
-  admit(): readonly WorkloadRequest[] {
-    const admitted = this.#arrivals.splice(0)
+  /** Makes the requests that have arrived visible to the slice that begins now: the first one, and more up to `maxBytes`. */
+  admit(maxBytes: number = Number.POSITIVE_INFINITY): readonly WorkloadRequest[] {
+    let bytes = 0
+    const over = this.#arrivals.findIndex(({ client, payload }) => {
+      bytes += REQUEST_HEAD_BYTES + 3 * client.length + payload.length
+      return bytes > maxBytes
+    })
+    const admitted = this.#arrivals.splice(0, over < 0 ? this.#arrivals.length : Math.max(1, over))
     this.#queue.push(...admitted)
     return admitted
   }
@@ -165,6 +172,17 @@ export class ClientRequests {
       this.#forget(oldest)
     }
     return answer
+  }
+
+  /** Removes the unanswered requests that a slice has seen, and returns them. */
+  withdraw(): readonly WorkloadRequest[] {
+    const seen = [...(this.#open === undefined ? [] : [this.#open]), ...this.#queue.splice(0)]
+    this.#open = undefined
+    for (const { client, payload } of seen) {
+      this.#waiting.delete(client)
+      this.#waitingBytes -= payload.length
+    }
+    return seen
   }
 
   state(): MailboxState {

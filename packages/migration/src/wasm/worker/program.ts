@@ -1,6 +1,6 @@
-import { messageOf } from '@dwcp/base'
+import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { unsupported, wasmError } from '../errors.js'
+import { invalidState, unsupported, wasmError } from '../errors.js'
 import { type EngineInstance, type EngineMemory, engine, instantiate } from '../module/engine-types.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter, patchModule } from '../module/module-patch.js'
@@ -43,6 +43,8 @@ export class Program {
   /** The program's clock in the last slice. */
   nowMs = 0
   wakeMs: number | undefined
+  /** How many bytes of new requests one slice is shown at most. */
+  admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
   readonly #options: ProgramOptions
   readonly #instance: EngineInstance
@@ -50,6 +52,10 @@ export class Program {
   #random: SeededRandom
   #seed: number
   #begun = false
+  /** Takes the replies during `leave`. */
+  #leaving: ByteWriter | undefined
+  /** The parts that `receive` gives during an upgrade, the next one last. */
+  #entering: Uint8Array[] | undefined
   #inputDigest: Uint8Array = new Uint8Array(INPUT_DIGEST_BYTES)
 
   constructor(module: CheckedModule, options: ProgramOptions) {
@@ -68,6 +74,10 @@ export class Program {
     this.memory = memory
   }
 
+  get inputDigest(): Uint8Array {
+    return this.#inputDigest
+  }
+
   get clientRequests(): ClientRequests {
     return this.#clientRequests
   }
@@ -80,7 +90,7 @@ export class Program {
    */
   slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = []): SliceInput {
     for (const request of replayed) this.#clientRequests.accept(request)
-    const requests = this.#clientRequests.admit()
+    const requests = this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
     const begins = !this.#begun
     const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...(begins ? { seed: this.#seed } : {}) }
     this.#inputDigest = extendInputDigest(this.#options.hash, this.#inputDigest, input)
@@ -88,11 +98,7 @@ export class Program {
     this.nowMs = nowMs
     this.wakeMs = undefined
     const status = this.#guarded(() => {
-      if (begins) {
-        this.#begun = true
-        this.#call(PATCHED_START)
-        this.#call('init')
-      }
+      this.#begin()
       return this.#call('step', budget)
     })
     if (status !== 0 && status !== 1 && status !== 2) {
@@ -104,6 +110,35 @@ export class Program {
     this.more = status === 1
     this.finished = status === 2
     return input
+  }
+
+  /** Lets the program write its state for its successor. It must not run afterwards. @throws `ERR_WORKLOAD_TRAPPED` */
+  leave(): Uint8Array {
+    const parts = new ByteWriter()
+    this.#entering = []
+    this.#guarded(() => {
+      this.#begin()
+      this.#leaving = parts
+      this.#call('leave')
+    }, 'leave')
+    return parts.finish()
+  }
+
+  /** Lets a new program take over the clock, the clients and what `leave` gave. @throws `ERR_WORKLOAD_TRAPPED` */
+  enter(former: HostState, parts: Uint8Array): void {
+    const { globals, memoryPages } = this.state(0, 1)
+    this.restore({ ...former, globals, memoryPages, begun: false, more: true })
+    const reader = new ByteReader(parts, (reason) => invalidState(reason))
+    const entering: Uint8Array[] = []
+    while (!reader.isAtEnd) entering.push(reader.take(reader.varint()))
+    this.#entering = []
+    this.#guarded(() => {
+      this.#begin()
+      this.#entering = entering.toReversed()
+      this.#call('enter')
+      if (this.#entering.length > 0) throw new Error(`it has not received ${this.#entering.length} parts of the former program's state`)
+    }, 'enter')
+    this.#entering = undefined
   }
 
   /** Grows the memory to at least `pages` pages of 64 KiB. Throws RangeError past the maximum. */
@@ -156,6 +191,13 @@ export class Program {
     this.#clientRequests = new ClientRequests(this.#options.limits, state.mailbox)
   }
 
+  #begin(): void {
+    if (this.#begun) return
+    this.#begun = true
+    this.#call(PATCHED_START)
+    this.#call('init')
+  }
+
   #imports(): Readonly<Record<string, unknown>> {
     return {
       now: () => this.nowMs,
@@ -168,7 +210,7 @@ export class Program {
         const { maxReplyBytes } = this.#options.limits
         if (lengthBytes >>> 0 > maxReplyBytes)
           throw new RangeError(`a reply of ${lengthBytes >>> 0} bytes; ${maxReplyBytes} are allowed (maxReplyBytes)`)
-        this.#answer(this.#clientRequests.reply(this.#view(pointer >>> 0, lengthBytes >>> 0).slice()))
+        this.#reply(this.#view(pointer >>> 0, lengthBytes >>> 0))
       },
       log: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
@@ -177,11 +219,24 @@ export class Program {
     }
   }
 
+  #reply(bytes: Uint8Array): void {
+    if (this.#entering === undefined) return this.#answer(this.#clientRequests.reply(bytes.slice()))
+    if (this.#leaving === undefined) return
+    const maxBytes = this.#module.maximumPages * WASM_PAGE_BYTES
+    if (this.#leaving.length + bytes.length > maxBytes) throw new RangeError(`its state has more than ${maxBytes} bytes`)
+    this.#leaving.varint(bytes.length).raw(bytes)
+  }
+
   #receive(pointer: number, capacityBytes: number): number {
-    const needed = this.#clientRequests.peek()
+    const needed = this.#entering === undefined ? this.#clientRequests.peek() : this.#entering.at(-1)?.length
     if (needed === undefined) return -1
     if (needed > capacityBytes) return -(needed + 1)
     const target = this.#view(pointer, needed)
+    const part = this.#entering?.pop()
+    if (part !== undefined) {
+      target.set(part)
+      return needed
+    }
     const received = this.#clientRequests.receive()
     if (received === undefined) return -1
     this.#answer(received.abandoned)
@@ -209,14 +264,14 @@ export class Program {
     return typeof target === 'function' ? target(...values) : undefined
   }
 
-  #guarded<Result>(run: () => Result): Result {
+  #guarded<Result>(run: () => Result, where?: string): Result {
     try {
       return run()
     } catch (cause) {
       const reason = messageOf(cause)
       throw wasmError(
         'ERR_WORKLOAD_TRAPPED',
-        `the program trapped in slice ${this.slices - 1}: ${reason}`,
+        `the program trapped in ${where ?? `slice ${this.slices - 1}`}: ${reason}`,
         { slice: this.slices - 1 },
         cause,
       )

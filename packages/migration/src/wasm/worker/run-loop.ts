@@ -29,6 +29,7 @@ export class RunLoop {
   readonly #options: RunLoopOptions
   #running = false
   #trapped = false
+  #isHeld = false
   #budget: number
   #throttleRatio = 0
   #pauseDueMs = 0
@@ -88,9 +89,16 @@ export class RunLoop {
     if (this.#running && this.#program.more) this.#runSoon()
   }
 
+  /** Runs no slices while it is held. The program's clock goes on. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld
+    this.#unschedule()
+    if (this.#running) this.#schedule()
+  }
+
   #runSlice = (): void => {
     this.#unschedule()
-    if (!this.#running) return
+    if (!this.#running || this.#isHeld) return
     const startedMs = performance.now()
     try {
       const nowMs = Math.max(this.#program.nowMs, startedMs + this.#offsetMs)

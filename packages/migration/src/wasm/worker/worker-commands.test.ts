@@ -29,6 +29,7 @@ function make(): { readonly worker: WorkerWorkload; readonly answered: Promise<r
   const worker = new WorkerWorkload(hash, {
     answered: (id, payload) => answer([id, payload]),
     recorded: ({ slice }) => slices.push(slice),
+    sliced: nothing,
     logged: nothing,
     finished: nothing,
     trapped: nothing,

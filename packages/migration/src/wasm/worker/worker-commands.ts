@@ -1,9 +1,12 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { type DirtyTracker, lendMemory, type MemoryLoan, trackDirtyPages } from '@dwcp/native-rdma/memory'
+import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { encodeHostState } from './host-state.js'
+import type { Answer } from './client-requests.js'
+import { copyOut, DirtyPages } from './dirty-pages.js'
+import { encodeHostState, type HostState } from './host-state.js'
 import { Program } from './program.js'
+import { type CheckpointBatch, type RecordedSlices, Recorder } from './recorder.js'
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
 import { PAGE_BYTES, stateDigest } from './state-digest.js'
@@ -12,6 +15,7 @@ import { type Handlers, LATER, type WorkerSetup } from './worker-protocol.js'
 export interface WorkerEvents {
   answered(id: number, payload: Uint8Array): void
   recorded(input: SliceInput): void
+  sliced(slices: RecordedSlices): void
   logged(text: string): void
   finished(): void
   trapped(error: unknown): void
@@ -25,7 +29,12 @@ export class WorkerWorkload {
   #setup: WorkerSetup | undefined
   #program: Program | undefined
   #loop: RunLoop | undefined
-  #tracker: DirtyTracker | undefined
+  #dirty: DirtyPages | undefined
+  #recorder: Recorder | undefined
+  #checkpoint: Iterator<CheckpointBatch, undefined> | undefined
+  /** The answers of the slice in progress, if they must not leave before its input. */
+  readonly #held: Answer[] = []
+  #isReplaying = false
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
 
@@ -43,15 +52,18 @@ export class WorkerWorkload {
         seed: setup.seed,
         restoring: setup.restoring,
         events: {
-          onAnswer: ({ client, sequence, payload }) => {
-            const key = requestKey(client, sequence)
-            for (const id of this.#openCalls.get(key) ?? []) this.#events.answered(id, payload)
-            this.#openCalls.delete(key)
+          onAnswer: (answer) => {
+            if (this.#recorder !== undefined) this.#recorder.answer(answer, this.#takeCalls(answer))
+            else if (setup.recording) this.#held.push(answer)
+            else this.#answer(answer)
           },
-          onLog: (text) => this.#events.logged(text),
+          onLog: (text) => {
+            if (!this.#isReplaying) this.#events.logged(text)
+          },
         },
       })
       this.#program.growTo(setup.memoryBytes / WASM_PAGE_BYTES)
+      this.#dirty = new DirtyPages(this.#program.memory, setup.dirtyTracking)
       this.#loop = this.#newLoop(this.#program, 1, 0)
     },
     write: ({ pages, bytes }) => {
@@ -74,42 +86,31 @@ export class WorkerWorkload {
       program.restore(state)
       this.#loop = this.#newLoop(program, state.budget, state.sinceMs)
     },
-    run: () => this.#require(this.#loop).start(),
+    run: () => {
+      if (this.#recorder?.mayRun !== false) this.#require(this.#loop).start()
+    },
     stop: () => {
       this.#require(this.#loop).stop()
       this.#openCalls.clear()
-      return this.#tracker === undefined ? new Uint32Array(0) : this.#collect()
+      this.#recorder?.flush()
+      return this.#collect()
     },
     track: () => {
       const { memory } = this.#require(this.#program)
-      const backend = this.#setup?.dirtyTracking
-      this.#tracker?.close()
-      this.#tracker = trackDirtyPages(() => memory.buffer, backend === undefined ? {} : { backend })
+      this.#require(this.#dirty).open('export')
       return { pages: memory.buffer.byteLength / PAGE_BYTES }
     },
     collect: () => this.#collect(),
-    copy: ({ pages, into }) => {
-      const memory = new Uint8Array(this.#require(this.#program).memory.buffer)
-      const bytes = new Uint8Array(into, 0, pages.length * PAGE_BYTES)
-      for (const [index, page] of pages.entries())
-        bytes.set(memory.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), index * PAGE_BYTES)
-      return bytes
-    },
+    copy: ({ pages, into }) => copyOut(this.#require(this.#program).memory, pages, into),
     lend: (lengthBytes) => {
       const program = this.#require(this.#program)
       program.growTo(Math.ceil(lengthBytes / WASM_PAGE_BYTES))
       this.#loan ??= lendMemory(() => program.memory.buffer, this.#require(this.#setup).limits.maxMemoryBytes)
       return this.#loan?.renew()
     },
-    untrack: () => {
-      this.#tracker?.close()
-      this.#tracker = undefined
-    },
+    untrack: () => this.#dirty?.close('export'),
     throttle: (ratio) => this.#require(this.#loop).throttle(ratio),
-    state: () => {
-      const loop = this.#require(this.#loop)
-      return encodeHostState(this.#require(this.#program).state(loop.sinceMs, loop.budget))
-    },
+    state: () => encodeHostState(this.#hostState()),
     digest: () => stateDigest(this.#require(this.#program), this.#hash),
     stats: () => {
       const program = this.#require(this.#program)
@@ -124,11 +125,12 @@ export class WorkerWorkload {
         longestSliceMs: loop.longestSliceMs,
         requestsWaiting: program.clientRequests.waiting,
         nowMs: loop.nowMs,
-        dirtyTracking: this.#tracker?.backend,
+        dirtyTracking: this.#dirty?.backend,
       }
     },
     request: (request, id) => {
       const { clientRequests, finished } = this.#require(this.#program)
+      this.#recorder?.check(request)
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
       if (known !== undefined) return known
       if (finished) throw wasmError('ERR_WORKLOAD_FINISHED', 'the program has finished and answers nothing new')
@@ -137,10 +139,62 @@ export class WorkerWorkload {
       this.#require(this.#loop).onRequest()
       return LATER
     },
+    record: (failures) => {
+      this.#recorder = new Recorder(this.#require(this.#program), {
+        hash: this.#hash,
+        dirty: this.#require(this.#dirty),
+        failures,
+        hostState: () => this.#hostState(),
+        send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
+      })
+    },
+    replay: (records) => {
+      this.#isReplaying = true
+      for (const record of records) this.#require(this.#recorder).replay(record)
+      this.#isReplaying = false
+      this.#loop = this.#newLoop(this.#require(this.#program), 1, 0)
+    },
+    flush: () => this.#require(this.#recorder).state(),
+    checkpoint: (which) => {
+      this.#checkpoint = this.#require(this.#recorder).checkpoint(which)
+    },
+    nextBatch: () => this.#require(this.#checkpoint?.next().value),
+    hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
+    revive: () => this.#require(this.#recorder).revive(),
+    leave: () => {
+      this.#require(this.#loop).stop()
+      const { refused } = this.#require(this.#recorder).retire()
+      return { refused, parts: this.#require(this.#program).leave(), host: this.#hostState() }
+    },
+    enter: ({ host, parts }) => {
+      const program = this.#require(this.#program)
+      program.enter(host, parts)
+      this.#loop = this.#newLoop(program, 1, host.sinceMs)
+    },
+  }
+
+  #hostState(): HostState {
+    const loop = this.#require(this.#loop)
+    return this.#require(this.#program).state(loop.sinceMs, loop.budget)
+  }
+
+  #takeCalls({ client, sequence }: Answer): readonly number[] {
+    const key = requestKey(client, sequence)
+    const calls = this.#openCalls.get(key) ?? []
+    this.#openCalls.delete(key)
+    return calls
+  }
+
+  #answer(answer: Answer): void {
+    for (const id of this.#takeCalls(answer)) this.#events.answered(id, answer.payload)
+  }
+
+  #releaseHeld(): void {
+    for (const answer of this.#held.splice(0)) this.#answer(answer)
   }
 
   #collect(): Uint32Array {
-    const written = this.#require(this.#tracker).collect()
+    const written = this.#require(this.#dirty).collect('export')
     // The memory may have grown, and some of these pages may lie in its new part.
     this.#loan?.renew()
     return written
@@ -153,9 +207,19 @@ export class WorkerWorkload {
       tickMs: limits.tickMs,
       budget,
       sinceMs,
-      onSlice: recording ? (input) => this.#events.recorded(input) : () => undefined,
+      onSlice: (input) => {
+        if (recording) {
+          this.#events.recorded(input)
+          this.#releaseHeld()
+        }
+        this.#recorder?.slice(input)
+      },
       onFinished: () => this.#events.finished(),
-      onTrapped: (error) => this.#events.trapped(error),
+      onTrapped: (error) => {
+        this.#releaseHeld()
+        this.#recorder?.fail(error)
+        this.#events.trapped(error)
+      },
     })
   }
 

@@ -2,6 +2,7 @@ import type { Digest, LentMemory } from '@dwcp/interface'
 import type { WasmErrorCode } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
+import type { CheckpointBatch, Failures, RecordedSlices, RecorderState } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
 import type { WasmLimits } from './worker-limits.js'
 
@@ -59,6 +60,23 @@ export interface Commands {
   readonly stats: { readonly takes: undefined; readonly gives: WasmStats }
   /** Settles when the program gives the answer. */
   readonly request: { readonly takes: WorkloadRequest; readonly gives: Uint8Array }
+  /** Makes the workload durable: from now on its slices are recorded and its written pages tracked. */
+  readonly record: { readonly takes: Failures; readonly gives: void }
+  readonly replay: { readonly takes: readonly Uint8Array[]; readonly gives: void }
+  /** Sends the slices that wait for a record. */
+  readonly flush: { readonly takes: undefined; readonly gives: RecorderState }
+  /** Begins a checkpoint: of all pages, of those changed since the last one, or also of those of the last one, which was not stored. */
+  readonly checkpoint: { readonly takes: 'whole' | 'changed' | 'again'; readonly gives: void }
+  readonly nextBatch: { readonly takes: undefined; readonly gives: CheckpointBatch }
+  readonly hold: { readonly takes: boolean; readonly gives: void }
+  readonly revive: { readonly takes: undefined; readonly gives: void }
+  readonly leave: { readonly takes: undefined; readonly gives: LeftState }
+  readonly enter: { readonly takes: LeftState; readonly gives: void }
+}
+/** What a program hands to its successor in an upgrade. */
+interface LeftState extends Pick<Failures, 'refused'> {
+  readonly host: HostState
+  readonly parts: Uint8Array
 }
 export type CommandName = keyof Commands
 export interface Command<Name extends CommandName> {
@@ -83,6 +101,7 @@ export type WorkerMessage =
   | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
+  | ({ readonly kind: 'slices' } & RecordedSlices)
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -12,6 +12,7 @@ async function serve(port: MessagePort): Promise<void> {
   const handlers: Handlers = new WorkerWorkload(await loadHash(), {
     answered: (id, value) => post({ kind: 'done', id, value }),
     recorded: (input) => post({ kind: 'record', input }),
+    sliced: (slices) => post({ kind: 'slices', ...slices }),
     logged: (text) => post({ kind: 'log', text }),
     finished: () => post({ kind: 'finished' }),
     trapped: (error) => post({ kind: 'trapped', error: plain(error) }),
@@ -20,14 +21,19 @@ async function serve(port: MessagePort): Promise<void> {
     try {
       const result = handlers[name](value, id)
       if (result === LATER) return
-      // The main thread lent this buffer: it is transferred back and not copied.
-      const moves = (name === 'copy' || name === 'write') && result instanceof Uint8Array && result.buffer instanceof ArrayBuffer
-      post({ kind: 'done', id, value: result }, moves ? [result.buffer] : [])
+      post({ kind: 'done', id, value: result }, transferOf(name, result))
     } catch (error) {
       post({ kind: 'refused', id, error: plain(error) })
     }
   }
   port.on('message', obey)
+}
+
+/** Buffers with pages are transferred and not copied. */
+function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] {
+  if (name !== 'copy' && name !== 'write' && name !== 'nextBatch') return []
+  const bytes = result instanceof Object && 'bytes' in result ? result.bytes : result
+  return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []
 }
 
 function plain(error: unknown): PlainError {

@@ -1,0 +1,219 @@
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { Deferred } from '@dwcp/base'
+import { programDigest } from '@dwcp/migration/durable'
+import { SeededRandom, shareOf } from '@dwcp/sim'
+import { expect, test, vi } from 'vitest'
+import { cutPower, type FileStep, filesAfter, watchers } from './store-files.ts'
+import { Counter, MOVED, NEXT_KV, newDirectory, openStore, putLarge, reached, run, started } from './store-lab.ts'
+
+vi.mock('node:fs/promises', async (real) => (await import('./store-files.ts')).watched(await real()))
+
+const seed = Number(process.env['DWCP_SEED'] ?? 1)
+const filesOf = (directory: string, ending: string): string[] =>
+  readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith(ending))
+    .toSorted()
+
+/** What a process has promised before one of its steps. */
+interface Moment {
+  readonly steps: number
+  readonly told: number
+  readonly program: string | undefined
+}
+interface Life {
+  readonly directory: string
+  readonly steps: FileStep[]
+  readonly moments: Moment[]
+}
+
+function watch(directory: string, steps: FileStep[], promised: () => Omit<Moment, 'steps'>): Life {
+  const moments: Moment[] = []
+  watchers.set(directory, async (step) => {
+    // An answer that does not wait for the sync gets its chance.
+    if (step.kind === 'sync') await setImmediate()
+    moments.push({ steps: steps.length, ...promised() })
+    steps.push(step)
+  })
+  return { directory, steps, moments }
+}
+
+async function firstLife(): Promise<Life> {
+  const counter = new Counter()
+  let program: string | undefined
+  const life = watch(newDirectory(), [], () => ({ told: counter.told, program }))
+  await using store = await openStore(life.directory)
+  const workload = await run(store)
+  for (const name of ['a', 'b', 'd']) {
+    await putLarge(workload, name, 50_000)
+    await Promise.all([counter.raise(workload, 3), workload.checkpoint()])
+  }
+  await Promise.all([counter.raise(workload, 2), workload.upgrade(NEXT_KV)])
+  program = programDigest(NEXT_KV)
+  await counter.raise(workload, 2)
+  return life
+}
+
+/** Starts again on what a crash has left, and checks that all promises hold. */
+async function nextLife(former: Life, left: readonly FileStep[], { told, program }: Moment): Promise<Life> {
+  const directory = newDirectory()
+  const counter = new Counter('c', told)
+  const life = watch(directory, filesAfter(left, former.directory, directory), () => ({ told: counter.told, program }))
+  await using store = await openStore(directory)
+  const workload = await (told === 0 && store.list().length === 0 ? run(store) : started(store.recover('w', 1)))
+  if (program !== undefined) expect(workload.program).toBe(program)
+  await counter.raise(workload, 2)
+  await store.close()
+  expect([filesOf(directory, '.image').length, filesOf(directory, '.snapshot').length]).toEqual([1, 1])
+  watchers.delete(directory)
+  return life
+}
+
+test(`no answer is lost or repeated by a kill or a power cut at any step, nor by one in the recovery (seed ${seed})`, async () => {
+  const random = new SeededRandom(seed)
+  const life = await firstLife()
+  for (const moment of shareOf('store crashes', life.moments, 4)) {
+    const steps = life.steps.slice(0, moment.steps)
+    await nextLife(life, cutPower(steps, random), moment)
+    const second = await nextLife(life, steps, moment)
+    const again = second.moments[random.below(second.moments.length)] as Moment
+    await nextLife(second, cutPower(second.steps.slice(0, again.steps), random), again)
+  }
+  // The planted bug "answer before safe": the last answer goes out before its record has reached the disk.
+  const last = life.moments.at(-1) as Moment
+  const record = life.steps.findIndex((step) => step.kind === 'write' && Buffer.from(step.bytes).includes(`${last.told} `.repeat(100)))
+  await expect(nextLife(life, life.steps.slice(0, record), last)).rejects.toThrow('an answer was lost or repeated')
+}, 600_000)
+
+test('neither an answer nor its repetition goes out before the sync, whatever the clocks do', async () => {
+  const directory = newDirectory()
+  await using store = await openStore(directory)
+  const workload = await run(store)
+  const counter = new Counter()
+  await counter.raise(workload)
+  const { records } = workload.durableStats()
+  const synced = new Deferred()
+  watchers.set(directory, ({ kind }) => (kind === 'sync' ? synced.promise : undefined))
+  const first = counter.raise(workload)
+  while (workload.durableStats().records === records) await workload.stats()
+  const repeated = counter.raise(workload)
+  const nowMs = Date.now()
+  using _stopped = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+  using wall = vi.spyOn(Date, 'now').mockReturnValue(nowMs + 86_400_000)
+  const before = await workload.stats()
+  await setImmediate()
+  const { told } = counter
+  synced.resolve()
+  expect(told).toBe(1)
+  await Promise.all([first, repeated])
+  await workload.close()
+  wall.mockReturnValue(nowMs - 86_400_000)
+  const next = await started(store.recover('w', 1))
+  await counter.raise(next)
+  expect((await next.stats()).nowMs).toBeGreaterThanOrEqual(before.nowMs)
+})
+
+test.each(['log', 'checkpoint'])('a disk without room for the %s refuses new requests until it has room again', async (what) => {
+  const directory = newDirectory()
+  await using store = await openStore(directory)
+  const workload = await run(store, undefined, { logBytes: 60_000 })
+  const counter = new Counter()
+  await counter.raise(workload)
+  watchers.set(directory, ({ kind, path }) => {
+    // The checkpoint fails after its pages were copied, so the next one has to bring them again.
+    const isRefused = what === 'log' ? kind === 'create' : kind === 'write' && path.includes('.snapshot')
+    if (isRefused) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+  })
+  const large = putLarge(workload, 'a', 70_000)
+  await reached(workload, 'disk full')
+  await expect(counter.raise(workload)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DISK_FULL', retryable: true })
+  watchers.delete(directory)
+  await Promise.all([large, reached(workload, 'running')])
+  await counter.raise(workload)
+  await workload.checkpoint()
+  await counter.raise(workload)
+  const { slices } = await workload.stats()
+  await workload.release(MOVED)
+  const next = await started(store.recover('w', 1))
+  await counter.raise(next)
+  expect((await next.stats()).slices).toBeGreaterThanOrEqual(slices)
+})
+
+test.each(shareOf('failed syncs', ['.wal', '.image', '.snapshot'], 1))(
+  'a failed sync of a %s file stops the store until it is opened again',
+  async (ending) => {
+    const directory = newDirectory()
+    await using store = await openStore(directory)
+    const workload = await run(store)
+    const counter = new Counter()
+    await counter.raise(workload)
+    await workload.checkpoint()
+    watchers.set(directory, ({ kind, path }) => {
+      if (kind !== 'sync' || !path.includes(ending)) return
+      watchers.delete(directory)
+      throw Object.assign(new Error('input/output error'), { code: 'EIO' })
+    })
+    const error = { code: 'ERR_WORKLOAD_DISK_FAILED' }
+    await expect(counter.raise(workload).then(() => workload.checkpoint())).rejects.toMatchObject(error)
+    expect(await workload.finished).toMatchObject({ kind: 'failed', error })
+    await expect(store.recover('w', 1)).rejects.toMatchObject(error)
+    await store.close()
+    await using again = await openStore(directory)
+    await counter.raise(await started(again.recover('w', 1)), 2)
+  },
+)
+
+test('a flipped byte in the module, the memory, the snapshot or a record is found, and the image is not deleted', async () => {
+  const directory = newDirectory()
+  await using store = await openStore(directory)
+  const workload = await run(store)
+  for (const name of ['image', 'snapshot']) {
+    await putLarge(workload, name, 20_000)
+    await workload.checkpoint()
+  }
+  await putLarge(workload, 'record', 100)
+  await workload.release(MOVED)
+  await store.close()
+  const places = [
+    ['.image', 'receive'],
+    ['.image', 'image'.repeat(10)],
+    ['.snapshot', 'snapshot'],
+    ['.wal', 'recordrecord'],
+  ] as const
+  for (const [ending, text] of places) {
+    const copy = newDirectory()
+    cpSync(directory, copy, { recursive: true })
+    for (const name of filesOf(copy, ending)) {
+      const bytes = readFileSync(join(copy, name))
+      const at = bytes.indexOf(text)
+      // The first page of the value may also be in the snapshot, which would repair it.
+      const flipped = text.startsWith('image') ? bytes.lastIndexOf(text) - 10_000 : at
+      if (at >= 0) bytes.writeUInt8(bytes.readUInt8(flipped) ^ 1, flipped)
+      writeFileSync(join(copy, name), bytes)
+    }
+    await using damaged = await openStore(copy)
+    await expect(damaged.recover('w', 1), text).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DAMAGED' })
+    expect(damaged.list()).toEqual([{ id: 'w' }])
+    expect(filesOf(copy, '.image')).toHaveLength(1)
+  }
+})
+
+test('an idle workload does not keep old segments of the log, and a removed one leaves no files', async () => {
+  const directory = newDirectory()
+  await using store = await openStore(directory)
+  const [idle, busy] = await Promise.all([
+    run(store),
+    started(store.create({ id: 'busy', module: NEXT_KV, epoch: 1, settings: { logBytes: 10_000 } })),
+  ])
+  const counter = new Counter()
+  await counter.raise(idle)
+  await new Counter().raise(busy, 80)
+  expect(filesOf(directory, '.wal').length).toBeLessThan(15)
+  await Promise.all([idle.release(MOVED), store.remove('busy')])
+  await store.close()
+  await using again = await openStore(directory)
+  await counter.raise(await started(again.recover('w', 1)))
+  await again.remove('w')
+  expect([...again.list(), ...filesOf(directory, '.image'), ...filesOf(directory, '.snapshot')]).toEqual([])
+})

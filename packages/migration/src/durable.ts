@@ -1,0 +1,13 @@
+export { programDigest } from './durable/checkpoint-format.js'
+export { durableSettings, settingsOf } from './durable/durable-settings.js'
+export { type DurableStoreOptions, openDurableStore } from './durable/durable-store.js'
+export type {
+  AddDiskOptions,
+  DurableSettings,
+  DurableStats,
+  DurableStore,
+  DurableTarget,
+  DurableWorkload,
+  StoredWorkload,
+} from './durable/durable-types.js'
+export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'

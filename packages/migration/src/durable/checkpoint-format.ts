@@ -1,0 +1,182 @@
+import { createHash } from 'node:crypto'
+import { crc32 } from 'node:zlib'
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import * as v from 'valibot'
+import { frameHeader, readFrames } from '../live/state-framing.js'
+import { Count, Name, Reason } from '../parser.js'
+import { maxHostStateBytes } from '../wasm/driver/wasm-target.js'
+import { invalidState } from '../wasm/errors.js'
+import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
+import type { Failures } from '../wasm/worker/recorder.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import type { WasmLimits } from '../wasm/worker/worker-limits.js'
+import { type Profile, ProfileSchema } from './durable-settings.js'
+import type { LogPosition } from './state-disk.js'
+
+/** Everything in a checkpoint but the module and the pages. */
+export interface CheckpointState extends LogPosition, Failures {
+  readonly profile: Profile
+  readonly program: string
+  readonly memoryBytes: number
+  readonly maxMemoryBytes: number
+  readonly memoryDigest: string
+  readonly host: Uint8Array
+}
+
+/** Where a disk has the module and the memory to which the pages of its last checkpoint are added. */
+export interface ImageLayout {
+  readonly name: string
+  readonly moduleBytes: number
+  readonly memoryBytes: number
+}
+
+/**
+ * A checkpoint is a `module` if it is whole, or else the `base` that it changes; then `pages`, of which the last copy counts; then its
+ * `state`. On disk it begins with `image`. docs/wire/durable.md describes each byte.
+ */
+export type CheckpointPart =
+  | { readonly kind: 'module'; readonly module: Uint8Array }
+  | { readonly kind: 'base'; readonly digest: string }
+  | { readonly kind: 'pages'; readonly pages: Uint32Array; readonly bytes: Uint8Array }
+  | { readonly kind: 'state'; readonly state: CheckpointState }
+  | { readonly kind: 'image'; readonly image: ImageLayout }
+
+const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5 } as const
+const CRC_BYTES = 4
+/** The most memory that WebAssembly can address. */
+export const MAX_MEMORY_BYTES: number = 2 ** 32
+
+const MemoryBytes = v.pipe(Count, v.multipleOf(WASM_PAGE_BYTES), v.maxValue(MAX_MEMORY_BYTES))
+const LogEnd = v.object({ index: Count, term: Count, failure: v.nullable(Reason), refused: v.array(v.tuple([Name, Count])) })
+const State = v.object({
+  ...LogEnd.entries,
+  profile: ProfileSchema,
+  program: Name,
+  memoryBytes: MemoryBytes,
+  maxMemoryBytes: MemoryBytes,
+  memoryDigest: Name,
+})
+
+/** The digest by which a durable workload knows its program. */
+export function programDigest(module: Uint8Array): string {
+  return `sha-256:${createHash('sha256').update(module).digest('hex')}`
+}
+
+export function encodePart(part: CheckpointPart): Uint8Array {
+  const head = new ByteWriter().u8(KINDS[part.kind])
+  const body = writeFields(head, part) ?? new Uint8Array(0)
+  const frame = Buffer.concat([new Uint8Array(CRC_BYTES), head.finish(), body])
+  frame.writeUInt32BE(crc32(frame.subarray(CRC_BYTES)))
+  return frame
+}
+
+/** @returns the large bytes that follow the fields, if the part has any. */
+function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undefined {
+  switch (part.kind) {
+    case 'module':
+      return part.module
+    case 'base':
+      return void head.text16(part.digest)
+    case 'image':
+      return void head.text16(part.image.name).varint(part.image.moduleBytes).varint(part.image.memoryBytes)
+    case 'pages':
+      head.varint(part.pages.length)
+      for (const page of part.pages) head.varint(page)
+      return part.bytes
+    case 'state': {
+      const { host, ...others } = part.state
+      const json = Buffer.from(JSON.stringify(others))
+      head.varint(json.length).raw(json)
+      return host
+    }
+  }
+}
+
+/** @throws `ERR_MIGRATION_STATE_INVALID` */
+export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMORY_BYTES): CheckpointPart {
+  const reader = new ByteReader(frame, (reason) => invalidState(`a part of a checkpoint cannot be read (${reason})`))
+  if (reader.u32() !== crc32(frame.subarray(CRC_BYTES))) throw reader.error('its checksum differs')
+  const kind = reader.u8()
+  switch (kind) {
+    case KINDS.module:
+      return { kind: 'module', module: reader.rest() }
+    case KINDS.base:
+      return { kind: 'base', digest: reader.text16() }
+    case KINDS.image:
+      return { kind: 'image', image: { name: reader.text16(), moduleBytes: reader.varint(), memoryBytes: reader.varint() } }
+    case KINDS.pages: {
+      const pages = readPageNumbers(reader, maxMemoryBytes / PAGE_BYTES)
+      return { kind: 'pages', pages, bytes: reader.take(pages.length * PAGE_BYTES) }
+    }
+    case KINDS.state: {
+      const state = parseJson(State, reader.take(reader.varint()))
+      if (state.memoryBytes > maxMemoryBytes) throw reader.error(`its memory has more than ${maxMemoryBytes} bytes`)
+      return { kind: 'state', state: { ...state, host: new Uint8Array(reader.rest()) } }
+    }
+    default:
+      throw reader.error(`this version does not know its kind ${kind}`)
+  }
+}
+
+function readPageNumbers(reader: ByteReader, limit: number): Uint32Array {
+  const count = reader.varint()
+  if (count > BATCH_PAGES) throw reader.error(`it has ${count} pages`)
+  let before = -1
+  return new Uint32Array(count).map(() => {
+    const page = reader.varint()
+    if (page <= before || page >= limit) throw reader.error(`page ${page} follows ${before}, of at most ${limit}`)
+    before = page
+    return page
+  })
+}
+
+export async function* encodeParts(parts: AsyncIterable<CheckpointPart> | Iterable<CheckpointPart>): AsyncGenerator<Uint8Array> {
+  for await (const part of parts) {
+    const frame = encodePart(part)
+    yield frameHeader(frame)
+    yield frame
+  }
+}
+
+/** @param limits - Bounds what comes from another node. This node's own files stay readable if its limits are lowered. */
+export async function* decodeParts(bytes: AsyncIterable<Uint8Array>, limits?: WasmLimits): AsyncGenerator<CheckpointPart> {
+  const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : limits.maxModuleBytes + maxHostStateBytes(limits)
+  for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes)
+}
+
+/** Reads where the log of a migrating workload ends. @throws `ERR_MIGRATION_STATE_INVALID` */
+export function decodeLogEnd(bytes: Uint8Array): LogPosition & Failures {
+  return parseJson(LogEnd, bytes)
+}
+
+function parseJson<Value>(schema: v.GenericSchema<unknown, Value>, bytes: Uint8Array): Value {
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), new TextDecoder().decode(bytes), { abortEarly: true })
+  if (!result.success) throw invalidState(`the state of a durable workload cannot be read (${result.issues[0].message})`)
+  return result.output
+}
+
+/** Passes on what follows the first part of a checkpoint, and makes sure that it is pages of the memory and then one state. */
+export class CheckpointBody {
+  readonly #parts: AsyncIterable<CheckpointPart>
+  #state: CheckpointState | undefined
+
+  constructor(parts: AsyncIterable<CheckpointPart>) {
+    this.#parts = parts
+  }
+
+  get state(): CheckpointState {
+    if (this.#state === undefined) throw invalidState('a checkpoint ends early')
+    return this.#state
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<CheckpointPart> {
+    let lastPage = -1
+    for await (const part of this.#parts) {
+      if (this.#state !== undefined) throw invalidState('something follows the end of a checkpoint')
+      if (part.kind === 'pages') lastPage = Math.max(lastPage, part.pages.at(-1) ?? -1)
+      else if (part.kind === 'state' && lastPage * PAGE_BYTES < part.state.memoryBytes) this.#state = part.state
+      else throw invalidState(`the ${part.kind} of a checkpoint does not fit the parts before it`)
+      yield part
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import { isSystemError, messageOf } from '@dwcp/base'
+import { type DwcpError, isDwcpError } from '@dwcp/interface'
+import { type WasmErrorCode, wasmError } from '../wasm/errors.js'
+
+/** Translates the errors of one node's disk, and remembers a failed write: a later sync could report success for data that is lost. */
+export class DiskHealth {
+  readonly #directory: string
+  readonly #onFailed: (error: DwcpError<WasmErrorCode>) => void
+  #failure: DwcpError<WasmErrorCode> | undefined
+
+  constructor(directory: string, onFailed: (error: DwcpError<WasmErrorCode>) => void) {
+    this.#directory = directory
+    this.#onFailed = onFailed
+  }
+
+  /** @throws `ERR_WORKLOAD_DISK_FULL`, `ERR_WORKLOAD_DISK_FAILED`, and errors of `write` that do not come from the disk. */
+  async guard<Result>(write: () => Promise<Result>): Promise<Result> {
+    if (this.#failure !== undefined) throw this.#failure
+    try {
+      return await write()
+    } catch (cause) {
+      if (isSystemError(cause, 'ENOSPC', 'EDQUOT', 'ERR_ACP_WAL_FULL')) {
+        throw wasmError('ERR_WORKLOAD_DISK_FULL', `the disk of ${this.#directory} is full; free some space`, {}, cause)
+      }
+      if (!isSystemError(cause, 'EIO', 'EROFS', 'ERR_ACP_WAL_STOPPED')) throw cause
+      this.#failure = wasmError(
+        'ERR_WORKLOAD_DISK_FAILED',
+        `a write to ${this.#directory} failed; check the disk and restart the node`,
+        {},
+        cause,
+      )
+      this.#onFailed(this.#failure)
+      throw this.#failure
+    }
+  }
+}
+
+export const isDiskFull = (error: unknown): boolean => isSystemError(error, 'ERR_WORKLOAD_DISK_FULL')
+
+/** Whether an error of reading says that the files are not as they were written. */
+export function isDamage(error: unknown): boolean {
+  return isSystemError(
+    error,
+    'ENOENT',
+    'EIO',
+    'ERR_ACP_DAMAGED',
+    'ERR_MIGRATION_STATE_INVALID',
+    'ERR_MIGRATION_PROTOCOL',
+    'ERR_WORKLOAD_DAMAGED',
+  )
+}
+
+export function damaged(workload: string, cause: unknown): DwcpError<WasmErrorCode> {
+  const reason = messageOf((isDwcpError(cause) && cause.details['reason']) || cause)
+  const message = `the copy of "${workload}" on this disk cannot be used: ${reason}; use another copy or a backup`
+  return wasmError('ERR_WORKLOAD_DAMAGED', message, { workload, reason }, cause)
+}

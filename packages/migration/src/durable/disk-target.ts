@@ -1,0 +1,164 @@
+import type { Digest, Grant, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import { maxHostStateBytes, WasmTarget } from '../wasm/driver/wasm-target.js'
+import type { WorkerThread } from '../wasm/driver/worker-thread.js'
+import { invalidState, unsupported, wasmError } from '../wasm/errors.js'
+import { isOpaquePart, PartJoiner } from '../wasm/state-parts.js'
+import { type CheckpointState, decodeLogEnd } from './checkpoint-format.js'
+import { type Profile, profileOf } from './durable-settings.js'
+import type { DurableTarget, DurableWorkload } from './durable-types.js'
+import { Instance, newThread, type Runtime } from './instance.js'
+import type { LocalDisk, NewImage } from './local-disk.js'
+import { MemoryDigest } from './memory-digest.js'
+
+interface DiskTargetOptions {
+  /** The disk of a workload that is not loaded here. The signal aborts when it is loaded or removed. */
+  borrow(id: string): { readonly disk: LocalDisk; readonly signal: AbortSignal }
+  adopt(instance: Instance, state: CheckpointState, epoch: number): Promise<DurableWorkload>
+}
+
+interface Prepared {
+  readonly id: string
+  readonly profile: Profile
+  readonly maxMemoryBytes: number
+  readonly target: WasmTarget
+}
+
+/** What has arrived so far. */
+interface Received {
+  instance?: Instance
+  image?: NewImage
+  host?: Uint8Array | undefined
+  logEnd?: Uint8Array | undefined
+  digest?: Digest
+}
+
+/**
+ * Receives a workload into a worker and into a new image at the same time. A copy that this node keeps stays valid until the image is
+ * committed as a checkpoint of the same log.
+ */
+export class DiskTarget implements DurableTarget {
+  readonly #runtime: Runtime
+  readonly #options: DiskTargetOptions
+  readonly #digest: MemoryDigest
+  #prepared: Prepared | undefined
+  #thread: WorkerThread | undefined
+  #arrived: { readonly instance: Instance; readonly state: CheckpointState } | undefined
+
+  constructor(runtime: Runtime, options: DiskTargetOptions) {
+    this.#runtime = runtime
+    this.#options = options
+    this.#digest = new MemoryDigest(runtime.hash)
+  }
+
+  async prepare(manifest: WorkloadManifest): Promise<void> {
+    if (this.#prepared !== undefined || this.#thread !== undefined) throw wasmError('ERR_WORKLOAD_STATE', 'this target was used already')
+    const { limits, hash, logger, record, dirtyTracking } = this.#runtime
+    const profile = profileOf(manifest)
+    for (const name of ['maxClients', 'maxRequestBytes', 'maxReplyBytes', 'maxMailboxBytes'] as const) {
+      if (profile.limits[name] > limits[name])
+        throw unsupported(`its ${name} is ${profile.limits[name]}, and ${limits[name]} is allowed here`)
+    }
+    const target = new WasmTarget({
+      limits: { ...limits, ...profile.limits },
+      hash: async () => hash,
+      logger,
+      recording: record !== undefined,
+      dirtyTracking,
+      newThread: (id) => (this.#thread = newThread(this.#runtime, id)),
+      parking: undefined,
+    })
+    const { durable: _durable, note: _note, ...requires } = manifest.requires
+    await target.prepare({ ...manifest, requires })
+    this.#prepared = { id: manifest.workload, profile, maxMemoryBytes: manifest.regions[0]?.maxLengthBytes ?? 0, target }
+  }
+
+  async import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    const prepared = this.#prepared
+    if (prepared === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'import needs a target that was prepared')
+    const { id, profile, maxMemoryBytes, target } = prepared
+    const { disk, signal } = this.#options.borrow(id)
+    const received: Received = {}
+    try {
+      const digest = await target.import(this.#store(chunks, { ...prepared, disk }, received))
+      // The migration reports the difference. Nothing of such a state is kept.
+      if (digest !== received.digest) return digest
+      const { instance, image, host, logEnd } = received
+      if (!instance || !image || !host || !logEnd) throw invalidState('it does not say where its log ends')
+      const end = decodeLogEnd(logEnd)
+      const { memoryBytes } = await instance.workload.stats()
+      const state = {
+        ...end,
+        profile,
+        host,
+        memoryBytes,
+        maxMemoryBytes,
+        program: instance.program,
+        memoryDigest: this.#digest.of(memoryBytes),
+      }
+      const recording = instance.thread.call('record', end)
+      recording.catch(() => undefined)
+      await image.commit(state, () => {
+        signal.throwIfAborted()
+        if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
+        const { content } = disk
+        if (content?.life === profile.life && content.ends.some(({ term }) => term > end.term))
+          throw invalidState('this node has a copy from a later owner')
+      })
+      await recording
+      instance.failure = end.failure
+      this.#arrived = { instance, state }
+      return digest
+    } finally {
+      await received.image?.[Symbol.asyncDispose]()
+    }
+  }
+
+  async start(grant: Grant): Promise<DurableWorkload> {
+    if (this.#arrived === undefined || grant.workload !== this.#prepared?.id) {
+      throw wasmError('ERR_WORKLOAD_STATE', `start needs a target that has received the whole state of "${grant.workload}"`)
+    }
+    const workload = await this.#options.adopt(this.#arrived.instance, this.#arrived.state, grant.epoch)
+    this.#prepared = undefined
+    await workload.start()
+    return workload
+  }
+
+  async discard(): Promise<void> {
+    const prepared = this.#prepared
+    this.#prepared = undefined
+    await prepared?.target.discard()
+  }
+
+  /** Passes each chunk to the worker's target, which checks it, and then writes it to the disk. */
+  async *#store(
+    chunks: AsyncIterable<StateChunk>,
+    prepared: Prepared & { readonly disk: LocalDisk },
+    received: Received,
+  ): AsyncGenerator<StateChunk> {
+    const { limits } = this.#runtime
+    const moduleParts = new PartJoiner('module', limits.maxModuleBytes)
+    const hostParts = new PartJoiner('host', maxHostStateBytes(limits))
+    const logParts = new PartJoiner('log', maxHostStateBytes(limits))
+    const takeOpaque = async (bytes: Uint8Array): Promise<void> => {
+      if (received.image !== undefined) return void (received.host = hostParts.add(bytes))
+      const module = moduleParts.add(bytes)
+      if (module === undefined || this.#thread === undefined) return
+      received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest: this.#digest })
+      received.image = await prepared.disk.newImage(module)
+    }
+    for await (const chunk of chunks) {
+      if (chunk.kind === 'opaque' && isOpaquePart('log', chunk.bytes)) {
+        received.logEnd = logParts.add(chunk.bytes)
+        continue
+      }
+      yield chunk
+      if (chunk.kind === 'opaque') await takeOpaque(chunk.bytes)
+      else if (chunk.kind === 'round') received.image?.beginSync()
+      else if (chunk.kind === 'final') received.digest = chunk.digest
+      else if (chunk.kind === 'pages') {
+        this.#digest.update(chunk.pages, chunk.bytes)
+        await received.image?.write(chunk.pages, chunk.bytes)
+      }
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import { messageOf } from '@dwcp/base'
+import type { WorkloadManifest } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Count, Name } from '../parser.js'
+import { unsupported } from '../wasm/errors.js'
+import type { MailboxLimits } from '../wasm/worker/client-requests.js'
+import type { DurableSettings } from './durable-types.js'
+
+/** What stays the same for as long as a durable workload exists. */
+export interface Profile {
+  readonly life: string
+  readonly settings: DurableSettings
+  /** The limits of the first node. A replay under other limits could differ. */
+  readonly limits: MailboxLimits
+}
+
+const Positive = v.pipe(v.number(), v.finite(), v.gtValue(0))
+const Settings = v.object({
+  replicas: v.optional(Count, 0),
+  takeOverMs: v.optional(Positive, 3000),
+  whenFewer: v.optional(v.picklist(['go on', 'wait']), 'go on'),
+  replayMs: v.optional(Positive, 1000),
+  logBytes: v.optional(Positive, 64 << 20),
+  note: v.optional(v.pipe(v.string(), v.maxLength(512)), ''),
+})
+
+export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({
+  life: Name,
+  settings: Settings,
+  limits: v.object({ maxClients: Positive, maxRequestBytes: Positive, maxReplyBytes: Positive, maxMailboxBytes: Positive }),
+})
+
+/** Fills in the defaults. Throws RangeError for a setting that is unknown or out of range. */
+export function durableSettings(given: Partial<DurableSettings> = {}): DurableSettings {
+  const result = v.safeParse(v.strictObject(Settings.entries), given)
+  if (result.success) return result.output
+  const [issue] = result.issues
+  throw new RangeError(`the durable setting ${v.getDotPath(issue)} is refused. ${issue.message}`)
+}
+
+/** What a manifest requires of the target of a durable workload. A node that does not know these entries refuses the workload. */
+export function requirementsOf(profile: Profile): Readonly<Record<string, string>> {
+  const { note, ...settings } = profile.settings
+  return { durable: JSON.stringify({ ...profile, settings }), note }
+}
+
+/** @throws `ERR_MIGRATION_UNSUPPORTED` */
+export function profileOf({ requires }: WorkloadManifest): Profile {
+  try {
+    const profile = v.parse(ProfileSchema, JSON.parse(requires['durable'] ?? ''))
+    return { ...profile, settings: durableSettings({ ...profile.settings, note: requires['note'] ?? '' }) }
+  } catch (error) {
+    throw unsupported(`its durable settings cannot be read (${messageOf(error)})`)
+  }
+}
+
+/** The settings of an arriving workload, or undefined if it is not durable. @throws `ERR_MIGRATION_UNSUPPORTED` */
+export function settingsOf(manifest: WorkloadManifest): DurableSettings | undefined {
+  return manifest.requires['durable'] === undefined ? undefined : profileOf(manifest).settings
+}

@@ -1,0 +1,232 @@
+import { randomUUID } from 'node:crypto'
+import { readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { KeyedSerialQueue, LinkedAbort, untilAborted } from '@dwcp/base'
+import { silentLogger } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { checkRun } from '../wasm/driver/wasm-driver.js'
+import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
+import { wasmError } from '../wasm/errors.js'
+import { wasmLimits } from '../wasm/worker/worker-limits.js'
+import { decodeParts } from './checkpoint-format.js'
+import { DiskHealth } from './disk-health.js'
+import { DiskTarget } from './disk-target.js'
+import { durableSettings } from './durable-settings.js'
+import type { DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from './durable-types.js'
+import { Instance, type Runtime } from './instance.js'
+import { KeptWorkload } from './kept-workload.js'
+import { LocalDisk } from './local-disk.js'
+import { MemoryDigest } from './memory-digest.js'
+import { recover } from './recovery.js'
+import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from './state-disk.js'
+
+/** Options of {@link openDurableStore}. */
+export interface DurableStoreOptions extends WasmDriverOptions {
+  /** A write-ahead log that nothing else uses. The store closes it. */
+  readonly wal: WriteAheadLog
+}
+
+interface Entry {
+  readonly disk: LocalDisk
+  /** Aborted while other nodes may not write to the disk. */
+  lending: AbortController
+  workload?: KeptWorkload | undefined
+}
+
+/** Opens the durable workloads in an existing directory, and deletes the files that none of them uses. It starts no workload. */
+export async function openDurableStore(directory: string, { wal, ...options }: DurableStoreOptions): Promise<DurableStore> {
+  try {
+    const runtime = { ...options, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
+    const store = new FileStore(directory, wal, runtime)
+    await store.open()
+    return store
+  } catch (error) {
+    await wal.close()
+    throw error
+  }
+}
+
+class FileStore implements DurableStore {
+  readonly #directory: string
+  readonly #wal: WriteAheadLog
+  readonly #runtime: Runtime
+  readonly #health: DiskHealth
+  readonly #entries = new Map<string, Entry>()
+  readonly #turns = new KeyedSerialQueue<string>()
+  readonly #closed = new AbortController()
+  #closing: Promise<void> | undefined
+
+  constructor(directory: string, wal: WriteAheadLog, runtime: Runtime) {
+    this.#directory = directory
+    this.#wal = wal
+    this.#runtime = runtime
+    this.#health = new DiskHealth(directory, (error) => {
+      runtime.logger.error({ code: error.code, cause: error.cause }, error.message)
+      for (const { workload } of this.#entries.values()) workload?.fail(error)
+    })
+  }
+
+  async open(): Promise<void> {
+    const disks = this.#wal.logs().map(({ group }) => this.#entry(group).disk)
+    for (const disk of disks) await disk.open()
+    // A log that was never written counts as damaged if whole logs may be lost. An image may then be all that is left of a workload.
+    const mayLackLogs = (await this.#log(randomUUID()).recover()).unknownFrom !== undefined
+    const used = new Set(disks.map(({ imageName }) => imageName))
+    if (mayLackLogs || used.has(undefined)) return
+    for (const name of await readdir(this.#directory)) if (name.endsWith('.image') && !used.has(name)) await rm(join(this.#directory, name))
+  }
+
+  list(): readonly StoredWorkload[] {
+    return [...this.#entries.values()].flatMap(({ disk }) => describe(disk) ?? [])
+  }
+
+  async find(id: string): Promise<StoredWorkload | undefined> {
+    const disk = this.#entries.get(id)?.disk
+    await disk?.logged()
+    return disk && describe(disk)
+  }
+
+  disk(id: string): StateDisk {
+    return {
+      // The records are copied, because they stay in memory and may be views of a larger message.
+      append: async (records) => this.#borrow(id).disk.append(records.map((record) => ({ ...record, data: new Uint8Array(record.data) }))),
+      checkpoint: async (bytes, signal) => {
+        const borrowed = this.#borrow(id)
+        using linked = new LinkedAbort(signal, borrowed.signal)
+        const parts = decodeParts(untilAborted(bytes, linked.signal), this.#runtime.limits)
+        await borrowed.disk.write(new MemoryDigest(this.#runtime.hash).verify(parts), linked.signal)
+      },
+    }
+  }
+
+  async create(options: Parameters<DurableStore['create']>[0]): Promise<DurableWorkload> {
+    const { id, epoch } = options
+    const { module, seed, maxMemoryBytes } = checkRun(options, this.#runtime.limits)
+    const { maxClients, maxRequestBytes, maxReplyBytes, maxMailboxBytes } = this.#runtime.limits
+    const limits = { maxClients, maxRequestBytes, maxReplyBytes, maxMailboxBytes }
+    const profile = { life: randomUUID(), settings: durableSettings(options.settings), limits }
+    return this.#load(id, epoch, async (disk) => {
+      const instance = new Instance(this.#runtime, { id, profile, module, maxMemoryBytes })
+      try {
+        await instance.load({ seed, restoring: false, memoryBytes: 0 })
+        await instance.thread.call('record', { failure: null, refused: [] })
+        await disk.write(instance.checkpoint(epoch), this.#closed.signal)
+        return [instance, []]
+      } catch (error) {
+        await instance.close()
+        throw error
+      }
+    })
+  }
+
+  recover(id: string, epoch: number): Promise<DurableWorkload> {
+    return this.#load(id, epoch, async (disk) => {
+      const { term } = disk.records.at(-1) ?? disk.state
+      if (epoch < term) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" has run under epoch ${term}, so it cannot go on under ${epoch}`)
+      return [await recover(this.#runtime, disk, disk.records), disk.records]
+    })
+  }
+
+  target(): DurableTarget {
+    return new DiskTarget(this.#runtime, {
+      borrow: (id) => this.#borrow(id),
+      adopt: (instance, arrived, epoch) =>
+        this.#load(instance.workload.id, epoch, async ({ id, state }) => {
+          if (state.index === arrived.index && state.memoryDigest === arrived.memoryDigest) return [instance, []]
+          throw wasmError('ERR_WORKLOAD_STATE', `the copy of "${id}" on this disk was replaced after the workload had arrived`)
+        }),
+    })
+  }
+
+  remove(id: string): Promise<void> {
+    return this.#turns.run(id, async () => {
+      const entry = this.#entries.get(id)
+      if (entry === undefined) return
+      const reason = wasmError('ERR_WORKLOAD_STATE', `"${id}" was deleted from this node`)
+      await entry.workload?.end({ kind: 'closed' }, reason)
+      entry.lending.abort(reason)
+      try {
+        await entry.disk.remove()
+        this.#entries.delete(id)
+      } finally {
+        entry.lending = new AbortController()
+      }
+    })
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    this.#closed.abort(wasmError('ERR_WORKLOAD_STOPPED', 'the durable workloads of this node are closed'))
+    await this.#turns.idle()
+    const close = async ({ disk, lending, workload }: Entry): Promise<void> => {
+      lending.abort(this.#closed.signal.reason)
+      await workload?.close()
+      await disk.idle()
+    }
+    await Promise.all([...this.#entries.values()].map(close))
+    await this.#wal.close()
+  }
+
+  #load(
+    id: string,
+    epoch: number,
+    load: (disk: LocalDisk) => Promise<readonly [Instance, readonly LogRecord[]]>,
+  ): Promise<DurableWorkload> {
+    return this.#turns.run(id, async () => {
+      const { disk } = this.#borrow(id)
+      const entry = this.#entry(id)
+      entry.lending.abort(wasmError('ERR_WORKLOAD_STATE', `"${id}" is loaded on this node`))
+      const onClosed = (): void => {
+        entry.workload = undefined
+        entry.lending = new AbortController()
+      }
+      try {
+        await this.#health.guard(() => disk.logged())
+        const [instance, records] = await load(disk)
+        entry.workload = new KeptWorkload(instance, { runtime: this.#runtime, disk, epoch, records, onClosed })
+        return entry.workload
+      } catch (error) {
+        onClosed()
+        throw error
+      }
+    })
+  }
+
+  #borrow(id: string): { readonly disk: LocalDisk; readonly signal: AbortSignal } {
+    this.#closed.signal.throwIfAborted()
+    const { disk, lending } = this.#entry(id)
+    lending.signal.throwIfAborted()
+    return { disk, signal: lending.signal }
+  }
+
+  #entry(id: string): Entry {
+    const known = this.#entries.get(id)
+    if (known !== undefined) return known
+    const onCheckpoint = (): void => {
+      // If this fails, the next checkpoint tries again.
+      for (const { disk } of this.#entries.values()) disk.moveRecords().catch(() => undefined)
+    }
+    const disk = new LocalDisk(id, { directory: this.#directory, log: this.#log(id), health: this.#health, onCheckpoint })
+    const entry = { disk, lending: new AbortController() }
+    this.#entries.set(id, entry)
+    return entry
+  }
+
+  #log(id: string): WorkloadLog {
+    return this.#wal.log({ cluster: 'durable', group: id, epoch: 0 })
+  }
+}
+
+function describe(disk: LocalDisk): StoredWorkload | undefined {
+  const { id, content, damage } = disk
+  if (content !== undefined) return { id, content, settings: disk.state.profile.settings, program: disk.state.program }
+  return damage && { id, content, settings: undefined, program: undefined }
+}

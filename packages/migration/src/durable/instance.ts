@@ -1,0 +1,149 @@
+import type { Logger } from '@dwcp/interface'
+import type { Hash } from '@dwcp/native-rdma/hash'
+import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
+import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
+import { WorkerThread } from '../wasm/driver/worker-thread.js'
+import { wasmError } from '../wasm/errors.js'
+import type { CheckpointBatch } from '../wasm/worker/recorder.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import type { WasmLimits } from '../wasm/worker/worker-limits.js'
+import type { WorkerSetup } from '../wasm/worker/worker-protocol.js'
+import { type CheckpointPart, programDigest } from './checkpoint-format.js'
+import type { Profile } from './durable-settings.js'
+import { MemoryDigest } from './memory-digest.js'
+
+/** What all durable workloads of a node share. */
+export interface Runtime extends Pick<WasmDriverOptions, 'record' | 'workerFile' | 'dirtyTracking'> {
+  readonly hash: Hash
+  readonly limits: WasmLimits
+  readonly logger: Logger
+}
+
+interface InstanceOptions {
+  readonly id: string
+  readonly profile: Profile
+  readonly module: Uint8Array
+  readonly maxMemoryBytes: number
+  readonly thread?: WorkerThread
+  readonly digest?: MemoryDigest
+}
+
+/** What a checkpoint has cost the program. */
+export interface CheckpointCost {
+  pages: number
+  pauseMsLongest: number
+  pauseMsTotal: number
+}
+
+/** The worker is asked this often within `stopTimeoutMs` whether it still responds. */
+const WATCH_TICKS = 10
+
+export function newThread({ workerFile, logger, record }: Runtime, workload: string, stackSizeMb = 4): WorkerThread {
+  return new WorkerThread({ workload, file: workerFile, logger, stackSizeMb, onInput: (input) => record?.(workload, input) })
+}
+
+/** One worker with the program of a durable workload. A trap or an upgrade replaces it. */
+export class Instance {
+  readonly thread: WorkerThread
+  readonly workload: WorkerWasmWorkload
+  readonly module: Uint8Array
+  readonly program: string
+  readonly #runtime: Runtime
+  readonly #options: InstanceOptions
+  readonly #digest: MemoryDigest
+  #watch: NodeJS.Timeout | undefined
+  /** The index behind which the records of this worker follow. */
+  startIndex = 0
+  /** Whether another instance is about to take its place. */
+  isRetired = false
+  /** The message of the trap, until the program is revived. */
+  failure: string | null = null
+  /** How long the replay took with which it was loaded. */
+  replayMs = 0
+
+  constructor(runtime: Runtime, options: InstanceOptions) {
+    const { hash, logger, limits } = runtime
+    const { id, module, maxMemoryBytes, thread = newThread(runtime, id) } = options
+    this.#runtime = runtime
+    this.#options = options
+    this.#digest = options.digest ?? new MemoryDigest(hash)
+    this.thread = thread
+    this.module = module
+    this.program = programDigest(module)
+    this.workload = new WorkerWasmWorkload({
+      id,
+      thread,
+      module,
+      hash,
+      maxMemoryBytes,
+      stopTimeoutMs: limits.stopTimeoutMs,
+      logger,
+      parking: undefined,
+    })
+  }
+
+  load(setup: Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes'>): Promise<void> {
+    const { record, dirtyTracking } = this.#runtime
+    const { profile, maxMemoryBytes } = this.#options
+    const limits = { ...this.#runtime.limits, ...profile.limits, maxMemoryBytes }
+    return this.thread.call('load', {
+      ...setup,
+      module: new Uint8Array(this.module),
+      limits,
+      recording: record !== undefined,
+      dirtyTracking,
+    })
+  }
+
+  /**
+   * Ends the worker if it does not respond for `stopTimeoutMs`. This counts ticks and reads no clock, so that a process which was
+   * suspended does not blame its programs.
+   */
+  watch(): void {
+    const { stopTimeoutMs } = this.#runtime.limits
+    let silentTicks = 0
+    const onReply = (): void => void (silentTicks = 0)
+    this.#watch ??= setInterval(() => {
+      if (silentTicks++ === 0) this.thread.call('stats', undefined).then(onReply, onReply)
+      if (silentTicks <= WATCH_TICKS) return
+      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${stopTimeoutMs} ms (stopTimeoutMs)`)
+      void this.thread.terminate({ kind: 'failed', error })
+    }, stopTimeoutMs / WATCH_TICKS).unref()
+  }
+
+  /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. */
+  async *checkpoint(
+    term: number,
+    changes?: { readonly base: string; readonly isRepeated: boolean; readonly cost: CheckpointCost },
+  ): AsyncGenerator<CheckpointPart> {
+    yield changes === undefined ? { kind: 'module', module: this.module } : { kind: 'base', digest: changes.base }
+    const which = changes?.isRepeated ? 'again' : 'changed'
+    await this.thread.call('checkpoint', changes === undefined ? 'whole' : which)
+    let batch: CheckpointBatch
+    do {
+      batch = await this.thread.call('nextBatch', undefined)
+      if (changes !== undefined) addCost(changes.cost, batch)
+      for (let first = 0; first < batch.pages.length; first += BATCH_PAGES) {
+        const pages = batch.pages.subarray(first, first + BATCH_PAGES)
+        const bytes = batch.bytes.subarray(first * PAGE_BYTES, (first + pages.length) * PAGE_BYTES)
+        this.#digest.update(pages, bytes)
+        yield { kind: 'pages', pages, bytes }
+      }
+    } while (batch.end === undefined)
+    const { records, ...end } = batch.end
+    const { profile, maxMemoryBytes } = this.#options
+    const digests = { program: this.program, memoryDigest: this.#digest.of(end.memoryBytes) }
+    yield { kind: 'state', state: { ...end, ...digests, index: this.startIndex + records, term, profile, maxMemoryBytes } }
+  }
+
+  close(): Promise<void> {
+    clearInterval(this.#watch)
+    return this.workload.close()
+  }
+}
+
+function addCost(cost: CheckpointCost, { pages, pauseMs }: CheckpointBatch): void {
+  cost.pages += pages.length
+  cost.pauseMsLongest = Math.max(cost.pauseMsLongest, pauseMs)
+  cost.pauseMsTotal += pauseMs
+}

@@ -1,0 +1,419 @@
+import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import {
+  type Digest,
+  type DwcpError,
+  type ExportControl,
+  isDwcpError,
+  type StateChunk,
+  systemClock,
+  type WorkloadManifest,
+} from '@dwcp/interface'
+import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
+import { WASM_ERROR_CODES, type WasmErrorCode, wasmError } from '../wasm/errors.js'
+import { opaqueParts } from '../wasm/state-parts.js'
+import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
+import { failureRecord, RECORD_KINDS } from '../wasm/worker/record-format.js'
+import type { WasmStats } from '../wasm/worker/worker-protocol.js'
+import { CheckpointSchedule } from './checkpoint-schedule.js'
+import { isDamage, isDiskFull } from './disk-health.js'
+import { DiskSet } from './disk-set.js'
+import { type Profile, requirementsOf } from './durable-settings.js'
+import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload } from './durable-types.js'
+import type { Instance, Runtime } from './instance.js'
+import type { LocalDisk } from './local-disk.js'
+import { recover } from './recovery.js'
+import type { LogRecord, StateDisk } from './state-disk.js'
+import { successorOf } from './upgrade.js'
+
+interface KeptWorkloadOptions {
+  readonly runtime: Runtime
+  readonly disk: LocalDisk
+  readonly epoch: number
+  /** The records behind the disk's checkpoint that the instance has replayed. */
+  readonly records: readonly LogRecord[]
+  onClosed(): void
+}
+
+const CHECKPOINT_RETRY_MS = 500
+/** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
+const LONE_SURROGATE = /\p{Surrogate}/u
+
+/** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap or in an upgrade. */
+export class KeptWorkload implements DurableWorkload {
+  readonly id: string
+  readonly settings: DurableSettings
+  readonly finished: Promise<WorkloadEnd>
+  readonly #options: Omit<KeptWorkloadOptions, 'records'>
+  readonly #profile: Profile
+  readonly #disks: DiskSet
+  readonly #schedule: CheckpointSchedule
+  /** Whatever reads or writes a checkpoint, or replaces the instance. */
+  readonly #tasks = new SerialQueue()
+  readonly #finished = new Deferred<WorkloadEnd>()
+  readonly #ending = new AbortController()
+  readonly #replaced = new Notifier()
+  readonly #listeners = new Set<() => void>()
+  /** The requests that the worker has. They are refused if it never ends its slice. */
+  readonly #open = new Map<string, number>()
+  readonly #replayedRecords: number
+  #instance: Instance
+  #closing: Promise<void> | undefined
+  #state: DurableStats['state'] = 'running'
+  #move: 'copying' | 'stopped' | undefined
+  #isUpgrading = false
+  #isStarted = false
+  #isHeld = false
+  #isCheckpointing = false
+  #answers = 0
+
+  constructor(instance: Instance, { records, ...options }: KeptWorkloadOptions) {
+    this.id = options.disk.id
+    this.#options = options
+    this.#profile = options.disk.state.profile
+    this.settings = this.#profile.settings
+    this.finished = this.#finished.promise
+    this.#instance = instance
+    this.#replayedRecords = records.length
+    this.#schedule = new CheckpointSchedule(this.settings)
+    this.#disks = new DiskSet(options.disk, {
+      term: options.epoch,
+      records,
+      exclusive: (task) => this.#exclusive(task),
+      checkpoint: () => this.#checkpoint(),
+      onProgress: () => this.#review(),
+      onError: (error) => this.fail(error),
+    })
+    this.#disks.begin()
+    this.#adopt(instance)
+  }
+
+  get program(): string {
+    return this.#instance.program
+  }
+
+  async start(): Promise<void> {
+    this.#isStarted = true
+    const { finished } = await this.stats()
+    await this.#use(({ workload }) => workload.start())
+    if (finished) this.#finish()
+    this.#review()
+  }
+
+  async request(request: WorkloadRequest, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
+    signal?.throwIfAborted()
+    this.#ending.signal.throwIfAborted()
+    if (LONE_SURROGATE.test(request.client)) throw new RangeError('client must be well-formed Unicode')
+    if (this.#full !== undefined) throw this.#full
+    return unlessAborted(signal, this.#answer(request))
+  }
+
+  stats(): Promise<WasmStats> {
+    return this.#use(({ workload }) => workload.stats())
+  }
+
+  digest(): Promise<Digest> {
+    return this.#use(({ workload }) => workload.digest())
+  }
+
+  durableStats(): DurableStats {
+    const { failure } = this.#instance
+    const { ageMs, count, cost } = this.#schedule
+    return {
+      ...this.#disks.counters,
+      state: this.#state,
+      error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
+      unsafeBytes: this.#disks.gate.unsafeBytes,
+      answers: this.#answers,
+      checkpointAgeMs: ageMs,
+      checkpoints: count,
+      checkpointPages: cost.pages,
+      checkpointPauseMs: cost.pauseMsLongest,
+      replayedRecords: this.#replayedRecords,
+    }
+  }
+
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener)
+    return disposable(() => void this.#listeners.delete(listener))
+  }
+
+  requireDisk(name: string): void {
+    this.#disks.gate.require(name)
+  }
+
+  addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void> {
+    return this.#disks.add(name, disk, options)
+  }
+
+  removeDisk(name: string): void {
+    this.#disks.remove(name)
+  }
+
+  holdAnswers(isHeld: boolean): void {
+    this.#disks.gate.hold(isHeld)
+  }
+
+  checkpoint(): Promise<void> {
+    return this.#exclusive(() => this.#checkpoint())
+  }
+
+  async revive(): Promise<void> {
+    await this.#exclusive(async () => {
+      const instance = this.#instance
+      this.#checkSettled()
+      if (instance.failure === null) throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" has not failed, so there is nothing to revive`)
+      await Promise.all([instance.thread.call('revive', undefined), this.#isStarted ? instance.thread.call('run', undefined) : undefined])
+      instance.failure = null
+      this.#review()
+    })
+    await this.#disks.safe()
+  }
+
+  async upgrade(module: Uint8Array): Promise<void> {
+    await this.#exclusive(async () => {
+      this.#checkSettled()
+      const former = this.#instance
+      let next: Instance | undefined
+      this.#isUpgrading = true
+      try {
+        next = await successorOf(former, { runtime: this.#options.runtime, profile: this.#profile, module })
+        // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
+        next.startIndex = this.#disks.index + 1
+        const parts = next.checkpoint(this.#options.epoch)
+        await this.#schedule.take(() => this.#disks.checkpoint(parts))
+        this.#adopt(next)
+        await former.close()
+      } catch (error) {
+        await next?.close()
+        if (former.isRetired) await this.#reload(former)
+        throw error
+      } finally {
+        this.#isUpgrading = false
+      }
+    })
+    await this.#disks.safe()
+  }
+
+  async describe(): Promise<WorkloadManifest> {
+    const manifest = await this.#use(({ workload }) => workload.describe())
+    return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#profile) } }
+  }
+
+  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    this.#checkSettled()
+    const { workload, thread, startIndex } = this.#instance
+    this.#move = 'copying'
+    try {
+      for await (const chunk of workload.export(control)) {
+        if (chunk.kind === 'stopped') this.#move = 'stopped'
+        if (chunk.kind === 'final') {
+          // The target continues this log, so the keepers must have all of it.
+          const { records, ...failures } = await thread.call('flush', undefined, { signal: control.signal })
+          await unlessAborted(control.signal, this.#disks.safe())
+          const end = JSON.stringify({ ...failures, index: startIndex + records, term: this.#options.epoch })
+          for (const bytes of opaqueParts('log', Buffer.from(end))) yield { kind: 'opaque', bytes }
+        }
+        yield chunk
+      }
+    } finally {
+      if (this.#move === 'copying') this.#move = undefined
+    }
+  }
+
+  async resume(): Promise<void> {
+    this.#move = undefined
+    await this.#use(({ workload }) => workload.resume())
+    this.#review()
+  }
+
+  release(): Promise<void> {
+    return this.end(
+      { kind: 'moved' },
+      wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id }),
+    )
+  }
+
+  close(): Promise<void> {
+    const reason = wasmError('ERR_WORKLOAD_STOPPED', `"${this.id}" has stopped on this node; ask again`, { workload: this.id })
+    return this.end({ kind: 'closed' }, reason, async () => {
+      await this.#instance.thread.call('stop', undefined)
+      if (this.#disks.records.length > 0) await this.#checkpoint()
+    })
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** Stops the workload on this node, because its disk cannot be used. */
+  fail(cause: unknown): void {
+    const error = wasmError(
+      WASM_ERROR_CODES.find((code) => code === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED',
+      messageOf(cause),
+      {},
+      cause,
+    )
+    void this.end({ kind: 'failed', error }, error)
+  }
+
+  /** Stops the workload on this node. Open and later requests get `reason`. */
+  end(end: WorkloadEnd, reason: DwcpError<WasmErrorCode>, lastCheckpoint?: () => Promise<void>): Promise<void> {
+    const close = async (): Promise<void> => {
+      this.#ending.abort(reason)
+      this.#replaced.notify()
+      this.#disks.detach(reason)
+      if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#warn(error))
+      this.#disks.stop(reason)
+      await this.#instance.close()
+      // A task in progress may still bring another instance.
+      await this.#tasks.run(() => this.#instance.close())
+      await this.#options.disk.idle()
+      this.#options.onClosed()
+      this.#finished.resolve(end)
+    }
+    this.#closing ??= close()
+    return this.#closing
+  }
+
+  /** Remembered answers and final refusals pass the gate too, since they show what the program has done. */
+  async #answer(request: WorkloadRequest): Promise<Uint8Array> {
+    const { client, sequence } = request
+    if (!this.#open.has(client)) this.#open.set(client, sequence)
+    let answer: Uint8Array
+    try {
+      answer = await this.#use(({ workload }) => workload.request(request))
+    } catch (error) {
+      if (isDwcpError(error) && !error.retryable) await this.#disks.safe()
+      throw error
+    } finally {
+      if (this.#open.get(client) === sequence) this.#open.delete(client)
+    }
+    await this.#disks.safe()
+    this.#answers++
+    return answer
+  }
+
+  async #use<Result>(call: (instance: Instance) => Promise<Result>): Promise<Result> {
+    // Repeats until the instance is not replaced during the call.
+    for (;;) {
+      this.#ending.signal.throwIfAborted()
+      const instance = this.#instance
+      try {
+        return await call(instance)
+      } catch (error) {
+        this.#ending.signal.throwIfAborted()
+        if (!instance.isRetired) throw error
+        if (instance === this.#instance) await this.#replaced.wait()
+      }
+    }
+  }
+
+  #exclusive(task: () => Promise<void>): Promise<void> {
+    return this.#tasks.run(() => {
+      this.#ending.signal.throwIfAborted()
+      return task()
+    })
+  }
+
+  #adopt(instance: Instance): void {
+    this.#instance = instance
+    this.#isHeld = false
+    this.#schedule.restart(instance.replayMs)
+    instance.startIndex = this.#disks.index
+    instance.watch()
+    instance.thread.onRecord = (data, busyMs) => {
+      this.#schedule.busyMs = busyMs
+      this.#disks.append(data)
+      this.#review()
+    }
+    void instance.thread.ended.then((end) => {
+      if (end.kind === 'finished') this.#finish()
+      if (end.kind !== 'failed') return
+      // Another node may be continuing the log already.
+      if (this.#move === 'stopped') return this.fail(end.error)
+      instance.isRetired = true
+      const record = failureRecord(end.error.message, [...this.#open].slice(0, this.#profile.limits.maxClients))
+      void this.#tasks.run(() => this.#reload(instance, record))
+    })
+    // If the worker dies, `ended` reports it.
+    if (this.#isStarted) instance.workload.start().catch(() => undefined)
+    this.#review()
+    this.#replaced.notify()
+  }
+
+  /** Goes back to the last recorded slice. @param failure - The record of a failure, in case the worker could not send one. */
+  async #reload(retired: Instance, failure?: Uint8Array): Promise<void> {
+    await retired.close()
+    if (retired !== this.#instance || this.#ending.signal.aborted) return
+    if (failure !== undefined && this.#disks.records.at(-1)?.data[0] !== RECORD_KINDS.failure) this.#disks.append(failure)
+    try {
+      this.#adopt(await recover(this.#options.runtime, this.#options.disk, this.#disks.records))
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  #finish(): void {
+    // If the workload is closed first, that settles `finished`.
+    this.#disks.safe().then(
+      () => this.#finished.resolve({ kind: 'finished' }),
+      () => undefined,
+    )
+  }
+
+  #checkpoint(): Promise<void> {
+    const { disk, epoch } = this.#options
+    return this.#schedule.take(async (cost, isRepeated) => {
+      // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
+      const base = isDamage(this.#schedule.error) ? undefined : disk.state.memoryDigest
+      await this.#disks.checkpoint(this.#instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+    })
+  }
+
+  /** The error with which requests are refused while the log cannot grow. */
+  get #full(): unknown {
+    const { error } = this.#schedule
+    return this.#disks.full ?? (this.#disks.logBytes >= this.settings.logBytes && isDiskFull(error) ? error : undefined)
+  }
+
+  /** Pauses the program, begins a checkpoint and tells listeners, as far as the log calls for it. */
+  #review(): void {
+    if (this.#ending.signal.aborted) return
+    const { gate, logBytes } = this.#disks
+    const isHeld = gate.isFull || logBytes >= 2 * this.settings.logBytes
+    if (isHeld !== this.#isHeld) this.#instance.thread.call('hold', isHeld).catch(() => undefined)
+    this.#isHeld = isHeld
+    if (this.#isStarted && !this.#isCheckpointing && this.#move !== 'stopped' && this.#schedule.isDue(logBytes))
+      void this.#checkpointWhenDue()
+    const working = this.#full === undefined ? 'running' : 'disk full'
+    const state = this.#instance.failure === null ? working : 'failed'
+    if (state === this.#state) return
+    this.#state = state
+    for (const listener of this.#listeners) queueMicrotask(listener)
+  }
+
+  async #checkpointWhenDue(): Promise<void> {
+    this.#isCheckpointing = true
+    const isRepeated = this.#schedule.error !== undefined
+    try {
+      await this.checkpoint()
+    } catch (error) {
+      if (!isRepeated && !this.#ending.signal.aborted) this.#warn(error)
+      this.#review()
+      await sleepUntilAborted(systemClock, CHECKPOINT_RETRY_MS, this.#ending.signal)
+    }
+    this.#isCheckpointing = false
+    this.#review()
+  }
+
+  #warn(error: unknown): void {
+    this.#options.runtime.logger.warn({ workload: this.id, error }, 'a checkpoint could not be written; the log still has every answer')
+  }
+
+  #checkSettled(): void {
+    this.#ending.signal.throwIfAborted()
+    if (this.#move !== undefined || this.#isUpgrading) {
+      throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" is being ${this.#isUpgrading ? 'upgraded' : 'moved'}; try again afterwards`)
+    }
+  }
+}

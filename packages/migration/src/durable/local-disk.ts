@@ -1,0 +1,308 @@
+import { randomUUID } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { SerialQueue, syncDirectory } from '@dwcp/base'
+import { invalidState } from '../wasm/errors.js'
+import {
+  CheckpointBody,
+  type CheckpointPart,
+  type CheckpointState,
+  decodeParts,
+  encodeParts,
+  type ImageLayout,
+} from './checkpoint-format.js'
+import { type DiskHealth, damaged, isDamage } from './disk-health.js'
+import { Image } from './image.js'
+import { endsOf } from './log-records.js'
+import type { DiskContent, LogPosition, LogRecord, StoredSnapshot, WorkloadLog } from './state-disk.js'
+
+interface LocalDiskOptions {
+  readonly directory: string
+  readonly log: WorkloadLog
+  readonly health: DiskHealth
+  onCheckpoint(): void
+}
+
+/** A whole checkpoint that is being written. Disposing of it deletes it, unless it was committed. */
+export interface NewImage extends AsyncDisposable {
+  write(pages: Uint32Array, bytes: Uint8Array): Promise<void>
+  beginSync(): void
+  /** @param check - Called right before the commit, which it can prevent by throwing. */
+  commit(state: CheckpointState, check: () => void): Promise<void>
+}
+
+interface Stored {
+  readonly state: CheckpointState
+  readonly image: ImageLayout
+  readonly snapshot: StoredSnapshot
+  /** The digest of the memory that the snapshot's pages change. Undefined if the image is the whole checkpoint. */
+  readonly base: string | undefined
+}
+
+/**
+ * One workload on this node's disk: an image, a snapshot with the pages that changed since, and the records behind that. Each change
+ * takes effect by one write to the log, and no page is overwritten while it is the only copy.
+ */
+export class LocalDisk {
+  readonly id: string
+  readonly #options: LocalDiskOptions
+  readonly #logWrites = new SerialQueue()
+  readonly #fileWrites = new SerialQueue()
+  #stored: Stored | undefined
+  #records: LogRecord[] = []
+  /** The index of the checkpoint in the write-ahead log. It never goes back, while a copy may be replaced by one with a lower index. */
+  #walIndex = 0
+  /** Why the copy cannot be used, until a whole checkpoint replaces it. */
+  damage: Error | undefined
+
+  constructor(id: string, options: LocalDiskOptions) {
+    this.id = id
+    this.#options = options
+  }
+
+  /** The last checkpoint. @throws `ERR_WORKLOAD_DAMAGED` */
+  get state(): CheckpointState {
+    return this.#require().state
+  }
+
+  /** The records behind the last checkpoint. */
+  get records(): readonly LogRecord[] {
+    return this.#records
+  }
+
+  get base(): string | undefined {
+    return this.#stored?.base
+  }
+
+  get imageName(): string | undefined {
+    return this.#stored?.image.name
+  }
+
+  get content(): DiskContent | undefined {
+    if (this.#stored === undefined || this.damage !== undefined) return undefined
+    const { state } = this.#stored
+    return {
+      life: state.profile.life,
+      checkpointIndex: state.index,
+      checkpointDigest: state.memoryDigest,
+      ends: endsOf(state, this.#records),
+    }
+  }
+
+  /** Reads what an earlier process has left. The memory is verified only when the workload is loaded. */
+  async open(): Promise<void> {
+    const { snapshot, entries, unknownFrom } = await this.#options.log.recover()
+    this.#walIndex = snapshot?.index ?? 0
+    try {
+      this.#stored = snapshot && (await this.#readSnapshot(snapshot.state))
+      if (snapshot === undefined || unknownFrom !== undefined) this.damage = damaged(this.id, 'a part of its log is lost')
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      this.damage = damaged(this.id, error)
+    }
+    const shift = (this.#stored?.state.index ?? 0) - this.#walIndex
+    this.#records = entries.map(({ index, term, data }) => ({ index: index + shift, term, data: new Uint8Array(data) }))
+  }
+
+  append(records: readonly LogRecord[]): Promise<void> {
+    return this.#logWrites.run(() => this.#append(records))
+  }
+
+  /** Writes the records again if they keep old files of the shared log from being deleted, as those of an idle workload do. */
+  async moveRecords(): Promise<void> {
+    const { log } = this.#options
+    if (log.isInTheWay && this.damage === undefined)
+      await this.#logWrites.run(() => (log.isInTheWay ? this.#append(this.#records) : undefined))
+  }
+
+  async write(parts: AsyncGenerator<CheckpointPart>, signal: AbortSignal): Promise<void> {
+    const check = (): void => signal.throwIfAborted()
+    try {
+      const first = await parts.next()
+      const part = first.done ? undefined : first.value
+      if (part?.kind === 'base') return await this.#fileWrites.run(() => this.#writeChanges(part.digest, parts, check))
+      if (part?.kind !== 'module') throw invalidState('a checkpoint begins with neither a module nor a base')
+      await using image = await this.newImage(part.module)
+      const body = new CheckpointBody(parts)
+      for await (const next of body) if (next.kind === 'pages') await image.write(next.pages, next.bytes)
+      await image.commit(body.state, check)
+    } finally {
+      await parts.return(undefined)
+    }
+  }
+
+  /** Does all that can be done ahead, so that the commit is one sync of the image and one small record. */
+  async newImage(module: Uint8Array): Promise<NewImage> {
+    const { directory, health, log } = this.#options
+    const image = { name: `${randomUUID()}.image`, moduleBytes: module.length, memoryBytes: 0 }
+    const snapshot = await health.guard(() => log.store(encodeParts([{ kind: 'image', image }])))
+    let opened: Image | undefined
+    const dispose = async (): Promise<void> => {
+      await opened?.[Symbol.asyncDispose]()
+      await this.#collect({ image, snapshot })
+    }
+    try {
+      const file = await health.guard(() => Image.open(directory, image, 'wx'))
+      opened = file
+      await health.guard(() => file.writeModule(module).then(() => syncDirectory(directory)))
+      return {
+        write: (pages, bytes) => health.guard(() => file.writePages(pages, bytes)),
+        beginSync: () => file.beginSync(),
+        commit: async (state, check) => {
+          await health.guard(() => file.writeState(state).then(() => file.sync()))
+          await this.#commit({ state, image: { ...image, memoryBytes: state.memoryBytes }, snapshot, base: undefined }, check)
+        },
+        [Symbol.asyncDispose]: dispose,
+      }
+    } catch (error) {
+      await dispose()
+      throw error
+    }
+  }
+
+  /** Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile. */
+  async *read(isWhole: boolean): AsyncGenerator<CheckpointPart> {
+    const { state, image, snapshot, base } = this.#require()
+    if (isWhole || base === undefined) {
+      await using file = await Image.open(this.#options.directory, image, 'r')
+      yield* file.read(image.memoryBytes)
+    } else yield { kind: 'base', digest: base }
+    for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') yield part
+    yield { kind: 'state', state }
+  }
+
+  async remove(): Promise<void> {
+    await this.#logWrites.run(async () => {
+      await this.#options.health.guard(() => this.#options.log.remove())
+      this.#replace(undefined, 0, [])
+    })
+    await this.idle()
+  }
+
+  /** Resolves when the writes to the log that were begun have ended. */
+  logged(): Promise<void> {
+    return this.#logWrites.idle()
+  }
+
+  async idle(): Promise<void> {
+    await this.#logWrites.idle()
+    await this.#fileWrites.idle()
+  }
+
+  async #readSnapshot(snapshot: StoredSnapshot): Promise<Stored> {
+    let image: ImageLayout | undefined
+    let base: string | undefined
+    for await (const part of decodeParts(snapshot.read())) {
+      if (part.kind === 'image') image = part.image
+      if (part.kind === 'base') base = part.digest
+      if (part.kind === 'state' && image !== undefined) return { state: part.state, image, snapshot, base }
+    }
+    if (image === undefined) throw invalidState('the snapshot names no image')
+    await using file = await Image.open(this.#options.directory, image, 'r')
+    const state = await file.readState()
+    return { state, image: { ...image, memoryBytes: state.memoryBytes }, snapshot, base }
+  }
+
+  async #append(records: readonly LogRecord[]): Promise<void> {
+    const from = this.state.index
+    // A migration to this node may have brought a checkpoint that covers the first of them.
+    const fresh = records.filter(({ index, term }) => index > from || term > this.state.term)
+    const [first] = fresh
+    if (first === undefined) return
+    const kept = first.index - from - 1
+    if (kept < 0 || kept > this.#records.length || fresh.some(({ index }, offset) => index !== first.index + offset)) {
+      throw invalidState(`records from ${first.index} on do not follow the log from ${from} to ${from + this.#records.length}`)
+    }
+    const entries = fresh.map(({ index, term, data }) => ({ index: index - from + this.#walIndex, term, data }))
+    await this.#options.health.guard(() => this.#options.log.write({ entries }))
+    this.#records.length = kept
+    for (const record of fresh) this.#records.push(record)
+  }
+
+  async #writeChanges(base: string, parts: AsyncIterable<CheckpointPart>, check: () => void): Promise<void> {
+    const { health, log } = this.#options
+    const former = this.#require()
+    if (former.state.memoryDigest !== base) throw invalidState('a checkpoint builds on one that is not here')
+    await health.guard(() => this.#updateImage(former))
+    const image = { ...former.image, memoryBytes: former.state.memoryBytes }
+    const body = new CheckpointBody(parts)
+    const stored = async function* (): AsyncGenerator<CheckpointPart> {
+      yield { kind: 'image', image }
+      yield { kind: 'base', digest: base }
+      yield* body
+    }
+    const snapshot = await health.guard(() => log.store(encodeParts(stored())))
+    try {
+      const { state } = body
+      await this.#commit({ state, image, snapshot, base }, () => {
+        check()
+        if (this.#stored !== former || !this.#has(state)) throw invalidState(`the checkpoint at ${state.index} is not part of this log`)
+      })
+    } finally {
+      await this.#collect({ image, snapshot })
+    }
+  }
+
+  /** Puts the pages of the snapshot into the image. After a crash this is done again, however far it had come. */
+  async #updateImage({ state, image, snapshot, base }: Stored): Promise<void> {
+    if (base === undefined) return
+    await using file = await Image.open(this.#options.directory, image, 'r+')
+    // Memory that has grown must read as zeros, and not as the state with which a new image ends.
+    await file.resize(image.memoryBytes)
+    if (state.memoryBytes > image.memoryBytes) await file.resize(state.memoryBytes)
+    for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') await file.writePages(part.pages, part.bytes)
+    await file.sync()
+  }
+
+  #commit(next: Stored, check: () => void): Promise<void> {
+    return this.#logWrites.run(async () => {
+      check()
+      const { state } = next
+      const former = this.#sameLife(state)
+      // The checkpoint that a migration brings can overtake one that the owner has sent.
+      if (former?.term === state.term && former.index > state.index) return
+      // A snapshot behind the end of the log replaces all of it.
+      const covered = former !== undefined && this.#has(state) ? state.index - former.index : this.#records.length + 1
+      const snapshot = { index: this.#walIndex + covered, term: state.term, state: next.snapshot }
+      await this.#options.health.guard(() => this.#options.log.write({ snapshot, isRepaired: true }))
+      this.#replace(next, snapshot.index, this.#records.slice(covered))
+      this.#options.onCheckpoint()
+    })
+  }
+
+  #replace(next: Stored | undefined, walIndex: number, records: LogRecord[]): void {
+    const former = this.#stored
+    this.#stored = next
+    this.#walIndex = walIndex
+    this.#records = records
+    this.damage = undefined
+    if (former !== undefined) void this.#fileWrites.run(() => this.#collect(former))
+  }
+
+  /**
+   * Deletes those of these files that the last checkpoint does not use. After a failed sync nothing is deleted, since it is unknown which
+   * checkpoint is the last. What stays is deleted at the next start.
+   */
+  async #collect({ image, snapshot }: Pick<Stored, 'image' | 'snapshot'>): Promise<void> {
+    const deleted = this.#options.health.guard(async () => {
+      if (snapshot !== this.#stored?.snapshot) await snapshot.discard()
+      if (image.name !== this.imageName) await rm(join(this.#options.directory, image.name), { force: true })
+    })
+    await deleted.catch(() => undefined)
+  }
+
+  /** The last checkpoint, if it is intact and of the same workload as `other`. */
+  #sameLife(other: CheckpointState): LogPosition | undefined {
+    return this.damage === undefined && this.#stored?.state.profile.life === other.profile.life ? this.#stored.state : undefined
+  }
+
+  #has(state: CheckpointState): boolean {
+    const from = this.#sameLife(state)
+    return from !== undefined && (state.index === from.index ? from : this.#records[state.index - from.index - 1])?.term === state.term
+  }
+
+  #require(): Stored {
+    if (this.#stored === undefined || this.damage !== undefined) throw this.damage ?? damaged(this.id, 'it is not there')
+    return this.#stored
+  }
+}

@@ -1,0 +1,27 @@
+import type { LogPosition, LogRecord } from './state-disk.js'
+
+const BATCH_BYTES = 1 << 20
+/** What a record takes in a message beside its data, generously. */
+const FRAMING_BYTES = 32
+
+/** The last position of each term in a log. */
+export function endsOf(checkpoint: LogPosition, records: readonly LogPosition[]): readonly LogPosition[] {
+  return [checkpoint, ...records].filter(({ term }, at) => records[at]?.term !== term).map(({ index, term }) => ({ index, term }))
+}
+
+/** The index up to which two logs are known to be equal, or -1. */
+export function commonIndex(ours: readonly LogPosition[], theirs: readonly LogPosition[]): number {
+  return Math.max(-1, ...ours.map(({ index, term }) => Math.min(index, theirs.find((end) => end.term === term)?.index ?? -1)))
+}
+
+/** The first of these records, and those that fit into 1 MiB with it. */
+export function firstBatch(records: readonly LogRecord[]): readonly LogRecord[] {
+  let bytes = 0
+  const over = records.findIndex(({ data }) => {
+    bytes += FRAMING_BYTES + data.length
+    return bytes > BATCH_BYTES
+  })
+  return records.slice(0, over < 0 ? records.length : Math.max(1, over))
+}
+
+export const bytesOf = (records: readonly LogRecord[]): number => records.reduce((sum, { data }) => sum + data.length, 0)

@@ -1,0 +1,42 @@
+import type { Hash } from '@dwcp/native-rdma/hash'
+import { invalidState } from '../wasm/errors.js'
+import { createPageTree, type PageTree } from '../wasm/page-tree.js'
+import { PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import { type CheckpointPart, MAX_MEMORY_BYTES, programDigest } from './checkpoint-format.js'
+
+/** The digest of a memory, kept up to date from the pages of its checkpoints. */
+export class MemoryDigest {
+  readonly #tree: PageTree
+  #pages = 0
+
+  constructor(hash: Hash) {
+    this.#tree = createPageTree(hash, [{ pageBytes: PAGE_BYTES, lengthBytes: 0, maxLengthBytes: MAX_MEMORY_BYTES }])
+  }
+
+  update(pages: Uint32Array, bytes: Uint8Array): void {
+    this.#tree.update(0, pages, bytes)
+    this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
+  }
+
+  of(memoryBytes: number): string {
+    const pages = memoryBytes / PAGE_BYTES
+    // The tree's shape must not depend on whether the zeros at the end of the memory were given.
+    if (this.#pages < pages) this.update(Uint32Array.of(pages - 1), new Uint8Array(PAGE_BYTES))
+    return this.#tree.root()
+  }
+
+  /** Passes a checkpoint on. If it is whole, its state follows only if the module and the memory have the digests that it names. */
+  async *verify(parts: AsyncIterable<CheckpointPart>): AsyncGenerator<CheckpointPart> {
+    let program: string | undefined
+    for await (const part of parts) {
+      if (part.kind === 'module') program = programDigest(part.module)
+      if (part.kind === 'pages' && program !== undefined) this.update(part.pages, part.bytes)
+      if (part.kind === 'state' && program !== undefined) {
+        if (part.state.program !== program) throw invalidState('the module does not have the digest that its checkpoint names')
+        if (part.state.memoryDigest !== this.of(part.state.memoryBytes))
+          throw invalidState('the memory does not have the digest that its checkpoint names')
+      }
+      yield part
+    }
+  }
+}

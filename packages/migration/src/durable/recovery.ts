@@ -1,0 +1,75 @@
+import { codeOf, messageOf } from '@dwcp/base'
+import { BufferPool } from '../wasm/buffer-pool.js'
+import type { WorkerThread } from '../wasm/driver/worker-thread.js'
+import { invalidState } from '../wasm/errors.js'
+import { decodeHostState } from '../wasm/worker/host-state.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import { type CheckpointPart, programDigest } from './checkpoint-format.js'
+import { damaged, isDamage } from './disk-health.js'
+import { Instance, newThread, type Runtime } from './instance.js'
+import type { LocalDisk } from './local-disk.js'
+import { firstBatch } from './log-records.js'
+import { MemoryDigest } from './memory-digest.js'
+import type { LogRecord } from './state-disk.js'
+
+const MAX_STACK_MB = 256
+
+/**
+ * Loads the last checkpoint into a new worker, verifies it, and replays `records`. It writes nothing, so a crash in it changes nothing.
+ *
+ * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`
+ */
+export async function recover(runtime: Runtime, disk: LocalDisk, records: readonly LogRecord[], stackSizeMb = 4): Promise<Instance> {
+  const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
+  const thread = newThread(runtime, disk.id, stackSizeMb)
+  const digest = new MemoryDigest(runtime.hash)
+  const parts = digest.verify(disk.read(true))
+  try {
+    const first = await parts.next()
+    if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
+      throw invalidState('its module has changed')
+    const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
+    await instance.load({ seed: 0, restoring: true, memoryBytes })
+    await fillMemory(thread, parts)
+    const state = decodeHostState(host, profile.limits)
+    // Requests that no slice had seen come with the record of the slice that saw them.
+    await thread.call('restore', { ...state, mailbox: { ...state.mailbox, arrivals: [] } })
+    // Tracking begins before the replay, because the pages that it writes belong to the next checkpoint.
+    await thread.call('record', { failure, refused })
+    const startedMs = performance.now()
+    for (let left = records; left.length > 0; ) {
+      const batch = firstBatch(left).map(({ data }) => data)
+      await thread.call('replay', batch)
+      left = left.slice(batch.length)
+    }
+    instance.replayMs = performance.now() - startedMs
+    instance.failure = (await thread.call('flush', undefined)).failure
+    return instance
+  } catch (error) {
+    await Promise.all([thread.terminate({ kind: 'closed' }), parts.return(undefined)])
+    // Code that the engine has not optimized yet needs more stack than it did in the first run.
+    if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB) return recover(runtime, disk, records, 4 * stackSizeMb)
+    if (!isDamage(error)) throw error
+    disk.damage = damaged(disk.id, error)
+    throw disk.damage
+  }
+}
+
+/** The worker copies one batch while the next one is read. */
+async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>): Promise<void> {
+  const buffers = new BufferPool(BATCH_PAGES * PAGE_BYTES, 2)
+  let writing: Promise<void> | undefined
+  for await (const part of parts) {
+    if (part.kind !== 'pages') continue
+    const bytes = new Uint8Array(buffers.take(), 0, part.bytes.length)
+    bytes.set(part.bytes)
+    await writing
+    writing = thread
+      .call('write', { pages: part.pages, bytes }, { transfer: [bytes.buffer] })
+      .then(({ buffer }) => buffers.giveBack(buffer))
+    writing.catch(() => undefined)
+  }
+  await writing
+}
+
+const isOutOfStack = (error: unknown): boolean => codeOf(error) === 'ERR_WORKLOAD_DIVERGED' && messageOf(error).includes('call stack')

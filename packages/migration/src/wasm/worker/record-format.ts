@@ -1,0 +1,64 @@
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import { wasmError } from '../errors.js'
+import type { SliceInput } from './slice-input.js'
+
+/** Names one request of one client. */
+export type RequestName = readonly [client: string, sequence: number]
+type RecordedInput = Pick<SliceInput, 'nowMs' | 'budget' | 'requests'>
+
+/** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
+export type RecordContent =
+  | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array }
+  | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
+  | { readonly kind: 'revival' | 'start' }
+
+export const RECORD_KINDS = { slices: 1, failure: 2, revival: 3, start: 4 } as const
+export const CHECK_BYTES = 8
+const MAX_MESSAGE_LENGTH = 1024
+
+/** Adds a slice to a record of slices. */
+export function writeInput(record: ByteWriter, { nowMs, budget, requests }: RecordedInput): void {
+  record.float64(nowMs).varint(budget).varint(requests.length)
+  for (const { client, sequence, payload } of requests) record.text16(client).varint(sequence).varint(payload.length).raw(payload)
+}
+
+export function failureRecord(message: string, shown: Iterable<RequestName>): Uint8Array {
+  const record = new ByteWriter().u8(RECORD_KINDS.failure).text16(message.slice(0, MAX_MESSAGE_LENGTH))
+  for (const [client, sequence] of shown) record.text16(client).varint(sequence)
+  return record.finish()
+}
+
+/** @throws `ERR_WORKLOAD_DAMAGED` */
+export function decodeRecord(data: Uint8Array): RecordContent {
+  const reader = new ByteReader(data, (reason) => wasmError('ERR_WORKLOAD_DAMAGED', `a record of the log cannot be read: ${reason}`))
+  const kind = reader.u8()
+  switch (kind) {
+    case RECORD_KINDS.slices: {
+      const inputs: RecordedInput[] = []
+      while (reader.leftBytes > CHECK_BYTES) inputs.push(readInput(reader))
+      return { kind: 'slices', inputs, check: reader.take(CHECK_BYTES) }
+    }
+    case RECORD_KINDS.failure: {
+      const message = reader.text16()
+      const shown: RequestName[] = []
+      while (!reader.isAtEnd) shown.push([reader.text16(), reader.varint()])
+      return { kind: 'failure', message, shown }
+    }
+    case RECORD_KINDS.revival:
+      return { kind: 'revival' }
+    case RECORD_KINDS.start:
+      return { kind: 'start' }
+    default:
+      throw reader.error(`this version does not know its kind ${kind}`)
+  }
+}
+
+function readInput(reader: ByteReader): RecordedInput {
+  const nowMs = reader.float64()
+  const budget = reader.varint()
+  const requests = []
+  for (let left = reader.varint(); left > 0; left--) {
+    requests.push({ client: reader.text16(), sequence: reader.varint(), payload: reader.take(reader.varint()) })
+  }
+  return { nowMs, budget, requests }
+}

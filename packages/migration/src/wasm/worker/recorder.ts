@@ -1,0 +1,228 @@
+import { ByteWriter, messageOf } from '@dwcp/base'
+import type { Hash } from '@dwcp/native-rdma/hash'
+import { wasmError } from '../errors.js'
+import { pageRange, union } from '../page-lists.js'
+import type { Answer, WorkloadRequest } from './client-requests.js'
+import { copyOut, type DirtyPages } from './dirty-pages.js'
+import { encodeHostState, type HostState } from './host-state.js'
+import type { Program } from './program.js'
+import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, type RequestName, writeInput } from './record-format.js'
+import type { SliceInput } from './slice-input.js'
+import { BATCH_PAGES, PAGE_BYTES } from './state-digest.js'
+
+/** What traps have left behind. */
+export interface Failures {
+  /** The message of the trap, until the program is revived. */
+  readonly failure: string | null
+  /** The requests that failed slices were shown. They are never shown again. */
+  readonly refused: readonly RequestName[]
+}
+
+export interface RecorderState extends Failures {
+  /** How many records this worker has sent. */
+  readonly records: number
+}
+
+type Reply = readonly [call: number, payload: Uint8Array]
+
+/** A record, together with the answers that depend on it. */
+export interface RecordedSlices {
+  readonly data: Uint8Array
+  readonly replies: readonly Reply[]
+  readonly busyMs: number
+}
+
+/** Pages that were copied between two slices. The last batch of a checkpoint has `end`. */
+export interface CheckpointBatch {
+  readonly pages: Uint32Array
+  readonly bytes: Uint8Array
+  readonly pauseMs: number
+  readonly end?: RecorderState & { readonly host: Uint8Array; readonly memoryBytes: number }
+}
+
+interface RecorderOptions {
+  readonly hash: Hash
+  readonly dirty: DirtyPages
+  readonly failures: Failures
+  hostState(): HostState
+  send(data: Uint8Array, replies: readonly Reply[]): void
+}
+
+/** How long slices without answers are gathered in one record. */
+const GATHER_MS = 100
+/** A record is sent when it has this many bytes, and one slice adds at most as many, or one request. */
+const RECORD_BYTES = 255 << 10
+const MAX_ROUNDS = 8
+
+/** The worker's side of a durable workload: it turns slices into records, replays records, and copies the pages of checkpoints. */
+export class Recorder {
+  readonly #program: Program
+  readonly #options: RecorderOptions
+  readonly #refused: Map<string, number>
+  #failure: string | null
+  #record: ByteWriter | undefined
+  #records = 0
+  #timer: NodeJS.Timeout | undefined
+  readonly #answers: Answer[] = []
+  readonly #replies: Reply[] = []
+  /** These two are kept from the last complete slice, since a trap may change them in the program. */
+  #inputDigest: Uint8Array = new Uint8Array(0)
+  #memoryBytes = 0
+  /** Whether the program has done something that no record describes. */
+  #isSpoiled = false
+  #checkpointPages: Uint32Array = new Uint32Array(0)
+
+  constructor(program: Program, options: RecorderOptions) {
+    this.#program = program
+    this.#options = options
+    this.#failure = options.failures.failure
+    this.#refused = new Map(options.failures.refused)
+    program.admitBytes = RECORD_BYTES
+    options.dirty.open('checkpoint')
+  }
+
+  get mayRun(): boolean {
+    return this.#failure === null && !this.#isSpoiled
+  }
+
+  /** @throws `ERR_WORKLOAD_TRAPPED` if a trap keeps this request from being answered. */
+  check(request: WorkloadRequest): void {
+    this.#checkUnspoiled()
+    if (this.#program.clientRequests.known(request) !== undefined) return
+    if (this.#failure !== null) throw wasmError('ERR_WORKLOAD_TRAPPED', `${this.#failure}; revive or upgrade the workload`)
+    if (this.#refused.get(request.client) === request.sequence) {
+      throw wasmError('ERR_WORKLOAD_TRAPPED', 'the program failed in a slice that was shown this request; it is not shown again')
+    }
+  }
+
+  answer(answer: Answer, calls: readonly number[]): void {
+    this.#answers.push(answer)
+    for (const call of calls) this.#replies.push([call, answer.payload])
+  }
+
+  slice(input: SliceInput): void {
+    this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
+    writeInput(this.#record, input)
+    this.#noteSlice()
+    if (this.#answers.length > 0 || this.#program.finished || this.#record.length >= RECORD_BYTES) this.flush()
+    else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
+  }
+
+  flush(): void {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    if (this.#record !== undefined) this.#send(this.#record.raw(this.#takeCheck()).finish())
+    this.#record = undefined
+  }
+
+  /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
+  fail(error: unknown): void {
+    const shown = [...this.#answers.splice(0), ...this.#program.clientRequests.withdraw()]
+    this.#replies.length = 0
+    this.retire()
+    this.#send(failureRecord(messageOf(error), shown.map(nameOf)))
+  }
+
+  revive(): void {
+    this.#failure = null
+    this.#send(Uint8Array.of(RECORD_KINDS.revival))
+  }
+
+  /** Sends the slices that wait, and tells the state behind them. */
+  state(): RecorderState {
+    this.#checkUnspoiled()
+    this.flush()
+    return { records: this.#records, failure: this.#failure, refused: [...this.#refused] }
+  }
+
+  /** Ends the recording. Nothing that the program does from now on counts. */
+  retire(): RecorderState {
+    const state = this.state()
+    this.#isSpoiled = true
+    return state
+  }
+
+  /** @throws `ERR_WORKLOAD_DIVERGED`, `ERR_WORKLOAD_DAMAGED` */
+  replay(data: Uint8Array): void {
+    const record = decodeRecord(data)
+    if (record.kind === 'revival') this.#failure = null
+    if (record.kind === 'failure') {
+      this.#failure = record.message
+      this.#refuse([...record.shown, ...this.#program.clientRequests.withdraw().map(nameOf)])
+    }
+    if (record.kind !== 'slices') return
+    try {
+      for (const { nowMs, budget, requests } of record.inputs) this.#program.slice(nowMs, budget, requests)
+    } catch (error) {
+      throw this.#diverged(messageOf(error))
+    }
+    this.#noteSlice()
+    if (Buffer.compare(this.#takeCheck(), record.check) !== 0) throw this.#diverged('the answers or the size of the memory differ')
+  }
+
+  /**
+   * Copies pages in batches, between which the program runs, until few are left or their number no longer halves. The last batch has all
+   * that are left.
+   */
+  *checkpoint(which: 'whole' | 'changed' | 'again'): Generator<CheckpointBatch, undefined> {
+    const { dirty } = this.#options
+    const { memory } = this.#program
+    let startedMs = performance.now()
+    if (which !== 'again') this.#checkpointPages = pageRange(0, which === 'whole' ? memory.buffer.byteLength / PAGE_BYTES : 0)
+    let left = union(this.#checkpointPages, dirty.collect('checkpoint'))
+    this.#checkpointPages = left
+    // Comparing does not notice a page that changes, is copied and changes back. With that method, all pages are copied at once.
+    let rounds = dirty.backend === 'userfaultfd' ? MAX_ROUNDS : 0
+    while (rounds > 0 && left.length > BATCH_PAGES) {
+      for (let first = 0; first < left.length; first += BATCH_PAGES) {
+        const pages = left.slice(first, first + BATCH_PAGES)
+        yield { pages, bytes: copyOut(memory, pages), pauseMs: performance.now() - startedMs }
+        startedMs = performance.now()
+      }
+      const written = dirty.collect('checkpoint')
+      rounds = 2 * written.length > left.length ? 0 : rounds - 1
+      left = written
+      this.#checkpointPages = union(this.#checkpointPages, left)
+    }
+    const end = { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: memory.buffer.byteLength }
+    yield { pages: left, bytes: copyOut(memory, left), end, pauseMs: performance.now() - startedMs }
+    return undefined
+  }
+
+  #noteSlice(): void {
+    this.#inputDigest = this.#program.inputDigest
+    this.#memoryBytes = this.#program.memory.buffer.byteLength
+  }
+
+  #takeCheck(): Uint8Array {
+    const checked = new ByteWriter().raw(this.#inputDigest).varint(this.#memoryBytes)
+    for (const { payload } of this.#answers.splice(0)) checked.varint(payload.length).raw(payload)
+    return this.#options.hash.xxh3_128(checked.finish()).subarray(0, CHECK_BYTES)
+  }
+
+  #send(data: Uint8Array): void {
+    this.#records++
+    this.#options.send(data, this.#replies.splice(0))
+  }
+
+  #refuse(requests: readonly RequestName[]): void {
+    for (const [client, sequence] of requests) {
+      this.#refused.delete(client)
+      this.#refused.set(client, sequence)
+    }
+    for (const oldest of this.#refused.keys()) {
+      if (this.#refused.size > this.#program.clientRequests.limits.maxClients) this.#refused.delete(oldest)
+    }
+  }
+
+  #checkUnspoiled(): void {
+    if (this.#isSpoiled) throw wasmError('ERR_WORKLOAD_STOPPED', 'the program is being loaded again; try again')
+  }
+
+  #diverged(reason: string): Error {
+    const slice = this.#program.slices - 1
+    return wasmError('ERR_WORKLOAD_DIVERGED', `the replay differs from the first run at slice ${slice}: ${reason}`, { slice })
+  }
+}
+
+const nameOf = ({ client, sequence }: WorkloadRequest): RequestName => [client, sequence]

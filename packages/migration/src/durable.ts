@@ -11,3 +11,5 @@ export type {
   StoredWorkload,
 } from './durable/durable-types.js'
 export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'
+export type { KeepersOptions } from './keepers/context.js'
+export { Keepers, type KeepersStatus } from './keepers/keepers.js'

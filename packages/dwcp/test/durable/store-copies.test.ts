@@ -19,7 +19,8 @@ test('another disk follows through checkpoints and an upgrade, and replaces what
   await Promise.all([counter.raise(first, 12), keep(first, 'b', b)])
   await Promise.all([counter.raise(first, 12), first.upgrade(NEXT_KV)])
   await expect(a.disk('w').append([])).rejects.toMatchObject({ code: 'ERR_WORKLOAD_STATE' })
-  await keep(first, 'b', b, { append: cutOff, checkpoint: cutOff })
+  first.removeDisk('b')
+  first.requireDisk('b')
   const unanswered = putLarge(first, 'lost', 1000).catch((error: unknown) => error)
   while (first.durableStats().unsafeBytes < 1000) await first.stats()
   await first.checkpoint()
@@ -53,7 +54,7 @@ test('the program pauses at 4 MiB of unsafe records, and goes on when the missin
   await Promise.all(puts)
 })
 
-test('a disk refuses a broken checkpoint and a gap, and a replay that answers differently is refused', async () => {
+test('a disk refuses a broken checkpoint and a gap, ignores a record that it has, and finds a replay that differs', async () => {
   await using a = await openStore()
   await using b = await openStore()
   const workload = await run(a)
@@ -77,6 +78,7 @@ test('a disk refuses a broken checkpoint and a gap, and a replay that answers di
   const altered = (data: Uint8Array): Uint8Array => (data.length > 1000 ? data.with(500, 0) : data)
   await keep(workload, 'b', b, { append: (records) => disk.append(records.map((record) => ({ ...record, data: altered(record.data) }))) })
   await new Counter().raise(workload)
+  await disk.append([{ index: 1, term: 1, data: Uint8Array.of(4) }])
   await expect(disk.append([{ index: 99, term: 1, data: Uint8Array.of(4) }])).rejects.toMatchObject({ code: 'ERR_MIGRATION_STATE_INVALID' })
   await expect(b.recover('w', 2)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DIVERGED' })
 })
@@ -120,7 +122,7 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     await copy.release(MOVED)
 
     const arrived = await target.start(MOVED)
-    const checkpoint = vi.fn(cutOff)
+    const checkpoint = vi.fn<StateDisk['checkpoint']>(cutOff)
     await keep(arrived, 'a', a, { checkpoint })
     await counter.raise(arrived)
     expect(checkpoint).not.toHaveBeenCalled()

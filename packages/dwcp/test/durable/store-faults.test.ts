@@ -2,12 +2,16 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { Deferred } from '@dwcp/base'
+import { kv } from '@dwcp/migration'
 import { programDigest } from '@dwcp/migration/durable'
 import { SeededRandom, shareOf } from '@dwcp/sim'
-import { expect, test, vi } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { cutPower, type FileStep, filesAfter, watchers } from './store-files.ts'
 import { Counter, MOVED, NEXT_KV, newDirectory, openStore, putLarge, reached, run, started } from './store-lab.ts'
 
+// Test files share their modules, and these must see the watched file system.
+vi.hoisted(() => vi.resetModules())
+afterAll(() => void vi.resetModules())
 vi.mock('node:fs/promises', async (real) => (await import('./store-files.ts')).watched(await real()))
 
 const seed = Number(process.env['DWCP_SEED'] ?? 1)
@@ -41,8 +45,8 @@ function watch(directory: string, steps: FileStep[], promised: () => Omit<Moment
 
 async function firstLife(): Promise<Life> {
   const counter = new Counter()
-  let program: string | undefined
-  const life = watch(newDirectory(), [], () => ({ told: counter.told, program }))
+  const upgrades: string[] = []
+  const life = watch(newDirectory(), [], () => ({ told: counter.told, program: upgrades[0] }))
   await using store = await openStore(life.directory)
   const workload = await run(store)
   for (const name of ['a', 'b', 'd']) {
@@ -50,7 +54,7 @@ async function firstLife(): Promise<Life> {
     await Promise.all([counter.raise(workload, 3), workload.checkpoint()])
   }
   await Promise.all([counter.raise(workload, 2), workload.upgrade(NEXT_KV)])
-  program = programDigest(NEXT_KV)
+  upgrades.push(programDigest(NEXT_KV))
   await counter.raise(workload, 2)
   return life
 }
@@ -73,7 +77,7 @@ async function nextLife(former: Life, left: readonly FileStep[], { told, program
 test(`no answer is lost or repeated by a kill or a power cut at any step, nor by one in the recovery (seed ${seed})`, async () => {
   const random = new SeededRandom(seed)
   const life = await firstLife()
-  for (const moment of shareOf('store crashes', life.moments, 4)) {
+  for (const moment of shareOf('store crashes', life.moments, 2)) {
     const steps = life.steps.slice(0, moment.steps)
     await nextLife(life, cutPower(steps, random), moment)
     const second = await nextLife(life, steps, moment)
@@ -92,16 +96,16 @@ test('neither an answer nor its repetition goes out before the sync, whatever th
   const workload = await run(store)
   const counter = new Counter()
   await counter.raise(workload)
-  const { records } = workload.durableStats()
+  const before = await workload.stats()
   const synced = new Deferred()
   watchers.set(directory, ({ kind }) => (kind === 'sync' ? synced.promise : undefined))
   const first = counter.raise(workload)
-  while (workload.durableStats().records === records) await workload.stats()
+  while (workload.durableStats().unsafeBytes < 1000) await workload.stats()
   const repeated = counter.raise(workload)
   const nowMs = Date.now()
   using _stopped = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
   using wall = vi.spyOn(Date, 'now').mockReturnValue(nowMs + 86_400_000)
-  const before = await workload.stats()
+  await workload.stats()
   await setImmediate()
   const { told } = counter
   synced.resolve()
@@ -114,31 +118,32 @@ test('neither an answer nor its repetition goes out before the sync, whatever th
   expect((await next.stats()).nowMs).toBeGreaterThanOrEqual(before.nowMs)
 })
 
-test.each(['log', 'checkpoint'])('a disk without room for the %s refuses new requests until it has room again', async (what) => {
-  const directory = newDirectory()
-  await using store = await openStore(directory)
-  const workload = await run(store, undefined, { logBytes: 60_000 })
-  const counter = new Counter()
-  await counter.raise(workload)
-  watchers.set(directory, ({ kind, path }) => {
-    // The checkpoint fails after its pages were copied, so the next one has to bring them again.
-    const isRefused = what === 'log' ? kind === 'create' : kind === 'write' && path.includes('.snapshot')
-    if (isRefused) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
-  })
-  const large = putLarge(workload, 'a', 70_000)
-  await reached(workload, 'disk full')
-  await expect(counter.raise(workload)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DISK_FULL', retryable: true })
-  watchers.delete(directory)
-  await Promise.all([large, reached(workload, 'running')])
-  await counter.raise(workload)
-  await workload.checkpoint()
-  await counter.raise(workload)
-  const { slices } = await workload.stats()
-  await workload.release(MOVED)
-  const next = await started(store.recover('w', 1))
-  await counter.raise(next)
-  expect((await next.stats()).slices).toBeGreaterThanOrEqual(slices)
-})
+test.each(shareOf('full disks', ['log', 'checkpoint'], 1))(
+  'a disk without room for the %s refuses new requests until it has room again',
+  async (what) => {
+    const directory = newDirectory()
+    await using store = await openStore(directory)
+    const workload = await run(store, undefined, { logBytes: 60_000 })
+    const counter = new Counter()
+    await counter.raise(workload)
+    watchers.set(directory, ({ kind, path }) => {
+      // The checkpoint fails after its pages were copied, so the next one has to bring them again.
+      const isRefused = what === 'log' ? kind === 'create' : kind === 'write' && path.includes('.snapshot')
+      if (isRefused) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+    })
+    const large = putLarge(workload, 'a', 70_000)
+    await reached(workload, 'disk full')
+    await expect(counter.raise(workload)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DISK_FULL', retryable: true })
+    watchers.delete(directory)
+    await Promise.all([large, reached(workload, 'running')])
+    await counter.raise(workload)
+    await workload.close()
+    const next = await started(store.recover('w', 1))
+    await counter.raise(next)
+    const { value } = kv.decode(await next.request({ client: 'a', sequence: 2, payload: kv.get('a') }))
+    expect(Buffer.alloc(70_000, 'a').equals(value)).toBe(true)
+  },
+)
 
 test.each(shareOf('failed syncs', ['.wal', '.image', '.snapshot'], 1))(
   'a failed sync of a %s file stops the store until it is opened again',

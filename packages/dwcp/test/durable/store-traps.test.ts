@@ -95,7 +95,7 @@ test.each(
 
 test('settings and names that could not be stored are refused', async () => {
   expect(() => durableSettings({ replayMs: 0 })).toThrow(/replayMs/)
-  expect(() => durableSettings({ note: 'x'.repeat(513) })).toThrow(RangeError)
+  expect(() => durableSettings({ note: 'x'.repeat(1025) })).toThrow(RangeError)
   await using store = await openStore()
   await expect(new Counter('\ud800').raise(await run(store, KV))).rejects.toThrow(RangeError)
 })

@@ -21,7 +21,7 @@ const Settings = v.object({
   whenFewer: v.optional(v.picklist(['go on', 'wait']), 'go on'),
   replayMs: v.optional(Positive, 1000),
   logBytes: v.optional(Positive, 64 << 20),
-  note: v.optional(v.pipe(v.string(), v.maxLength(512)), ''),
+  note: v.optional(v.pipe(v.string(), v.maxLength(1024)), ''),
 })
 
 export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({

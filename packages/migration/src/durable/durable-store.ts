@@ -81,7 +81,8 @@ class FileStore implements DurableStore {
   }
 
   async find(id: string): Promise<StoredWorkload | undefined> {
-    const disk = this.#entries.get(id)?.disk
+    const { disk, workload } = this.#entries.get(id) ?? {}
+    await workload?.closing
     await disk?.logged()
     return disk && describe(disk)
   }
@@ -89,8 +90,14 @@ class FileStore implements DurableStore {
   disk(id: string): StateDisk {
     return {
       // The records are copied, because they stay in memory and may be views of a larger message.
-      append: async (records) => this.#borrow(id).disk.append(records.map((record) => ({ ...record, data: new Uint8Array(record.data) }))),
+      append: async (records) => {
+        const copies = records.map((record) => ({ ...record, data: new Uint8Array(record.data) }))
+        const closing = this.#entries.get(id)?.workload?.closing
+        if (closing !== undefined) await closing
+        await this.#borrow(id).disk.append(copies)
+      },
       checkpoint: async (bytes, signal) => {
+        await this.#entries.get(id)?.workload?.closing
         const borrowed = this.#borrow(id)
         using linked = new LinkedAbort(signal, borrowed.signal)
         const parts = decodeParts(untilAborted(bytes, linked.signal), this.#runtime.limits)
@@ -181,6 +188,7 @@ class FileStore implements DurableStore {
     load: (disk: LocalDisk) => Promise<readonly [Instance, readonly LogRecord[]]>,
   ): Promise<DurableWorkload> {
     return this.#turns.run(id, async () => {
+      await this.#entries.get(id)?.workload?.closing
       const { disk } = this.#borrow(id)
       const entry = this.#entry(id)
       entry.lending.abort(wasmError('ERR_WORKLOAD_STATE', `"${id}" is loaded on this node`))

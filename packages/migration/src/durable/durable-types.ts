@@ -15,7 +15,7 @@ export interface DurableSettings {
   readonly replayMs: number
   /** A checkpoint is taken when the log has this many bytes. @defaultValue 64 MiB */
   readonly logBytes: number
-  /** A text of the caller, of at most 512 characters. @defaultValue '' */
+  /** A text of the caller, of at most 1,024 characters. @defaultValue '' */
   readonly note: string
 }
 

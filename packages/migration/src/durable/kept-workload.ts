@@ -91,6 +91,11 @@ export class KeptWorkload implements DurableWorkload {
     return this.#instance.program
   }
 
+  /** Resolves when a workload that is ending has let go of its disk. */
+  get closing(): Promise<void> | undefined {
+    return this.#closing
+  }
+
   async start(): Promise<void> {
     this.#isStarted = true
     const { finished } = await this.stats()
@@ -362,11 +367,15 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   #checkpoint(): Promise<void> {
-    const { disk, epoch } = this.#options
+    const { disk, epoch, runtime } = this.#options
     return this.#schedule.take(async (cost, isRepeated) => {
       // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
       const base = isDamage(this.#schedule.error) ? undefined : disk.state.memoryDigest
       await this.#disks.checkpoint(this.#instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+      runtime.logger.debug(
+        { workload: this.id, pages: cost.pages, pausedMs: cost.pauseMsLongest, pausedMsTotal: cost.pauseMsTotal },
+        'a checkpoint was taken',
+      )
     })
   }
 

@@ -105,14 +105,20 @@ export class LocalDisk {
   }
 
   append(records: readonly LogRecord[]): Promise<void> {
-    return this.#logWrites.run(() => this.#append(records))
+    return this.#logWrites.run(() => {
+      const from = this.state
+      // A record that comes twice must not cut off the later ones, which may have been answered.
+      const isNew = ({ index, term }: LogRecord): boolean =>
+        index > from.index ? this.#records[index - from.index - 1]?.term !== term : term > from.term
+      return this.#append(records.filter(isNew))
+    })
   }
 
   /** Writes the records again if they keep old files of the shared log from being deleted, as those of an idle workload do. */
   async moveRecords(): Promise<void> {
     const { log } = this.#options
     if (log.isInTheWay && this.damage === undefined)
-      await this.#logWrites.run(() => (log.isInTheWay ? this.#append(this.#records) : undefined))
+      await this.#logWrites.run(() => (log.isInTheWay ? this.#append([...this.#records]) : undefined))
   }
 
   async write(parts: AsyncGenerator<CheckpointPart>, signal: AbortSignal): Promise<void> {
@@ -203,10 +209,8 @@ export class LocalDisk {
     return { state, image: { ...image, memoryBytes: state.memoryBytes }, snapshot, base }
   }
 
-  async #append(records: readonly LogRecord[]): Promise<void> {
+  async #append(fresh: readonly LogRecord[]): Promise<void> {
     const from = this.state.index
-    // A migration to this node may have brought a checkpoint that covers the first of them.
-    const fresh = records.filter(({ index, term }) => index > from || term > this.state.term)
     const [first] = fresh
     if (first === undefined) return
     const kept = first.index - from - 1

@@ -28,7 +28,7 @@ export interface DiskContent {
  */
 export interface StateDisk {
   /**
-   * Replaces the log from the first of these records on, and resolves when they are synced. They are one record, or at most 1 MiB.
+   * Replaces the log from the first record on that it does not have, and resolves when all are synced. They are one, or at most 1 MiB.
    *
    * @throws `ERR_WORKLOAD_DISK_FULL`, `ERR_WORKLOAD_DISK_FAILED`, or `ERR_MIGRATION_STATE_INVALID` if they do not follow the log.
    */

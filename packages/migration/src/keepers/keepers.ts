@@ -149,6 +149,7 @@ export class Keepers implements AsyncDisposable {
     // The last answers of a program that has finished still need the keepers.
     if (end.kind === 'finished' || this.#led.get(id)?.epoch !== epoch) return
     this.#stopLeading(id)
+    if (end.kind === 'moved') this.#standbys.get(id)?.released()
     if (end.kind === 'failed') this.#standbys.get(id)?.failed(epoch, end.error)
   }
 

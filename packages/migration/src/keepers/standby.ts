@@ -79,9 +79,14 @@ export class Standby {
     this.isGone = false
   }
 
-  /** Notes that the workload runs here. If it stops without a failure, this node has stopped it on purpose. */
+  /** Notes that the workload runs here. If it is then closed, that is on purpose, and it is not resumed. */
   started(epoch: number): void {
     if (epoch === this.#grant.epoch) this.#role = 'runs'
+  }
+
+  /** Notes that the workload was freed although this node still owns it, so that it is resumed. */
+  released(): void {
+    this.#role = 'none'
   }
 
   /** Leaves the workload to the other keepers. If none of them takes it, this node tries again later. */

@@ -1,0 +1,126 @@
+// All times here are simulated.
+import type { Grant } from '@dwcp/interface'
+import { shareOf } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import { KeeperLab, NAMES } from './keeper-lab.ts'
+
+const keepersOf = (lab: KeeperLab) => lab.grant?.keepers?.join('')
+const cut = (lab: KeeperLab, ...links: string[]): void => {
+  for (const link of links) lab.cuts.add(link)
+}
+
+test.each<[string, number, (lab: KeeperLab) => unknown]>([
+  ['is killed', 2500, (lab) => lab.kill('a')],
+  ['is stopped', 4000, (lab) => lab.stop('a', 5000)],
+  ['is cut off', 4000, (lab) => cut(lab, 'ab', 'ba', 'ac', 'ca')],
+  ['has a full disk', 3000, (lab) => (lab.stores.a.isFull = true)],
+  ['has a failed disk', 600, (lab) => lab.unload('a', 'failed')],
+  ['says good-bye', 300, (lab) => lab.processes.get('a')?.keepers?.close()],
+])('the keeper answers when the owner %s, and finds a keeper of its own', async (_, withinMs, fault) => {
+  const lab = await new KeeperLab(1).open()
+  await fault(lab)
+  await lab.answers(withinMs)
+  await lab.until(2000, () => /^b[ac]$/.test(keepersOf(lab) ?? ''))
+})
+
+test('a silent keeper is replaced, and deletes its copy when it is back', async () => {
+  const lab = await new KeeperLab(2).open()
+  cut(lab, 'ab keepers')
+  await lab.answers(1600)
+  await lab.until(12_000, () => lab.stores.b.copy === undefined)
+  expect(lab.grant).toMatchObject({ epoch: 1, keepers: ['a', 'c'] })
+})
+
+test('an owner resumes a workload that was freed and has not moved', async () => {
+  const lab = await new KeeperLab(8).open()
+  lab.unload('a', 'moved')
+  await lab.answers(1000)
+  expect(lab.grant).toMatchObject({ epoch: 2, keepers: ['a', 'b'] })
+})
+
+test('without a majority the owner answers whenever it reaches its keeper', async () => {
+  const lab = await new KeeperLab(3).open()
+  cut(lab, 'ab group', 'ac group', 'bc group', 'ba group', 'ab keepers')
+  await expect(lab.answers(5000)).rejects.toThrow('not within')
+  lab.cuts.delete('ab keepers')
+  await lab.answers(2000)
+})
+
+test("with whenFewer 'wait', answers wait until there are enough copies again", async () => {
+  const lab = await new KeeperLab(4).open({ replicas: 2, whenFewer: 'wait' })
+  lab.kill('c')
+  await expect(lab.answers(4000)).rejects.toThrow('not within')
+  expect(lab.processes.get('a')?.keepers?.status('w')).toEqual({ keepers: ['a', 'b'], wanted: 3 })
+  lab.start('c')
+  await lab.answers(5000)
+})
+
+test.each([1, 2])('a draining node gives up its copy (%i replicas), and an end deletes all copies', async (replicas) => {
+  const lab = await new KeeperLab(5).open({ replicas })
+  let atDrained: string | undefined
+  void lab.processes
+    .get('b')
+    ?.keepers?.drain()
+    .then(() => (atDrained = keepersOf(lab)))
+  await lab.until(2000, () => atDrained)
+  expect(atDrained).toBe('ac')
+  lab.unload('a', 'closed')
+  await lab.pass(4000)
+  expect(lab.grant?.epoch).toBe(1)
+  void lab.processes.get('a')?.ownership?.end(lab.grant as Grant, 'done')
+  await lab.until(1000, () => NAMES.every((name) => lab.stores[name].copy === undefined))
+})
+
+test('the lab finds an owner that drops a keeper before the commit', async () => {
+  const lab = await new KeeperLab(6).open()
+  Object.assign(lab.processes.get('a')?.ownership ?? {}, { keep: async (grant: Grant) => grant })
+  cut(lab, 'ab')
+  await expect(lab.pass(3000)).rejects.toThrow('broken')
+})
+
+test('a keeper acknowledges nothing while the outcome of its order is unknown', async () => {
+  const lab = await new KeeperLab(7).open({ replicas: 2, whenFewer: 'wait' })
+  const succeed = async (): Promise<never> => {
+    lab.cuts.clear()
+    cut(lab, 'ba group', 'bc group')
+    throw new Error('the outcome is unknown')
+  }
+  Object.assign(lab.processes.get('b')?.ownership ?? {}, { succeed })
+  cut(lab, 'ab keepers')
+  await expect(lab.answers(9000)).rejects.toThrow('not within')
+  lab.cuts.clear()
+  await lab.answers(6000)
+})
+
+const SEEDS = Array.from({ length: 200 }, (_, index) => index + 1)
+
+test.each(shareOf('keeper storms', SEEDS, 2))('no answer is lost or contradicted in storm %i, and the workload goes on', async (seed) => {
+  const lab = new KeeperLab(seed)
+  const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(lab.random() * items.length)] as Item
+  const replicas = pick([1, 1, 2])
+  await lab.open({ replicas, whenFewer: pick(['go on', 'go on', 'wait'] as const), takeOverMs: pick([600, 1000, 3000]) })
+  Object.assign(lab.weather, { lossRatio: pick([0, 0.1]), doubleRatio: pick([0, 0.3]), delayMs: pick([0, 20, 200]) })
+  const repair = (): void => {
+    lab.cuts.clear()
+    for (const name of NAMES) lab.start(name)
+    for (const name of NAMES) lab.stores[name].isFull = false
+  }
+  const faults = [
+    () => lab.kill(pick(NAMES)),
+    () => lab.stop(pick(NAMES), pick([500, 4000])),
+    () => cut(lab, ...NAMES.map(() => pick(NAMES) + pick(NAMES) + pick(['', ' keepers', ' group']))),
+    () => (lab.stores[pick(NAMES)].isFull = true),
+    () => lab.unload(pick(NAMES), 'failed'),
+    repair,
+    repair,
+  ]
+  for (let step = 0; step < 40; step += 1) {
+    pick(faults)()
+    await lab.pass(pick([5, 320, 1200, 3100]))
+  }
+  repair()
+  Object.assign(lab.weather, { lossRatio: 0, doubleRatio: 0, delayMs: 0 })
+  await lab.answers(20_000)
+  await lab.until(15_000, () => lab.grant?.keepers?.length === replicas + 1)
+  await lab.answers(10_000)
+})

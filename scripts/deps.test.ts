@@ -35,6 +35,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/security',
     ...COMPONENTS,
     '@dwcp/acp/swim',
+    '@dwcp/migration/durable',
     '@dwcp/pba/advisor',
     '@dwcp/security/reputation',
     '@dwcp/hde/delta',

@@ -210,6 +210,7 @@ export type {
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
+export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export { startNode } from './node/start-node.js'
@@ -254,5 +255,6 @@ export {
   v1MemoryBaselineId,
 } from './v1.js'
 export { type ClientOptions, connectClient, type WorkloadClient } from './workloads/client.js'
+export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { WorkloadAnswer } from './workloads/pending-request.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -4,6 +4,7 @@ export type {
   IncomingWorkload as Arrived,
   IncomingWorkload,
 } from './live/incoming-migration.js'
+export type { DurableArrivalTarget } from './live/incoming-migrations.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './live/migration-context.js'
 export type { Whereabouts } from './live/migration-messages.js'
 export type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './live/migration-report.js'

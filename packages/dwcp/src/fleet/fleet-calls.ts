@@ -28,7 +28,7 @@ export interface FleetCallParts {
 
 const CHANNEL = 'fleet-calls'
 /** How long a peer may be silent. Questions give up soon, since other nodes can be asked. Orders wait, since their outcome matters. */
-const SILENCE_MS = { find: 3_000, expect: 5_000, run: 30_000, migrate: 30_000 }
+const SILENCE_MS = { find: 3_000, program: 3_000, expect: 5_000, run: 30_000, migrate: 30_000 }
 const MAX_WORKING = 1024
 /** What a request may have besides its module. */
 const HEADER_BYTES = 4096

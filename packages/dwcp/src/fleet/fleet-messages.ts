@@ -1,5 +1,6 @@
 import type { Address, MemberState, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { DurableOptions } from '../workloads/durable-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
 import { AddressSchema } from '../workloads/request-messages.js'
 import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources } from './fleet-types.js'
@@ -34,11 +35,21 @@ export type FleetRecord =
 /** What one node asks of another. */
 export type FleetRequest = { readonly workload: WorkloadId } & (
   | { readonly kind: 'find'; readonly isStarting: boolean }
+  | { readonly kind: 'program' }
   /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
   | { readonly kind: 'expect'; readonly needs: Needs }
-  | { readonly kind: 'run'; readonly needs: Needs; readonly module: Uint8Array; readonly seed?: number }
+  | { readonly kind: 'run'; readonly needs: Needs; readonly module: Uint8Array; readonly seed?: number; readonly durable?: DurableOptions }
   | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
 )
+
+export type RunRequest = Extract<FleetRequest, { kind: 'run' }>
+
+/** What the owner of a workload says of it. `program` is the digest of the module of a durable one. */
+export interface ProgramAnswer {
+  readonly epoch: number
+  readonly isDurable: boolean
+  readonly program?: string
+}
 
 const Amount = v.pipe(v.number(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
 const Resources = v.object({ cpuMilli: Amount, memoryBytes: Amount })
@@ -48,7 +59,7 @@ export const LabelsSchema: v.GenericSchema<Labels> = v.pipe(
   v.record(Name, v.string()),
   v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= MAX_LABEL_BYTES),
 )
-const needs = v.object({ demand: Resources, nodeLabels: LabelsSchema })
+export const NeedsSchema: v.GenericSchema<Needs> = v.object({ demand: Resources, nodeLabels: LabelsSchema })
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
 
@@ -86,10 +97,34 @@ export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
 ])
 
+export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
+  epoch: Epoch,
+  isDurable: v.boolean(),
+  program: v.exactOptional(Name),
+})
+
+const Setting = v.exactOptional(v.number())
+const Durable = v.object({
+  replicas: Setting,
+  takeOverMs: Setting,
+  replayMs: Setting,
+  logBytes: Setting,
+  whenFewer: v.exactOptional(v.picklist(['go on', 'wait'])),
+})
+export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
+
 export const RequestSchema: v.GenericSchema<FleetRequest> = v.variant('kind', [
   v.object({ kind: v.literal('find'), workload: Name, isStarting: v.boolean() }),
-  v.object({ kind: v.literal('expect'), workload: Name, needs }),
-  v.object({ kind: v.literal('run'), workload: Name, needs, module: v.instance(Uint8Array), seed: v.exactOptional(v.number()) }),
+  v.object({ kind: v.literal('expect'), workload: Name, needs: NeedsSchema }),
+  v.object({ kind: v.literal('program'), workload: Name }),
+  v.object({
+    kind: v.literal('run'),
+    workload: Name,
+    needs: NeedsSchema,
+    module: v.instance(Uint8Array),
+    seed: v.exactOptional(v.number()),
+    durable: v.exactOptional(Durable),
+  }),
   v.object({
     kind: v.literal('migrate'),
     workload: Name,

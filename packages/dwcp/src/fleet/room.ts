@@ -36,12 +36,11 @@ export class Room {
 
   free(except?: WorkloadId): NodeResources {
     let { cpuMilli, memoryBytes } = this.capacity
-    for (const [workload, { needs, untilMs }] of this.#reserved) {
-      if (!this.#parts.isPresent(workload) && this.#parts.clock.monotonicMs() >= untilMs) this.#reserved.delete(workload)
-      else if (workload !== except) {
-        cpuMilli -= needs.demand.cpuMilli
-        memoryBytes -= needs.demand.memoryBytes
-      }
+    for (const workload of this.reserved()) {
+      if (workload === except) continue
+      const { demand } = this.needsOf(workload)
+      cpuMilli -= demand.cpuMilli
+      memoryBytes -= demand.memoryBytes
     }
     return { cpuMilli: Math.max(0, cpuMilli), memoryBytes: Math.max(0, memoryBytes) }
   }
@@ -75,7 +74,20 @@ export class Room {
   }
 
   arrived(workload: WorkloadId): void {
-    this.#reserved.set(workload, { needs: this.needsOf(workload), untilMs: 0 })
+    this.restore(workload, this.needsOf(workload))
+  }
+
+  /** Reserves room for a workload that this node has to run, even if it is full. */
+  restore(workload: WorkloadId, needs: Needs): void {
+    this.#reserved.set(workload, { needs, untilMs: 0 })
+  }
+
+  /** The workloads that are here, or were admitted and may still come. */
+  reserved(): readonly WorkloadId[] {
+    const { clock, isPresent } = this.#parts
+    for (const [workload, { untilMs }] of this.#reserved)
+      if (!isPresent(workload) && clock.monotonicMs() >= untilMs) this.#reserved.delete(workload)
+    return [...this.#reserved.keys()]
   }
 
   #check(workload: WorkloadId, needs: Needs): void {

@@ -37,7 +37,7 @@ export function openFleet(
 ): FleetParts {
   const { clock, group, logger, network, options, own } = context
   const { greetings, peers, transport } = network
-  const { migrator, ownership, table } = runtime
+  const { durable, migrator, ownership, table } = runtime
   const { reputation } = sources
   const viewParts = {
     ...sources,
@@ -58,14 +58,18 @@ export function openFleet(
       new DwcpError('ERR_CORE_DENIED', `${options.id} takes no orders from ${nodeId}, which ${why}`)
     if (reputation.isExcluded(nodeId)) throw denied('is excluded')
     if ((greetings.fleets.get(nodeId) ?? network.fleet) !== network.fleet) throw denied('is in another fleet')
-    if (kind === 'find' || kind === 'expect') return
+    if (kind === 'find' || kind === 'program' || kind === 'expect') return
     if (options.trust !== undefined && domain !== 'trusted') throw denied('is not in the trusted domain')
     group?.requireMember(nodeId)
   }
   const maxModuleBytes = options.wasm?.maxModuleBytes ?? MAX_MODULE_BYTES
   const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, answer: (...call) => scheduler.answer(...call) }))
   const epochHere = (workload: WorkloadId): number | undefined =>
-    table.find(workload) ? ownership.known(workload)?.epoch : migrator.arrival(workload) === undefined ? undefined : 0
+    (table.find(workload) ?? durable.current?.owned(workload))
+      ? ownership.known(workload)?.epoch
+      : migrator.arrival(workload) === undefined
+        ? undefined
+        : 0
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   const scheduler: Scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, names, reputation, node })
 

@@ -18,14 +18,16 @@ import type { MigrateOptions, MigrationLimits, WasmDriverOptions, WasmWorkload }
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { LinkStatus } from '../links/link-monitor.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { DrainOptions, DrainReport } from './drain-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 
 /** The options of a node: its name, its data directory, its address, its peers and its security. */
 export interface NodeOptions {
   /** This node's lasting name, the same after each restart. */
   readonly id: NodeId
-  /** The directory for the ownership journal and the baselines. Each node needs its own. It is created if it is missing. */
+  /** The directory for the journal, durable workloads and baselines. Each node needs its own. It is created if it is missing. */
   readonly dataDirectory: string
   /**
    * @defaultValue 127.0.0.1, or 0.0.0.0 if `join` or `advertise` names another host; any free port: the one that it had last, where that
@@ -110,6 +112,11 @@ export interface RunOptions {
   /** @defaultValue a random name */
   readonly id?: WorkloadId
   readonly seed?: number
+  /**
+   * Lets the workload outlive its node (docs/guides/durable.md). If a durable workload with this `id` and this program exists, on any
+   * node, `run` returns its status and changes nothing. @defaultValue false
+   */
+  readonly durable?: boolean | DurableOptions
   /** The name of a node of the fleet, or `auto` for the best one. A node that is named "auto" takes precedence. @defaultValue this node */
   readonly on?: NodeId
   /**
@@ -126,6 +133,8 @@ export interface RunOptions {
 /** A workload that has begun to run on `owner`. It has a `placement` if `auto` chose the node. */
 export interface StartedWorkload extends WorkloadStatus {
   readonly placement?: PlacementChoice
+  /** Present for a durable workload: false if it existed before the call. */
+  readonly isNew?: boolean
 }
 
 /** A workload that is on a node. */
@@ -151,7 +160,7 @@ export interface DwcpNode extends AsyncDisposable {
   /**
    * Runs a WebAssembly program that follows docs/reference/wasm-abi.md, under a name that no other workload has.
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`, `ERR_CORE_NO_ROOM`; with `on` also `ERR_CORE_UNKNOWN_NODE`,
-   * `ERR_CORE_DENIED` and `ERR_CORE_NO_ANSWER`.
+   * `ERR_CORE_DENIED` and `ERR_CORE_NO_ANSWER`; with `durable` also `ERR_CORE_OTHER_PROGRAM` and `ERR_CORE_NO_GROUP`.
    */
   run(module: Uint8Array, options?: RunOptions): Promise<StartedWorkload>
   /** The workload of that name, while it is on this node. */
@@ -161,8 +170,24 @@ export interface DwcpNode extends AsyncDisposable {
    * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NO_ROOM`; otherwise as `migrate` of @dwcp/migration.
    */
   migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
-  /** Ends a workload that is here; its name is free again. */
+  /** Ends a workload that is here; its name is free again. The state of a durable one is deleted. */
   end(workload: WorkloadId, reason?: string): Promise<void>
+  /**
+   * Lets a durable workload of this node go on after a trap, without the requests that the failed slice was shown.
+   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NOT_DURABLE`, `ERR_MIGRATION_IN_PROGRESS`, `ERR_WORKLOAD_STATE` if it has not failed.
+   */
+  revive(workload: WorkloadId): Promise<WorkloadStatus>
+  /**
+   * Replaces the program of a durable workload of this node. If that fails, the old program goes on.
+   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED`; otherwise as `revive`.
+   */
+  upgrade(workload: WorkloadId, module: Uint8Array): Promise<WorkloadStatus>
+  /**
+   * Moves this node's workloads to the best other nodes, and then the copies that it keeps for others. The report says what could not
+   * move. The node accepts no workloads until `fleet.setDraining(false)` or its next start.
+   * @throws `ERR_CORE_CLOSED`, `signal.reason`.
+   */
+  drain(options?: DrainOptions): Promise<DrainReport>
   workloads(): readonly WorkloadStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]
@@ -170,6 +195,6 @@ export interface DwcpNode extends AsyncDisposable {
   forecast(peer: NodeId, options: { readonly horizonMs: number; readonly class?: TrafficClass }): LinkForecast
   flags(): FlagsStatus
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<NodeChange>
-  /** Closes the node and ends the workloads that run here. Migrate those first that must go on. */
+  /** Closes the node. Durable workloads go on at its next start, or on a keeper. The others end, unless `drain` has moved them. */
   close(): Promise<void>
 }

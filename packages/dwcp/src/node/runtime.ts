@@ -11,6 +11,7 @@ import {
   type Migrator,
   type WasmDriver,
 } from '@dwcp/migration'
+import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Room } from '../fleet/room.js'
 import type { Network } from '../links/network.js'
@@ -38,6 +39,7 @@ export interface NodeContext {
 export interface Runtime {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
+  readonly durable: LazyDurable
   readonly driver: WasmDriver
   readonly migrator: Migrator
   readonly crashRecovery: CrashRecovery | undefined
@@ -51,6 +53,8 @@ interface RuntimeHooks {
   readonly onChange: (workload: WorkloadId) => void
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
   readonly isOutdated: (workload: WorkloadId, owner: NodeId) => boolean
+  readonly keeperCandidates: (workload: WorkloadId) => readonly NodeId[]
+  readonly isReachable: (node: NodeId) => boolean
   readonly search: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
 }
 
@@ -65,43 +69,55 @@ const CLASSIFY_TIMEOUT_MS = 200
 export async function openRuntime(
   context: NodeContext,
   journal: Journal,
-  { onChange, isOutdated, search }: RuntimeHooks,
+  { onChange, isOutdated, isReachable, keeperCandidates, search }: RuntimeHooks,
 ): Promise<Runtime> {
   const { clock, group, logger, network, options, own, room } = context
   const { advisor, links, peers, transport } = network
-  const { id } = options
+  const { id, dataDirectory, wasm } = options
   const ownership = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, clock, logger }))
   const table: WorkloadTable = new WorkloadTable({
     self: id,
     ownership,
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
+    describeDurable: (grant) =>
+      durable.current?.owned(grant.workload) &&
+      durable.current.loaded.describe({ ...grant, ...durable.current.keepers?.status(grant.workload) }),
     onChange,
     clock,
     logger,
   })
-  const crashRecovery = group ? undefined : own(await recoverFromCrash({ self: id, journal, ownership, clock, logger, onChange }))
+  const common = { self: id, journal, ownership, clock, logger, onChange }
+  const durable: LazyDurable = own(
+    new LazyDurable({ ...common, dataDirectory, wasm, group, transport, table, room, isReachable, candidates: keeperCandidates }),
+  )
+  await durable.openIfStored()
+  const isDurable = (workload: WorkloadId): boolean => durable.current?.owned(workload) !== undefined
+  const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, isDurable }))
   const codec = await openCodec(context)
-  const driver = own(createWasmDriver({ logger, ...options.wasm }))
+  const driver = own(createWasmDriver({ logger, ...wasm }))
   const sources = new WeakMap<object, NodeId>()
   const migrator = createMigrator({
     transport,
     codec,
     ownership,
     drivers: [driver],
+    durableTarget: async (source) => (await durable.open()).target(source),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
-      table.add(workload, grant)
+      if (!('durableStats' in workload)) table.add(workload, grant)
       room.arrived(workload.id)
     },
     onPhase: (workload, phase) => {
       if (phase === undefined) table.settle(workload)
       else onChange(workload)
+      if (phase === undefined) durable.current?.review(workload)
       // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
       if (phase === undefined || phase === 'done') requestServer.notifyMoved(workload)
     },
     admit: async (workload, from) => {
       await group?.admit(from)
+      await durable.current?.clear(workload)
       room.admit(workload, from)
       links.use(from)
     },
@@ -114,7 +130,7 @@ export async function openRuntime(
   const requestServer = own(
     openRequestServer({
       transport,
-      find: (workload) => table.find(workload),
+      find: (workload) => table.find(workload) ?? durable.unreadable(workload),
       location: (workload) => {
         const there = table.location(workload)
         return there && isOutdated(workload, there.owner) ? undefined : there
@@ -130,9 +146,10 @@ export async function openRuntime(
   const pausedCopies = own(openPausedCopies(transport, (workload) => migrator.phase(workload) !== undefined))
   // Migrations are settled first when the node closes. Then the workloads end that are still here.
   own({ [Symbol.asyncDispose]: () => table.close() })
+  own(durable)
   own(migrator)
   crashRecovery?.settle(pausedCopies)
-  return { ownership, table, driver, migrator, crashRecovery, sources, progress: new WeakMap() }
+  return { ownership, table, durable, driver, migrator, crashRecovery, sources, progress: new WeakMap() }
 }
 
 async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<StateCodec> {

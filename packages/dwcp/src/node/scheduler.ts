@@ -7,7 +7,7 @@ import type { MigrateOptions, MigrationReport, WasmWorkload } from '@dwcp/migrat
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
-import { Epoch, type FleetRequest, type Needs, ReportSchema } from '../fleet/fleet-messages.js'
+import { Epoch, type FleetRequest, type Needs, type ProgramAnswer, ReportSchema, type RunRequest } from '../fleet/fleet-messages.js'
 import type { FleetMigrateOptions, FleetMigrationReport, NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import type { Publisher } from '../fleet/publisher.js'
@@ -22,7 +22,7 @@ import { chooseNode, whyUnfit } from './choose-node.js'
 import type { DwcpNode, RunOptions, StartedWorkload } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-interface SchedulerParts extends NodeContext, Runtime {
+export interface SchedulerParts extends NodeContext, Runtime {
   readonly view: FleetView
   readonly publisher: Publisher
   readonly calls: FleetCalls
@@ -30,8 +30,6 @@ interface SchedulerParts extends NodeContext, Runtime {
   readonly reputation: Reputation
   readonly node: () => DwcpNode
 }
-
-type RunRequest = Extract<FleetRequest, { kind: 'run' }>
 
 /** Without any demand, `auto` would never see a node fill up. */
 const AUTO_DEMAND = { cpuMilli: 100, memoryBytes: 64 << 20 }
@@ -54,7 +52,7 @@ export class Scheduler {
     this.#self = parts.options.id
   }
 
-  async run(module: Uint8Array, { id, on, seed, demand, nodeLabels, signal }: RunOptions): Promise<StartedWorkload> {
+  async run(module: Uint8Array, { id, on, seed, demand, nodeLabels, durable = false, signal }: RunOptions): Promise<StartedWorkload> {
     const { view } = this.#parts
     signal?.throwIfAborted()
     const workload = id ?? `w-${randomUUID()}`
@@ -64,15 +62,24 @@ export class Scheduler {
       nodeLabels: checkLabels(nodeLabels, 'nodeLabels'),
     }
     const request: RunRequest = { kind: 'run', workload, needs, module, ...withoutUndefined({ seed }) }
-    await this.#settleDoubt(workload, signal)
-    if (on === undefined) {
-      // Nodes that know each other only as peers could always use the same names, and programs rely on that.
-      const asksFleet = id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined)
-      return this.#runHere(request, asksFleet, signal)
+    // Nodes that know each other only as peers could always use the same names, and programs rely on that.
+    const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
+    const start = async (what: RunRequest): Promise<StartedWorkload> => {
+      await this.#settleDoubt(workload, signal)
+      return on === undefined ? this.#runHere(what, asksFleet, signal) : this.#runOn(on, what, signal)
     }
+    if (durable === false) return start(request)
+    if (id === undefined) throw new RangeError('a durable workload needs an id, by which it is found after a restart')
+    const { runDurable } = await import('./durable-run.js')
+    return runDurable(this.#parts, { request, options: durable === true ? {} : withoutUndefined({ ...durable }), asksFleet, signal, start })
+  }
+
+  async #runOn(on: NodeId, request: RunRequest, signal: AbortSignal | undefined): Promise<StartedWorkload> {
+    const { view } = this.#parts
+    const { workload } = request
     const runOn = (node: NodeId): Promise<WorkloadStatus> =>
       node === this.#self ? this.#runHere(request, true, signal) : this.#runThere(node, request, signal)
-    if (isAuto) return this.#onBestNode(request, new Map(), runOn)
+    if (this.#isAuto(on)) return this.#onBestNode(request, new Map(), runOn)
     const member = view.nodes().find((node) => node.id === on)
     if (member === undefined) throw this.#unknownNode(on)
     const why = whyUnfit(member)
@@ -82,22 +89,54 @@ export class Scheduler {
   }
 
   async migrate(workload: WorkloadId, to: NodeId | Address, options: MigrateOptions): Promise<NodeMigrationReport> {
-    const { network, room, view } = this.#parts
+    const { network, view } = this.#parts
+    if (this.#isAuto(to)) return this.moveAway(workload, options)
     const here = this.localWorkload(workload)
-    if (this.#isAuto(to)) {
-      const { demand, nodeLabels } = room.needsOf(workload)
-      const needs = { nodeLabels, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
-      const refused = new Map([[this.#self, 'it runs the workload now']])
-      const report = await this.#onBestNode({ workload, needs }, refused, (node) => this.#migrateTo(here, node, options, true))
-      await this.#awaitNews(workload, report.to)
-      return report
-    }
     // A node without gossip may be known only from what another member has published.
     const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.nodes().find(({ id }) => id === to) : undefined
     if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
     if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return this.#migrateTo(here, to, options)
     const address = typeof to === 'string' ? parseAddress(to) : to
     return this.#migrateTo(here, await network.resolve(address, options.signal), options)
+  }
+
+  /** Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then. */
+  async moveAway(
+    workload: WorkloadId,
+    options: MigrateOptions,
+    failed: ReadonlyMap<NodeId, string> = new Map(),
+  ): Promise<NodeMigrationReport> {
+    const { ownership, room, view } = this.#parts
+    const here = this.localWorkload(workload)
+    const { demand, nodeLabels } = room.needsOf(workload)
+    const needs = { nodeLabels, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
+    const moveExcept = (refused: readonly (readonly [NodeId, string])[]): Promise<NodeMigrationReport> =>
+      this.#onBestNode({ workload, needs }, new Map([...refused, ...failed, [this.#self, 'it runs the workload now']]), (node) =>
+        this.#migrateTo(here, node, options, true),
+      )
+    const keepers = ownership.known(workload)?.keepers ?? []
+    const others = keepers.length > 1 ? view.nodes().filter(({ id }) => !keepers.includes(id)) : []
+    const report = await moveExcept(others.map(({ id }) => [id, 'it keeps no copy'])).catch((error: unknown) => {
+      if (others.length === 0 || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+      return moveExcept([])
+    })
+    await this.#awaitNews(workload, report.to)
+    return report
+  }
+
+  /** The other members that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
+  keeperCandidates(workload: WorkloadId): readonly NodeId[] {
+    const { group, ownership, room, view } = this.#parts
+    const members = group === undefined ? [] : membersOf(group.group)
+    const labels = Object.entries(room.needsOf(workload).nodeLabels)
+    const kept = ownership.allKnown().flatMap(({ ended, keepers = [] }) => (ended === undefined ? keepers : []))
+    return view
+      .nodes()
+      .filter((node) => members.includes(node.id) && !node.isSelf && !node.isDraining && whyUnfit(node) === undefined)
+      .filter((node) => labels.every(([name, value]) => node.labels[name] === value))
+      .map(({ id }) => ({ id, copies: kept.filter((keeper) => keeper === id).length }))
+      .sort((one, other) => one.copies - other.copies)
+      .map(({ id }) => id)
   }
 
   async migrateAnywhere(workload: WorkloadId, to: NodeId, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
@@ -123,6 +162,8 @@ export class Scheduler {
     switch (request.kind) {
       case 'find':
         return names.answer(workload, from, request.isStarting)
+      case 'program':
+        return this.#programOf(workload)
       case 'expect':
         return room.expect(workload, from, request.needs)
       case 'run': {
@@ -142,14 +183,24 @@ export class Scheduler {
 
   /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
   localWorkload(workload: WorkloadId): WasmWorkload {
-    const { table, view } = this.#parts
+    const { durable, table, view } = this.#parts
     const found = table.find(workload)
     if (found !== undefined) return found
+    if (durable.current?.owned(workload)) return durable.current.loaded.require(workload)
     const there = table.location(workload)?.owner ?? view.holders(workload)[0]?.node
     const hint = there === undefined ? `it runs ${table.names().join(', ') || 'none'}` : `it is on ${there}`
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload} on node ${this.#self}: ${hint}`, {
       details: { workload },
     })
+  }
+
+  #programOf(workload: WorkloadId): ProgramAnswer | undefined {
+    const { durable, table } = this.#parts
+    const grant = durable.current?.owned(workload)
+    if (grant === undefined) return table.find(workload) && { epoch: table.status(workload).epoch, isDurable: false }
+    const program = durable.current?.program(workload)
+    // A workload that is being created has no program yet.
+    return grant.active ? { epoch: grant.epoch, isDurable: true, ...withoutUndefined({ program }) } : undefined
   }
 
   #isAuto(target: NodeId | Address | undefined): boolean {
@@ -189,19 +240,23 @@ export class Scheduler {
   }
 
   async #runHere(
-    { workload, module, needs, seed }: RunRequest,
+    { workload, module, needs, seed, durable: keeping }: RunRequest,
     asksFleet: boolean,
     signal: AbortSignal | undefined,
   ): Promise<WorkloadStatus> {
-    const { crashRecovery, driver, group, migrator, names, ownership, room, table } = this.#parts
+    const { crashRecovery, driver, durable, group, migrator, names, ownership, room, table } = this.#parts
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
-    if (table.find(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
+    if (table.find(workload) || durable.current?.owned(workload) || migrator.arrival(workload))
+      throw nameTaken(workload, `it is on ${this.#self}; end it there`)
     // In a group, the log decides who has a name.
     return names.claim(workload, asksFleet && group === undefined, async () => {
       signal?.throwIfAborted()
       room.reserve(workload, needs)
-      await table.begin(await driver.run({ id: workload, module, ...withoutUndefined({ seed }) }))
+      const program = { id: workload, module, ...withoutUndefined({ seed }) }
+      await durable.current?.clear(workload)
+      if (keeping === undefined) await table.begin(await driver.run(program))
+      else await (await durable.open()).begin(program, keeping)
       return table.status(workload)
     })
   }

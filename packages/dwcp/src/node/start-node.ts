@@ -29,7 +29,7 @@ const FORMER_CONTACTS = 8
 
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
- * about that is asked in the background until the peer answers.
+ * about that is asked in the background until the peer answers. Durable workloads go on from the disk, also in the background.
  *
  * @example
  * ```ts
@@ -116,10 +116,13 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
     onChange: (workload) => report({ kind: 'workload', workload }),
     isOutdated: (workload, owner) =>
       late.fleet !== undefined && !late.fleet.view.isAlive(owner) && late.fleet.view.holders(workload).some(({ node }) => node !== owner),
+    keeperCandidates: (workload) => late.fleet?.scheduler.keeperCandidates(workload) ?? [],
+    isReachable: (peer) => network.isConnected(peer) && (membership.member(peer)?.state ?? 'alive') === 'alive',
     search: async (workload) => late.fleet?.locate(workload),
   })
   const fleet = openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), node: () => node })
   late.fleet = fleet
+  runtime.durable.start()
   const node: DwcpNode = createNode(context, { runtime, fleet, state: shared.state, flags, changes, owned })
   network.links.watchSessions(transport)
   await fleet.join(formerContacts)

@@ -21,11 +21,13 @@ const LOST = 'lost: the process that ran it ended'
  * all that the process owned is recorded as ended, so that nobody is told otherwise. Two things are known only to a peer: whether it
  * took over a workload that was offered to it, and whether it still keeps the copy of one that it gave to this node, and that has not
  * begun to run. Until the peer answers, the first is `settling` and the second `waiting`. In no case does either run here again.
+ * Durable workloads are left alone.
  */
 export async function recoverFromCrash(parts: {
   readonly self: NodeId
   readonly journal: Journal
   readonly ownership: Ownership
+  readonly isDurable: (workload: WorkloadId) => boolean
   readonly clock: Clock
   readonly logger: Logger
   readonly onChange: (workload: WorkloadId) => void
@@ -61,6 +63,7 @@ export async function recoverFromCrash(parts: {
   const open: OwnershipRecord[] = []
   const settling = new Map<WorkloadId, Promise<void>>()
   for (const record of journal.records()) {
+    if (parts.isDurable(record.workload)) continue
     if (record.state === 'offered' || previousOwner(record) !== undefined) open.push(record)
     else await endIfHeld(record)
   }

@@ -12,6 +12,7 @@ import {
 } from '@dwcp/interface'
 import type { MigrationPhase, WasmWorkload } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
+import type { DurableStatus } from './durable-types.js'
 import type { WorkloadLocation } from './request-server.js'
 
 /**
@@ -22,7 +23,8 @@ import type { WorkloadLocation } from './request-server.js'
  *   group does not know yet. It runs nowhere until that is settled.
  * - `moved`: it is on `owner`. A member of a group also knows workloads that were never here.
  * - `ended`: it has finished, was closed, has failed or was lost with its process. `reason` says which.
- * - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can.
+ * - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can. A
+ *   durable workload also waits while it is recovering or has failed.
  */
 export type WorkloadState = 'running' | 'leaving' | 'settling' | 'moved' | 'ended' | 'waiting'
 
@@ -35,6 +37,8 @@ export interface WorkloadStatus {
   readonly address?: Address
   readonly reason?: string
   readonly phase?: MigrationPhase
+  /** Present for a durable workload that this node owns. */
+  readonly durable?: DurableStatus
 }
 
 interface Entry {
@@ -49,6 +53,8 @@ interface TableParts {
   readonly address: (node: NodeId) => Address | undefined
   /** The phase of a workload's migration to another node. */
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
+  /** Describes a workload of this node if it is durable. */
+  readonly describeDurable: (grant: Grant) => Pick<WorkloadStatus, 'durable' | 'reason'> | undefined
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger
@@ -61,6 +67,8 @@ const CLOSE_TIMEOUT_MS = 2_000
 export class WorkloadTable {
   readonly #parts: TableParts
   readonly #local = new Map<WorkloadId, Entry>()
+  /** These are only listed here. The table never stops or ends them. */
+  readonly #durable = new Map<WorkloadId, WasmWorkload>()
   readonly #freeing = new Set<Promise<void>>()
   readonly #closing = new AbortController()
 
@@ -101,13 +109,24 @@ export class WorkloadTable {
     this.#parts.onChange(workload.id)
   }
 
+  addDurable(workload: WasmWorkload): void {
+    this.#durable.set(workload.id, workload)
+    this.#parts.onChange(workload.id)
+  }
+
+  removeDurable(id: WorkloadId): void {
+    this.#durable.delete(id)
+    this.#parts.onChange(id)
+  }
+
   find(id: WorkloadId): WasmWorkload | undefined {
-    return this.#local.get(id)?.workload
+    return this.#local.get(id)?.workload ?? this.#durable.get(id)
   }
 
   /** Call this when a migration of `id` is over. Ownership knows its result. */
   settle(id: WorkloadId): void {
     const entry = this.#local.get(id)
+    if (this.#durable.has(id)) this.#parts.onChange(id)
     if (entry === undefined) return
     const grant = this.#parts.ownership.known(id)
     if (grant !== undefined && this.#isOwn(grant)) this.#watchGrant(entry, grant)
@@ -133,7 +152,7 @@ export class WorkloadTable {
   }
 
   names(): readonly WorkloadId[] {
-    return [...this.#local.keys()]
+    return [...this.#local.keys(), ...this.#durable.keys()]
   }
 
   status(id: WorkloadId): WorkloadStatus {
@@ -156,17 +175,20 @@ export class WorkloadTable {
     this.#closing.abort(new Error('the node is closed'))
   }
 
-  #describe({ workload: id, active, ended, epoch, owner }: Grant): WorkloadStatus {
-    const entry = this.#local.get(id)
-    const phase = entry && this.#parts.phase(id)
+  #describe(grant: Grant): WorkloadStatus {
+    const { workload: id, active, ended, epoch, owner } = grant
+    const workload = this.find(id)
+    const phase = workload && this.#parts.phase(id)
     if (ended !== undefined) return { id, state: 'ended', epoch, reason: ended }
     if (owner !== this.#parts.self) {
       const state = phase === undefined ? 'moved' : 'leaving'
       return { id, state, epoch, owner, ...withoutUndefined({ address: this.#parts.address(owner), phase }) }
     }
-    if (entry === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
+    const kept = this.#parts.describeDurable(grant)
+    if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
+    if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    return { id, state, epoch, owner, ...withoutUndefined({ phase }) }
+    return { id, state, epoch, owner, ...withoutUndefined({ phase }), ...kept }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

@@ -55,6 +55,21 @@ export class Handover {
       throw new DwcpError('ERR_MIGRATION_TARGET_FAILED', `${this.#to} could not start ${moved.workload}: ${result.reason}; it runs on here`)
   }
 
+  /**
+   * Waits until the target runs a durable workload. That is never taken back, since the target has it on its disk. The copy here is
+   * released at once, because the target's first answer may have to wait for this node as a keeper.
+   */
+  async leaveDurable(moved: Grant): Promise<void> {
+    this.#notify('starting')
+    const [result] = await Promise.all([this.#askOutcome(moved), this.release(moved)])
+    this.#confirm(moved)
+    if (result?.outcome === 'running') return
+    const { workload } = moved
+    const why = result === undefined ? 'does not say whether it runs it' : `has not started it (${result.reason})`
+    const message = `${workload} has left for ${this.#to}, which ${why}; it goes on from the disk of ${this.#to} or of another keeper`
+    throw new DwcpError('ERR_MIGRATION_OUTCOME_UNKNOWN', message, { retryable: true, details: { workload, to: this.#to } })
+  }
+
   /** Frees the copy here, since nobody may run it any more. */
   async release(moved: Grant): Promise<void> {
     try {
@@ -104,7 +119,7 @@ export class Handover {
       return parseOutcome(await requestClient.request(this.#to, question, { timeoutMs: OUTCOME_TIMEOUT_MS, signal: closing }))
     } catch (error) {
       closing.throwIfAborted()
-      logger.warn({ workload, to: this.#to, error }, 'the target does not say whether it runs the workload; asking again')
+      logger.warn({ workload, to: this.#to, error }, 'the target does not say whether it runs the workload')
       return undefined
     }
   }

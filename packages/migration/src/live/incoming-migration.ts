@@ -14,7 +14,7 @@ import {
 } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
-import { formerStateEntry, MAX_BASELINES, type Outcome, parseStreamHeader } from './migration-messages.js'
+import { formerStateEntry, isDurable, MAX_BASELINES, type Outcome, parseStreamHeader } from './migration-messages.js'
 import { readFrames } from './state-framing.js'
 
 /** A workload that has begun to run on this node. */
@@ -129,7 +129,7 @@ export class IncomingMigration {
   }
 
   async #start(epoch: number, onIncoming: (incoming: IncomingWorkload) => Promise<void>): Promise<Outcome> {
-    const { ownership, logger } = this.#context
+    const { ownership } = this.#context
     const { workload, from } = this
     let active: Grant
     try {
@@ -140,14 +140,20 @@ export class IncomingMigration {
       if (!(await this.#verified)) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${workload} was granted before its state was verified`)
       active = await this.#activate(grant)
     } catch (error) {
-      logger.warn({ workload, from, error }, 'the incoming migration failed: the workload does not start on this node')
-      await this.#target.discard().catch((cause: unknown) => logger.error({ workload, cause }, 'the received state could not be freed'))
-      return { outcome: 'not-started', reason: reasonOf(error) }
+      return await this.#discard(error)
     } finally {
       this.#resolveVerified(false)
       this.#idleTimer[Symbol.dispose]()
     }
     return this.#run(active, onIncoming)
+  }
+
+  async #discard(error: unknown): Promise<Outcome> {
+    const { logger } = this.#context
+    const { workload, from } = this
+    logger.warn({ workload, from, error }, 'the incoming migration failed: the workload does not start on this node')
+    await this.#target.discard().catch((cause: unknown) => logger.error({ workload, cause }, 'the received state could not be freed'))
+    return { outcome: 'not-started', reason: reasonOf(error) }
   }
 
   /**
@@ -173,7 +179,7 @@ export class IncomingMigration {
 
   /**
    * Starts the workload. After the activation no other node can run it, so a failure ends it here. That end is recorded before the
-   * source gets its answer.
+   * source gets its answer. A durable workload does not end, since it can go on from the disk.
    */
   async #run(active: Grant, onIncoming: (incoming: IncomingWorkload) => Promise<void>): Promise<Outcome> {
     const { ownership, logger } = this.#context
@@ -183,6 +189,10 @@ export class IncomingMigration {
       await onIncoming({ workload, grant: active, from: this.from })
       return { outcome: 'running' }
     } catch (error) {
+      if (isDurable(this.#manifest)) {
+        await workload?.release(active)
+        return this.#discard(error)
+      }
       const reason = reasonOf(error)
       logger.error(
         { workload: this.workload, from: this.from, error },

@@ -1,14 +1,28 @@
-import { LinkedAbort } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { LinkedAbort, onAbort } from '@dwcp/base'
+import { DwcpError, type Grant, type NodeId, type WorkloadId, type WorkloadTarget } from '@dwcp/interface'
 import { IncomingMigration, type IncomingWorkload } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
-import { type MigrationQuestion, type Outcome, outcomeOf, parseMigrationQuestion, type Whereabouts } from './migration-messages.js'
+import {
+  isDurable,
+  type MigrationQuestion,
+  type Outcome,
+  outcomeOf,
+  parseMigrationQuestion,
+  type Whereabouts,
+} from './migration-messages.js'
 import { UninformedSources } from './uninformed-sources.js'
 import { tellWhereabouts } from './workload-location.js'
+
+/** Receives a durable workload, and has it on the disk when `import` resolves. */
+export interface DurableArrivalTarget extends WorkloadTarget {
+  /** Cancels the migration, unless this node owns the workload already. */
+  readonly abandoned?: AbortSignal
+}
 
 export interface IncomingMigrationsOptions {
   readonly onIncoming: (incoming: IncomingWorkload) => Promise<void>
   readonly admit: ((workload: WorkloadId, from: NodeId) => Promise<void>) | undefined
+  readonly durableTarget: ((source: Grant) => Promise<DurableArrivalTarget>) | undefined
   /** Whether a migration of this workload to another node is in progress. */
   readonly isLeaving: (workload: WorkloadId) => boolean
 }
@@ -116,13 +130,16 @@ export class IncomingMigrations {
         throw new DwcpError('ERR_OWNERSHIP_EPOCH', `this node already owns a workload named ${workload}`)
       await this.#options.admit?.(workload, from)
       signal.throwIfAborted()
-      const target = driver.target()
+      const { durableTarget } = this.#options
+      const target: DurableArrivalTarget =
+        durableTarget && isDurable(manifest) ? await durableTarget({ workload, epoch, owner: from, active: true }) : driver.target()
       await target.prepare(manifest)
       if (signal.aborted) {
         await target.discard()
         throw signal.reason
       }
       const incoming = new IncomingMigration(this.#context, { migration, from, epoch, manifest, target }, this.#options.onIncoming)
+      onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
       this.#incoming.set(workload, incoming)
       this.#uninformed.add(incoming)
       void incoming.finished.then(() => this.#incoming.get(workload) === incoming && this.#incoming.delete(workload))

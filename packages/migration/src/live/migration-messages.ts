@@ -11,6 +11,11 @@ export type MigrationQuestion =
   | { readonly question: 'heard'; readonly workload: WorkloadId }
   | { readonly question: 'cancel'; readonly migration: string }
 
+/** Whether the target must have the state on its disk before it takes the workload over. */
+export function isDurable({ requires }: WorkloadManifest): boolean {
+  return 'durable' in requires
+}
+
 /** The most baselines that a target names to a source. */
 export const MAX_BASELINES = 64
 

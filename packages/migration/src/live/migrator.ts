@@ -17,7 +17,7 @@ import {
 } from '@dwcp/interface'
 import { createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
-import { IncomingMigrations } from './incoming-migrations.js'
+import { type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
 import { MIGRATION_LIMITS, type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
@@ -40,6 +40,11 @@ export interface MigratorOptions {
   readonly onPhase?: (workload: WorkloadId, phase: MigrationPhase | undefined) => void
   /** Decides whether this node accepts `workload`. Throw to refuse it: the source gets the message. @defaultValue every workload */
   readonly admit?: (workload: WorkloadId, from: NodeId) => Promise<void>
+  /**
+   * Gives the target for a workload whose manifest requires `durable`. Such a workload is never taken back or ended by its migration: if
+   * this node owns it and has not started it, the caller must resume it from the disk. @defaultValue the target of its driver
+   */
+  readonly durableTarget?: (source: Grant) => Promise<DurableArrivalTarget>
   /** Forecasts whether the last round fits into the downtime, and asks other traffic to make way for it. */
   readonly advisor?: MigrationAdvisor
   /**
@@ -61,7 +66,7 @@ export interface Migrator extends AsyncDisposable {
    * after ownership was offered, and the target does not answer: {@link Migrator.settled} resolves when the outcome is known),
    * `ERR_MIGRATION_LOST` (the target took the workload over, and it ended there before this node learned that it ran),
    * `ERR_MIGRATION_RELEASE_FAILED` (it runs on the target, but its copy here could not be freed) and `ERR_MIGRATION_CLOSED` (this node
-   * is closing).
+   * is closing). A durable workload whose target does not confirm its start has left too, with `ERR_MIGRATION_OUTCOME_UNKNOWN`.
    * @throws `ERR_MIGRATION_*`, `ERR_OWNERSHIP_*`, the transport's and the codec's errors, `signal.reason`.
    */
   migrate(workload: Workload, to: NodeId, options?: MigrateOptions): Promise<MigrationReport>
@@ -118,6 +123,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const incoming = new IncomingMigrations(context, {
     onIncoming: options.onArrived,
     admit: options.admit,
+    durableTarget: options.durableTarget,
     isLeaving: (workload) => outgoing.has(workload),
   })
   const receiver = transport.receiveObject(STATE_CHANNEL, (from, object) =>

@@ -2,7 +2,7 @@ import { LinkedAbort } from '@dwcp/base'
 import { type Digest, DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
 import { Handover } from './handover.js'
 import { type MigrationContext, OUTCOME_TIMEOUT_MS, STATE_CHANNEL } from './migration-context.js'
-import { baselinesOf, hasFormerState, parsePrepared } from './migration-messages.js'
+import { baselinesOf, hasFormerState, isDurable, parsePrepared } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
 import type { MigrationTurns } from './migration-turns.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
@@ -48,12 +48,12 @@ export class OutgoingMigration {
     using ending = new LinkedAbort(this.#parts.options.signal, this.#context.closing)
     await this.#parts.turns.waitToBegin(ending.signal)
     ending.signal.throwIfAborted()
-    const { state, wireBytes, moved, movedMs } = await this.#sendState(await this.#requireOwnership(), ending.signal)
-    await this.#handover.waitForStart(moved)
+    const { state, wireBytes, moved, movedMs, target } = await this.#sendState(await this.#requireOwnership(), ending.signal)
+    await this.#waitForStart(moved, target)
     const nowMs = this.#context.clock.monotonicMs()
     // Clients are sent to the new node before the copy here is freed, since that takes time.
     this.#notify('done')
-    await this.#handover.release(moved)
+    if (!target.isDurable) await this.#handover.release(moved)
     return {
       workload: this.#parts.workload.id,
       from: this.#context.self,
@@ -68,6 +68,17 @@ export class OutgoingMigration {
       rounds: state.rounds,
       budgetMs: this.#downtimeMs,
       encoding: state.encoding,
+    }
+  }
+
+  async #waitForStart(moved: Grant, target: PreparedTarget): Promise<void> {
+    if (!target.isDurable) return this.#handover.waitForStart(moved)
+    try {
+      await this.#handover.leaveDurable(moved)
+    } catch (error) {
+      // If a keeper took over before the transfer, the target still waits for its grant.
+      this.#cancel(target.migration)
+      throw error
     }
   }
 
@@ -109,11 +120,13 @@ export class OutgoingMigration {
       if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${this.to} sent an answer that this version does not know`)
       const { arrivedAs } = this.#parts.workload
       const since = arrivedAs !== undefined && hasFormerState(answer, arrivedAs) ? arrivedAs : undefined
-      return { migration, baselines: baselinesOf(answer), regions: manifest.regions, since }
+      return { migration, baselines: baselinesOf(answer), regions: manifest.regions, since, isDurable: isDurable(manifest) }
     } catch (error) {
       // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
       this.#cancel(migration)
-      throw error
+      if (!isDwcpError(error, 'ERR_MIGRATION_REFUSED') || !error.message.includes('it requires durable')) throw error
+      const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
+      throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
     }
   }
 
@@ -157,7 +170,7 @@ export class OutgoingMigration {
       const state = await sender.finished
       if (!ownership.targetConsents) await receipt
       const moved = await this.#handover.transfer(grant, ending.signal)
-      sent = { moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
+      sent = { target, moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
     } catch (error) {
       abort.abort(error)
       await sender.finished.catch(() => undefined)
@@ -231,6 +244,7 @@ export class OutgoingMigration {
 }
 
 interface PreparedTarget {
+  readonly isDurable: boolean
   readonly migration: string
   readonly baselines: readonly Digest[]
   readonly regions: WorkloadManifest['regions']
@@ -239,6 +253,7 @@ interface PreparedTarget {
 }
 
 interface CompletedTransfer {
+  readonly target: PreparedTarget
   readonly moved: Grant
   readonly movedMs: number
   readonly state: SentState

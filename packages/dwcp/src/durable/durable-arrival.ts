@@ -1,0 +1,62 @@
+import { sleep } from '@dwcp/base'
+import { DwcpError, type Grant } from '@dwcp/interface'
+import type { DurableArrivalTarget } from '@dwcp/migration'
+import type { DurableTarget, DurableWorkload } from '@dwcp/migration/durable'
+import type { DurableParts } from './durable-parts.js'
+
+interface ArrivalParts extends DurableParts {
+  readonly target: DurableTarget
+  readonly run: (workload: DurableWorkload, grant: Grant) => Promise<void>
+  /** Called when the workload runs, or when this migration no longer touches its files. */
+  readonly onOver: () => void
+}
+
+const CHECK_MS = 250
+
+/**
+ * Receives a durable workload from the owner of `source`. Meanwhile this node can neither take the workload over nor keep it for another
+ * owner, so the migration is abandoned as soon as one of these may be needed.
+ */
+export function durableArrival(parts: ArrivalParts, source: Grant): DurableArrivalTarget {
+  const { clock, group, isReachable, onOver, ownership, run, self, target } = parts
+  const { workload: id, owner: from } = source
+  const [over, abandoned] = [new AbortController(), new AbortController()]
+  over.signal.addEventListener('abort', onOver)
+  const requireSource = (): void => {
+    const { ended, epoch, owner } = group?.ownership.known(id) ?? source
+    if (ended !== undefined || (epoch > source.epoch && owner !== self))
+      throw new DwcpError('ERR_MIGRATION_NOT_OWNER', `${id} no longer belongs to ${from}`)
+  }
+  const watch = async (): Promise<void> => {
+    // One miss may be a connection that is being replaced.
+    for (let misses = 0; misses < 2; ) {
+      await sleep(clock, CHECK_MS, over.signal)
+      requireSource()
+      misses = ownership.known(id)?.keepers?.includes(self) && !isReachable(from) ? misses + 1 : 0
+    }
+    throw new DwcpError('ERR_MIGRATION_CANCELLED', `${from} cannot be reached, and this node may have to take ${id} over`)
+  }
+  if (group !== undefined) watch().catch((error: unknown) => over.signal.aborted || abandoned.abort(error))
+  const discard = (): Promise<void> => target.discard().finally(() => over.abort())
+
+  return {
+    abandoned: abandoned.signal,
+    async prepare(manifest) {
+      try {
+        requireSource()
+        await target.prepare(manifest)
+      } catch (error) {
+        await discard()
+        throw error
+      }
+    },
+    import: (chunks) => target.import(chunks),
+    async start(grant) {
+      const workload = await target.start(grant)
+      await run(workload, grant)
+      over.abort()
+      return workload
+    },
+    discard,
+  }
+}

@@ -1,0 +1,24 @@
+import type { GroupOwnership } from '@dwcp/acp'
+import type { Clock, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import type { Journal, WasmDriverOptions } from '@dwcp/migration'
+import type { Room } from '../fleet/room.js'
+import type { WorkloadTable } from '../workloads/workload-table.js'
+
+/** What the durable workloads use of their node. */
+export interface DurableParts {
+  readonly self: NodeId
+  readonly dataDirectory: string
+  readonly journal: Journal
+  readonly wasm: WasmDriverOptions | undefined
+  readonly ownership: OwnershipLedger
+  readonly group: { readonly ownership: GroupOwnership; readonly recovered: Promise<void> } | undefined
+  readonly transport: MessageTransport
+  readonly table: WorkloadTable
+  readonly room: Room
+  /** The other members that may keep a copy of a workload, best first. */
+  readonly candidates: (workload: WorkloadId) => readonly NodeId[]
+  readonly isReachable: (node: NodeId) => boolean
+  readonly onChange: (workload: WorkloadId) => void
+  readonly clock: Clock
+  readonly logger: Logger
+}

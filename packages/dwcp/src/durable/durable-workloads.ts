@@ -1,0 +1,263 @@
+import { setMaxListeners } from 'node:events'
+import { Deferred, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
+import { type DurableStore, type DurableWorkload, Keepers, type StoredWorkload } from '@dwcp/migration/durable'
+import { RETRY_MS } from '../limits.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
+import { durableArrival } from './durable-arrival.js'
+import type { DurableParts } from './durable-parts.js'
+import { LoadedWorkloads } from './loaded-workloads.js'
+import { needsIn, settingsFor } from './settings.js'
+
+/**
+ * Keeps the durable workloads of a node in line with ownership: what the node owns runs, and files that nobody needs are deleted. In a
+ * group, the keepers decide both. Without one, a workload is durable if the store has it, and the journal says who owns it.
+ */
+export class DurableWorkloads implements AsyncDisposable {
+  readonly loaded: LoadedWorkloads
+  /** Present in a group, once that has answered. */
+  keepers: Keepers | undefined
+  readonly #parts: DurableParts
+  readonly #store: DurableStore
+  /** Whatever loads a workload or changes its files takes a turn here. */
+  readonly #queue = new KeyedSerialQueue<WorkloadId>()
+  readonly #busy = new Map<WorkloadId, Promise<void>>()
+  readonly #closing = new AbortController()
+  #started: Promise<void> = Promise.resolve()
+
+  constructor(parts: DurableParts, store: DurableStore) {
+    this.#parts = parts
+    this.#store = store
+    this.loaded = new LoadedWorkloads(parts, store)
+    setMaxListeners(0, this.#closing.signal)
+  }
+
+  /** Resumes, in the background, what an earlier process of this node ran. */
+  start(): void {
+    const { group, room } = this.#parts
+    for (const { id, settings } of this.#store.list()) {
+      if (this.owned(id)) room.restore(id, needsIn(settings))
+      this.review(id)
+    }
+    if (group !== undefined) this.#started = this.#startKeepers(group)
+    this.#inBackground(undefined, this.#started)
+  }
+
+  stored(id: WorkloadId): StoredWorkload | undefined {
+    return this.#store.list().find((each) => each.id === id)
+  }
+
+  /** The digest of a workload's module, if this node has a readable copy. */
+  program(id: WorkloadId): string | undefined {
+    return (this.loaded.get(id) ?? this.stored(id))?.program
+  }
+
+  /** The grant of a durable workload that this node owns, whether it is loaded or not. */
+  owned(id: WorkloadId): Grant | undefined {
+    const grant = this.#parts.ownership.known(id)
+    if (!this.#isOwn(grant)) return undefined
+    return (this.#parts.group ? grant.keepers : (this.loaded.get(id) ?? this.stored(id))) && grant
+  }
+
+  /** Resolves when the workload is no longer being started, recovered, received or ended. Undefined if it is not. */
+  busy(id: WorkloadId): Promise<void> | undefined {
+    return this.#busy.get(id)
+  }
+
+  /** Starts a new workload. The name is taken first, since the new files would replace a keeper's copy of another workload. */
+  async begin(options: WasmRunOptions, durable: DurableOptions): Promise<void> {
+    const { group, ownership, room } = this.#parts
+    const { id } = options
+    const settings = settingsFor(durable, room.needsOf(id))
+    await this.#started
+    await this.#inTurn(id, async () => {
+      let workload: DurableWorkload | undefined
+      try {
+        const created = await (group ? group.ownership.create(id, { durable: true }) : ownership.create(id))
+        workload = await this.#store.create({ ...options, settings, epoch: created.epoch })
+        await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)))
+      } catch (error) {
+        await workload?.close()
+        // This is not awaited, since it may take long to reach a group.
+        if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH'))
+          this.#inBackground(
+            id,
+            this.#inTurn(id, () => this.#giveUp(id, messageOf(error))),
+          )
+        this.review(id)
+        throw error
+      }
+    })
+    await this.keepers?.copied(id)
+  }
+
+  /** Deletes the files of a former workload of this name. After a restart, they would be taken for those of a new one. */
+  async clear(id: WorkloadId): Promise<void> {
+    if (this.#parts.group === undefined && this.stored(id) && !this.owned(id)) await this.#inTurn(id, () => this.#followJournal(id))
+  }
+
+  /** Call this when a migration is over, whatever its result. */
+  review(id: WorkloadId): void {
+    if (this.#parts.group === undefined && this.stored(id))
+      this.#inBackground(
+        id,
+        this.#untilKnown(() => this.#inTurn(id, () => this.#followJournal(id))),
+      )
+  }
+
+  /** The target of an incoming migration. It has the workload's turn until it is started or discarded. */
+  async target(source: Grant): Promise<DurableArrivalTarget> {
+    const { workload: id } = source
+    await this.#started
+    const [turn, over] = [new Deferred(), new Deferred()]
+    this.#inTurn(id, async () => {
+      turn.resolve()
+      await over.promise
+    }).then(
+      () => this.review(id),
+      (error: unknown) => turn.reject(error),
+    )
+    await turn.promise
+    return durableArrival(
+      { ...this.#parts, target: this.#store.target(), run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
+      source,
+    )
+  }
+
+  /** Lets a workload go on after a trap, or tries again to read it from the disk. */
+  revive(id: WorkloadId): Promise<void> {
+    return this.#inTurn(id, async () => {
+      if (this.#parts.group === undefined && this.loaded.failures.delete(id)) await this.#followJournal(id)
+      else await this.loaded.require(id).revive()
+      this.loaded.require(id)
+    })
+  }
+
+  upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
+    return this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
+  }
+
+  /** Ends a workload, and then deletes its files. */
+  end(id: WorkloadId, reason: string): Promise<void> {
+    const { group, ownership } = this.#parts
+    return this.#inTurn(id, async () => {
+      const grant = this.owned(id)
+      if (grant === undefined)
+        throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${id} has just moved or ended`, { details: { workload: id } })
+      await this.loaded.release(id)
+      await this.#untilKnown(() => ownership.end(grant, reason))
+      this.loaded.failures.delete(id)
+      if (group === undefined) await this.#store.remove(id)
+    }).finally(() => this.review(id))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
+    // A turn may wait for a workload whose answers are held back, so the workloads are closed first.
+    await this.loaded.close()
+    await this.#queue.idle()
+    await this.keepers?.close()
+    await this.#store.close()
+  }
+
+  async #startKeepers({ ownership, recovered }: NonNullable<DurableParts['group']>): Promise<void> {
+    const { candidates, clock, logger, onChange, transport } = this.#parts
+    const { signal } = this.#closing
+    await unlessAborted(signal, recovered)
+    signal.throwIfAborted()
+    this.keepers = new Keepers({
+      transport,
+      ownership,
+      store: this.#store,
+      candidates,
+      isHere: (id) => signal.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
+      resume: (grant) => this.#inTurn(grant.workload, () => this.#recover(grant)),
+      onChange,
+      clock,
+      logger,
+    })
+  }
+
+  /** @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` while the workload is offered to a node that does not answer. */
+  async #followJournal(id: WorkloadId): Promise<void> {
+    const { ownership } = this.#parts
+    if (!this.stored(id) || (this.loaded.get(id) && this.owned(id))) return
+    const grant = await unlessAborted(this.#closing.signal, ownership.current(id))
+    if (!this.#isOwn(grant)) {
+      await this.loaded.release(id)
+      await this.#store.remove(id)
+    } else if (!this.loaded.failures.has(id)) await this.#recover(grant.active ? grant : await ownership.activate(grant))
+  }
+
+  async #recover(grant: Grant): Promise<void> {
+    const { workload: id, epoch } = grant
+    this.#parts.onChange(id)
+    try {
+      await this.#run(await this.#store.recover(id, epoch), grant)
+    } catch (error) {
+      this.#closing.signal.throwIfAborted()
+      this.loaded.failures.set(id, error)
+      throw error
+    }
+  }
+
+  async #run(workload: DurableWorkload, grant: Grant): Promise<void> {
+    try {
+      this.#closing.signal.throwIfAborted()
+      this.keepers?.lead(workload, grant)
+      this.loaded.add(workload, grant)
+      await workload.start(grant)
+    } catch (error) {
+      await workload.release(grant)
+      throw error
+    }
+  }
+
+  /** Frees the name of a workload that was created and has never run. */
+  #giveUp(id: WorkloadId, why: string): Promise<void> {
+    const { ownership } = this.#parts
+    return this.#untilKnown(async () => {
+      const grant = await ownership.current(id)
+      if (this.#isOwn(grant) && !grant.active && !this.stored(id)) await ownership.end(grant, `could not begin: ${why}`)
+    })
+  }
+
+  #isOwn(grant: Grant | undefined): grant is Grant {
+    return grant?.owner === this.#parts.self && grant.ended === undefined
+  }
+
+  #inTurn(id: WorkloadId, task: () => Promise<void>): Promise<void> {
+    const done = this.#queue.run(id, () => {
+      this.#closing.signal.throwIfAborted()
+      return task()
+    })
+    const leave = (): void => {
+      if (this.#busy.get(id) === busy) this.#busy.delete(id)
+      this.#parts.onChange(id)
+    }
+    const busy = done.then(leave, leave)
+    this.#busy.set(id, busy)
+    return done
+  }
+
+  async #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
+    const { signal } = this.#closing
+    // Repeats until ownership has answered, or this node closes.
+    for (;;) {
+      try {
+        return await unlessAborted(signal, ask())
+      } catch (error) {
+        if (!isDwcpError(error) || !error.retryable) throw error
+      }
+      await sleep(this.#parts.clock, RETRY_MS, signal)
+    }
+  }
+
+  #inBackground(workload: WorkloadId | undefined, work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      if (!this.#closing.signal.aborted)
+        this.#parts.logger.error({ workload, error }, 'a durable workload could not be resumed or removed; its files stay')
+    })
+  }
+}

@@ -1,0 +1,100 @@
+import { messageOf, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
+import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
+import type { DurableStatus } from '../workloads/durable-types.js'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { DurableParts } from './durable-parts.js'
+import { needsIn } from './settings.js'
+
+/** The durable workloads that are in this node's memory, and why others that it owns are not. */
+export class LoadedWorkloads {
+  /** The errors that keep workloads from being loaded. A trap is none of them, since a trapped workload stays loaded. */
+  readonly failures: Map<WorkloadId, unknown> = new Map()
+  readonly #parts: DurableParts
+  readonly #store: DurableStore
+  readonly #workloads = new Map<WorkloadId, { readonly workload: DurableWorkload; readonly grant: Grant }>()
+  readonly #watch: Disposable | undefined
+
+  constructor(parts: DurableParts, store: DurableStore) {
+    this.#parts = parts
+    this.#store = store
+    this.#watch = parts.group?.ownership.watchDurable((id) => this.#releaseIfLost(id))
+  }
+
+  get(id: WorkloadId): DurableWorkload | undefined {
+    return this.#workloads.get(id)?.workload
+  }
+
+  /** @throws why the workload is not loaded */
+  require(id: WorkloadId): DurableWorkload {
+    const workload = this.get(id)
+    if (workload !== undefined) return workload
+    throw this.failures.get(id) ?? new DwcpError('ERR_WORKLOAD_STATE', `${id} is recovering; try again when it runs`, { retryable: true })
+  }
+
+  /** Lets requests reach a workload. */
+  add(workload: DurableWorkload, grant: Grant): void {
+    const { onChange, room, table } = this.#parts
+    const { id } = workload
+    this.failures.delete(id)
+    this.#workloads.set(id, { workload, grant })
+    room.restore(id, needsIn(workload.settings))
+    table.addDurable(workload)
+    workload.onChange(() => onChange(id))
+    void workload.finished.then((end) => {
+      if (end.kind === 'finished' || this.get(id) !== workload) return
+      if (end.kind === 'failed') this.failures.set(id, end.error)
+      if (end.kind === 'closed')
+        this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it goes on at the next start of its node`))
+      this.#remove(id)
+    })
+    this.#releaseIfLost(id)
+  }
+
+  /** Stops a workload without a checkpoint. Its files stay. */
+  async release(id: WorkloadId): Promise<void> {
+    const loaded = this.#workloads.get(id)
+    if (loaded === undefined) return
+    this.#remove(id)
+    await loaded.workload.release(loaded.grant)
+  }
+
+  /** Describes a durable workload that this node owns. */
+  describe({ workload: id, keepers = [this.#parts.self] }: Grant): Pick<WorkloadStatus, 'durable' | 'reason'> {
+    const workload = this.get(id)
+    const stats = workload?.durableStats()
+    const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
+    const wanted = 1 + ((workload ?? this.#store.list().find((each) => each.id === id))?.settings?.replicas ?? 0)
+    const condition = (): DurableStatus['condition'] => {
+      if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
+      if (stats.state !== 'running') return stats.state === 'failed' ? 'failed' : 'held up'
+      return keepers.length < wanted ? 'short of copies' : 'running'
+    }
+    const durable = { condition: condition(), keepers: [...keepers], wanted, unsafeBytes, checkpointAgeMs }
+    return { durable, ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }) }
+  }
+
+  /** Stops all workloads with a last checkpoint. If one cannot be written, the next start replays the log. */
+  async close(): Promise<void> {
+    this.#watch?.[Symbol.dispose]()
+    const closing = [...this.#workloads].map(async ([id, { workload }]) => {
+      this.#remove(id)
+      await workload
+        .close()
+        .catch((error: unknown) => this.#parts.logger.warn({ workload: id, error }, 'the last checkpoint could not be written'))
+    })
+    await Promise.all(closing)
+  }
+
+  #releaseIfLost(id: WorkloadId): void {
+    const { logger, ownership } = this.#parts
+    const [held, now] = [this.#workloads.get(id)?.grant, ownership.known(id)]
+    if (held && now && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined)))
+      this.release(id).catch((error: unknown) => logger.error({ workload: id, error }, 'a workload that has left could not be freed'))
+  }
+
+  #remove(id: WorkloadId): void {
+    this.#workloads.delete(id)
+    this.#parts.table.removeDurable(id)
+  }
+}

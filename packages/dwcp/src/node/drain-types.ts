@@ -1,0 +1,34 @@
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { MigrationPhase } from '@dwcp/migration'
+
+/** What a drain moves, how long it may take, and how to follow it. */
+export interface DrainOptions {
+  /** Moves only the durable workloads. @defaultValue all workloads */
+  readonly only?: 'durable'
+  /** After this time the migrations in progress are cancelled, and the report lists what has stayed. @defaultValue no limit */
+  readonly timeoutMs?: number
+  /** Cancels the drain. What has moved stays where it is, and the node accepts workloads again if it did before. */
+  readonly signal?: AbortSignal
+  readonly onProgress?: (progress: DrainProgress) => void
+}
+
+/** The result of a drain. Nothing needs the node any more if `stayed` and `copies` are empty. */
+export interface DrainReport {
+  readonly moved: readonly { readonly workload: WorkloadId; readonly to: NodeId; readonly pausedMs: number }[]
+  /** The workloads that could not move. Durable ones stay on this disk when the node closes; the others end then. */
+  readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
+  /** The workloads of other nodes that still count on a copy on this disk. */
+  readonly copies: readonly WorkloadId[]
+}
+
+/** How far a drain has come. */
+export interface DrainProgress extends DrainReport {
+  /** How many workloads are to move, including those in `moved` and `stayed`. */
+  readonly total: number
+  readonly moving: readonly {
+    readonly workload: WorkloadId
+    readonly to: NodeId
+    readonly phase: MigrationPhase
+    readonly ackedBytes: number
+  }[]
+}

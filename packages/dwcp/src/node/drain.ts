@@ -1,0 +1,160 @@
+import { setMaxListeners } from 'node:events'
+import { LinkedAbort, messageOf, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { MigrationProgress } from '@dwcp/migration'
+import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
+import type { NodeContext, Runtime } from './runtime.js'
+import type { Scheduler } from './scheduler.js'
+
+interface DrainParts extends NodeContext, Runtime {
+  readonly scheduler: Scheduler
+  /** Aborted when the node closes. */
+  readonly closing: AbortSignal
+}
+
+/** More migrations at a time would only share the link, and all be unfinished at a timeout. */
+const MAX_MOVING = 4
+/** To how many nodes a migration of one workload may fail. */
+const MAX_TARGETS = 3
+const POLL_MS = 20
+
+/** Moves the workloads of a node that accepts no new ones, and then the copies that it keeps for others. */
+export class Drain {
+  readonly #parts: DrainParts
+  readonly #options: DrainOptions
+  readonly #seen = new Set<WorkloadId>()
+  readonly #moving = new Map<WorkloadId, DrainProgress['moving'][number]>()
+  readonly #moved: DrainReport['moved'][number][] = []
+  readonly #stayed: DrainReport['stayed'][number][] = []
+
+  constructor(parts: DrainParts, options: DrainOptions) {
+    this.#parts = parts
+    this.#options = options
+  }
+
+  async run(): Promise<DrainReport> {
+    const { clock, closing } = this.#parts
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    using ending = new LinkedAbort(signal, closing)
+    setMaxListeners(0, ending.signal)
+    if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
+    await this.#moveAll(ending.signal)
+    await this.#moveCopies(ending.signal)
+    // A copy may have become a workload meanwhile, by a take-over.
+    await this.#moveAll(ending.signal)
+    for (const each of [signal, closing]) each?.throwIfAborted()
+    this.#notify()
+    return this.#report()
+  }
+
+  async #moveAll(signal: AbortSignal): Promise<void> {
+    const { clock, room } = this.#parts
+    // Repeats until all workloads have come that were admitted before the drain began.
+    for (;;) {
+      const waiting = this.#here().filter((id) => !this.#seen.has(id))
+      for (const id of waiting) this.#seen.add(id)
+      const work = async (): Promise<void> => {
+        for (let id = waiting.shift(); id !== undefined; id = waiting.shift()) await this.#move(id, signal)
+      }
+      if (waiting.length > 0) {
+        this.#notify()
+        await Promise.all(Array.from({ length: MAX_MOVING }, work))
+      } else if (signal.aborted || !room.reserved().some((id) => this.#isComing(id))) return
+      else await sleepUntilAborted(clock, POLL_MS, signal)
+    }
+  }
+
+  async #move(workload: WorkloadId, signal: AbortSignal): Promise<void> {
+    const { durable, migrator, table } = this.#parts
+    try {
+      await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
+      if (table.find(workload)) this.#moved.push(await this.#migrate(workload, signal))
+      else if (this.#isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
+      else this.#seen.delete(workload)
+    } catch (error) {
+      if (this.#here().includes(workload)) this.#stayed.push({ workload, isDurable: this.#isDurable(workload), reason: messageOf(error) })
+      else {
+        this.#seen.delete(workload)
+        this.#parts.logger.warn({ workload, error }, 'a workload is no longer on this node, but its migration was not confirmed')
+      }
+    }
+    this.#moving.delete(workload)
+    this.#notify()
+  }
+
+  async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
+    const { migrator, scheduler, table } = this.#parts
+    const onProgress = ({ phase, ackedBytes }: MigrationProgress): void => {
+      const to = migrator.destination(workload)
+      if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
+      this.#notify()
+    }
+    const failed = new Map<NodeId, string>()
+    // Repeats until it has moved, or MAX_TARGETS nodes have failed.
+    for (;;) {
+      try {
+        // A longer pause is better than staying on a node that is about to stop.
+        const { to, pausedMs } = await scheduler.moveAway(workload, { exceedDowntime: true, signal, onProgress }, failed)
+        return { workload, to, pausedMs }
+      } catch (error) {
+        const to = this.#moving.get(workload)?.to
+        if (signal.aborted || to === undefined || failed.has(to) || !table.find(workload) || isDwcpError(error, 'ERR_CORE_NO_ROOM'))
+          throw error
+        if (failed.set(to, messageOf(error)).size === MAX_TARGETS) throw error
+      }
+    }
+  }
+
+  /** Waits while there is a copy here that another member could keep, and an owner to move it. */
+  async #moveCopies(signal: AbortSignal): Promise<void> {
+    const { clock, durable, ownership, scheduler } = this.#parts
+    const canMove = (workload: WorkloadId): boolean => {
+      const { keepers = [], owner = '' } = ownership.known(workload) ?? {}
+      const candidates = scheduler.keeperCandidates(workload)
+      const wanted = 1 + (durable.current?.stored(workload)?.settings?.replicas ?? 0)
+      return candidates.includes(owner) && (keepers.length > wanted || candidates.some((node) => !keepers.includes(node)))
+    }
+    if (signal.aborted || !this.#copies().some(canMove)) return
+    // This only asks the owners. It is not awaited, since one of them may be gone.
+    using asking = new LinkedAbort(signal)
+    durable.current?.keepers?.drain(asking.signal).catch(() => undefined)
+    while (!signal.aborted && this.#copies().some(canMove)) await sleepUntilAborted(clock, POLL_MS, signal)
+    asking.abort()
+  }
+
+  /** Durable workloads come first. */
+  #here(): readonly WorkloadId[] {
+    const { ownership, table } = this.#parts
+    const durable = ownership.allKnown().flatMap(({ workload }) => (this.#isDurable(workload) ? [workload] : []))
+    return this.#options.only === 'durable' ? durable : [...new Set([...durable, ...table.names()])]
+  }
+
+  #isComing(id: WorkloadId): boolean {
+    if (this.#seen.has(id) || this.#parts.table.find(id)) return false
+    return this.#options.only === undefined || this.#parts.durable.current?.busy(id) !== undefined
+  }
+
+  #isDurable(id: WorkloadId): boolean {
+    return this.#parts.durable.current?.owned(id) !== undefined
+  }
+
+  #copies(): readonly WorkloadId[] {
+    const { options, ownership } = this.#parts
+    const kept = ownership
+      .allKnown()
+      .filter(({ ended, keepers, owner }) => ended === undefined && owner !== options.id && keepers?.includes(options.id))
+    return kept.map(({ workload }) => workload)
+  }
+
+  #report(): DrainReport {
+    return { moved: [...this.#moved], stayed: [...this.#stayed], copies: this.#copies() }
+  }
+
+  #notify(): void {
+    try {
+      this.#options.onProgress?.({ ...this.#report(), total: this.#seen.size, moving: [...this.#moving.values()] })
+    } catch (error) {
+      this.#parts.logger.error({ error }, 'a progress callback threw')
+    }
+  }
+}

@@ -1,0 +1,33 @@
+import type { NodeId } from '@dwcp/interface'
+
+/** How a durable workload is kept. The options stay with it, wherever it moves. */
+export interface DurableOptions {
+  /** How many other members keep a copy, from 0 to 8. @defaultValue 1 in a group of three voters or more, otherwise 0 */
+  readonly replicas?: number
+  /** How long its node may be silent before a keeper takes it over. @defaultValue 3000 */
+  readonly takeOverMs?: number
+  /** How long the program works between two checkpoints. A recovery repeats that work. @defaultValue 1000 */
+  readonly replayMs?: number
+  /** Whether answers go out while there are fewer copies than `replicas` asks for. @defaultValue 'go on' */
+  readonly whenFewer?: 'go on' | 'wait'
+  /** How much its log may grow between two checkpoints. @defaultValue 64 MiB */
+  readonly logBytes?: number
+}
+
+/** How safe a durable workload is, as its owner sees it. */
+export interface DurableStatus {
+  /**
+   * - `recovering`: it is being read from the disk, or waits until it is certain that this node owns it.
+   * - `short of copies`: it has fewer keepers than it wants.
+   * - `held up`: its answers wait, because the disk is full.
+   * - `failed`: its program has trapped, or its state could not be read. The state stays until it is revived or ended.
+   */
+  readonly condition: 'recovering' | 'running' | 'short of copies' | 'held up' | 'failed'
+  /** The nodes whose disks have all that it has answered. The owner is one of them. */
+  readonly keepers: readonly NodeId[]
+  /** How many keepers it should have. */
+  readonly wanted: number
+  /** The inputs that not all keepers have synced yet. Their answers wait. */
+  readonly unsafeBytes: number
+  readonly checkpointAgeMs: number
+}

@@ -1,0 +1,154 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { reservePort } from '@dwcp/sim'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { type DrainProgress, type DwcpNode, formatAddress } from '../../src/index.ts'
+import { loadWorkload } from '../../src/samples.ts'
+import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { Counter } from './counter.ts'
+
+vi.setConfig({ testTimeout: 90_000 })
+const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const program = await loadWorkload('kv')
+/** The same code with an empty custom section. */
+const otherProgram = Uint8Array.from([...program, 0, 2, 1, 120])
+const STORE = { id: 'store', durable: true } as const
+
+const statusOn = (node: DwcpNode) => node.workloads().find(({ id }) => id === 'store')
+const counterOn = (...nodes: readonly DwcpNode[]) => Counter.connect(nodes.map(({ address }) => formatAddress(address)))
+const fails = (call: Promise<unknown>, code: string) => expect(call).rejects.toMatchObject({ code })
+function images({ home }: TestNodes, id: string): readonly string[] {
+  const directory = join(home, id, 'durable')
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).flatMap((name) =>
+    name.endsWith('.image') ? [join(directory, name)] : [],
+  )
+}
+
+test('a durable workload goes on after a restart and an upgrade, until it is ended', async () => {
+  const nodes = new TestNodes()
+  const options = { listen: { port: await reservePort() }, capacity: { cpuMilli: 1000 } }
+  let a = await nodes.start('a', options)
+  await fails(a.run(program, { id: 'store', durable: { replicas: 1 } }), 'ERR_CORE_NO_GROUP')
+  await expect(a.run(program, { durable: true })).rejects.toThrow('needs an id')
+  await expect(a.run(program, { id: 'store', durable: { copies: 1 } as never })).rejects.toThrow('has no "copies"')
+  expect(existsSync(join(nodes.home, 'a', 'durable'))).toBe(false)
+  await fails(a.run(new Uint8Array(8), STORE), 'ERR_MIGRATION_UNSUPPORTED')
+  const both = await Promise.all([1, 2].map(() => a.run(program, { ...STORE, demand: { cpuMilli: 300 } })))
+  expect(both.filter(({ isNew }) => isNew)).toHaveLength(1)
+  const counter = await counterOn(a)
+  await fails(a.run(otherProgram, STORE), 'ERR_CORE_OTHER_PROGRAM')
+  await fails(a.revive('store'), 'ERR_WORKLOAD_STATE')
+  await counter.during(() => a.upgrade('store', otherProgram))
+  expect(await a.drain()).toMatchObject({ moved: [], stayed: [{ workload: 'store', isDurable: true }] })
+
+  await counter.during(async () => {
+    await a.close()
+    await fails(nodes.start('a', { ...options, group: { members: ['a'] } }), 'ERR_CORE_STORED_WORKLOAD')
+    a = await nodes.start('a', options)
+    await fails(a.run(program, { id: 'store' }), 'ERR_OWNERSHIP_EPOCH')
+  })
+  const durable = { condition: 'running', keepers: ['a'], wanted: 1 }
+  expect(await a.run(otherProgram, STORE)).toMatchObject({ isNew: false, state: 'running', durable })
+  expect(a.fleet.nodes()[0]?.free?.cpuMilli).toBe(700)
+  expect(images(nodes, 'a')).toHaveLength(1)
+  await a.end('store')
+  expect(images(nodes, 'a')).toEqual([])
+  await fails(counter.raise(), 'ERR_CORE_WORKLOAD_ENDED')
+})
+
+test('a workload with a damaged image does not begin anew, and goes on when the image is repaired', async () => {
+  const nodes = new TestNodes()
+  const options = { listen: { port: await reservePort() } }
+  let a = await nodes.start('a', options)
+  await a.run(program, STORE)
+  const counter = await counterOn(a)
+  await a.close()
+  const [image = ''] = images(nodes, 'a')
+  const bytes = readFileSync(image)
+  writeFileSync(
+    image,
+    bytes.map((byte, at) => (at === 100 ? ~byte : byte)),
+  )
+  a = await nodes.start('a', options)
+  expect(await a.run(program, STORE)).toMatchObject({ isNew: false, state: 'waiting', durable: { condition: 'failed' } })
+  await fails(counter.raise(), 'ERR_WORKLOAD_DAMAGED')
+  await fails(a.revive('store'), 'ERR_WORKLOAD_DAMAGED')
+  await a.close()
+  writeFileSync(image, bytes)
+  await nodes.start('a', options)
+  await counter.raise()
+})
+
+test('a drain moves what it is told to, and a start script finds the workload on its new node', async () => {
+  const nodes = new TestNodes()
+  const a = await nodes.start('a')
+  const b = await nodes.start('b', { join: [a.address] })
+  await acquainted(a, b)
+  expect(await b.run(program, { ...STORE, on: 'a' })).toMatchObject({ isNew: true, owner: 'a' })
+  await a.run(program, { id: 'plain' })
+  await fails(a.revive('plain'), 'ERR_CORE_NOT_DURABLE')
+  await expect(b.run(program, { id: 'plain', durable: true })).rejects.toThrow('is on a and is not durable')
+  const counter = await counterOn(a, b)
+
+  const cancel = new AbortController()
+  const onProgress = ({ moving }: DrainProgress) => moving.length > 0 && cancel.abort(new Error('enough'))
+  await expect(a.drain({ signal: cancel.signal, onProgress })).rejects.toThrow('enough')
+  expect(a.fleet.nodes()[0]?.isDraining).toBe(false)
+  const late = await a.drain({ only: 'durable', timeoutMs: 0 })
+  expect(late.stayed).toEqual([{ workload: 'store', isDurable: true, reason: 'it did not move within 0 ms' }])
+
+  const seen: DrainProgress[] = []
+  const report = await counter.during(() => a.drain({ only: 'durable', onProgress: (progress) => seen.push(progress) }))
+  expect(report).toMatchObject({ moved: [{ workload: 'store', to: 'b' }], stayed: [] })
+  expect(seen.flatMap(({ moving }) => moving.map(({ phase }) => phase))).toContain('copying')
+  expect(seen.at(-1)).toEqual({ ...report, total: 1, moving: [] })
+  expect(statusOn(b)?.durable?.keepers).toEqual(['b'])
+  await eventually(() => expect(images(nodes, 'a')).toEqual([]))
+  expect(await a.run(program, STORE)).toMatchObject({ isNew: false, state: 'moved', owner: 'b' })
+  await fails(a.run(otherProgram, STORE), 'ERR_CORE_OTHER_PROGRAM')
+  expect((await a.drain()).moved).toMatchObject([{ workload: 'plain', to: 'b' }])
+})
+
+test('members run one workload between them, which outlasts a drain and the close of its owner', async () => {
+  const nodes = new TestNodes()
+  const members = ['a', 'b', 'c']
+  const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
+  const all = await Promise.all(members.map((id) => nodes.start(id, { peers, listen: peers[id], group: { members } })))
+  await acquainted(...all)
+  const started = await Promise.all(all.map((node) => node.run(program, { id: 'store', durable: { takeOverMs: 30_000 } })))
+  expect(started.filter(({ isNew }) => isNew)).toHaveLength(1)
+  const owner = () => vi.waitUntil(() => all.find((node) => statusOn(node)?.durable?.condition === 'running'), { timeout: 30_000 })
+  const first = await owner()
+  const keeper = statusOn(first)?.durable?.keepers[1]
+  const counter = await counterOn(...all)
+  expect(await counter.during(() => first.drain())).toMatchObject({ moved: [{ to: keeper }], stayed: [], copies: [] })
+  first.fleet.setDraining(false)
+  const second = await owner()
+  await counter.during(() => second.close())
+  const third = await owner()
+  expect(statusOn(third)?.durable?.keepers).toEqual([third.id, first.id])
+  await fails(nodes.start(second.id), 'ERR_CORE_STORED_WORKLOAD')
+  await third.end('store')
+  await eventually(() => expect([first, third].flatMap(({ id }) => images(nodes, id))).toEqual([]))
+})
+
+test.runIf(RELEASED)('a node of the release gets no durable workload until it is upgraded', async () => {
+  const nodes = new TestNodes()
+  const released: typeof import('../../src/index.ts') = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
+  const old = await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })
+  onTestFinished(() => old.close())
+  await old.run(program, { id: 'former' })
+  const a = await nodes.start('a')
+  await a.run(program, STORE)
+  const counter = await counterOn(a)
+  await expect(a.migrate('store', old.address)).rejects.toThrow('b has a version that cannot keep it on disk')
+  await old.close()
+  const b = await nodes.start('b', { join: [a.address] })
+  await acquainted(a, b)
+  await counter.during(() => a.migrate('store', 'b'))
+  expect(b.workloads()).toMatchObject([
+    { id: 'former', state: 'ended' },
+    { id: 'store', durable: { condition: 'running' } },
+  ])
+})

@@ -1,3 +1,4 @@
+import type { StateChunk } from '@dwcp/interface'
 import { type DurableWorkload, durableSettings, programDigest } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
@@ -98,4 +99,26 @@ test('settings and names that could not be stored are refused', async () => {
   expect(() => durableSettings({ note: 'x'.repeat(1025) })).toThrow(RangeError)
   await using store = await openStore()
   await expect(new Counter('\ud800').raise(await run(store, KV))).rejects.toThrow(RangeError)
+})
+
+test('a page that changes, is sent and changes back arrives as it is, also where dirty pages are found by comparing', async () => {
+  await using a = await openStore(undefined, { dirtyTracking: 'compare' })
+  await using b = await openStore()
+  const source = await run(a, counting())
+  const exported = async function* (): AsyncGenerator<StateChunk> {
+    const stop = new AbortController()
+    const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
+    for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
+      yield chunk
+      if (stop.signal.aborted) continue
+      // The count has one byte, so it is 0 again after 256 requests.
+      await Promise.all(Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)))
+      if (chunk.kind === 'pages') stop.abort()
+    }
+  }
+  const target = b.target()
+  await target.prepare(await source.describe())
+  await target.import(exported())
+  await target.discard()
+  expect(await ask(await started(b.recover('w', 2)), 'a', COUNT)).toBe(1)
 })

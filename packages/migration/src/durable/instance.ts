@@ -111,7 +111,7 @@ export class Instance {
     }, stopTimeoutMs / WATCH_TICKS).unref()
   }
 
-  /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. */
+  /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. Pages are valid until the next part is asked for. */
   async *checkpoint(
     term: number,
     changes?: { readonly base: string; readonly isRepeated: boolean; readonly cost: CheckpointCost },
@@ -119,9 +119,12 @@ export class Instance {
     yield changes === undefined ? { kind: 'module', module: this.module } : { kind: 'base', digest: changes.base }
     const which = changes?.isRepeated ? 'again' : 'changed'
     await this.thread.call('checkpoint', changes === undefined ? 'whole' : which)
+    // Filling the buffer maps its pages, which would otherwise happen while the program waits.
+    let spare = new Uint8Array(BATCH_PAGES * PAGE_BYTES).fill(1).buffer
     let batch: CheckpointBatch
     do {
-      batch = await this.thread.call('nextBatch', undefined)
+      batch = await this.thread.call('nextBatch', spare, { transfer: [spare] })
+      if (batch.bytes.buffer instanceof ArrayBuffer) spare = batch.bytes.buffer
       if (changes !== undefined) addCost(changes.cost, batch)
       for (let first = 0; first < batch.pages.length; first += BATCH_PAGES) {
         const pages = batch.pages.subarray(first, first + BATCH_PAGES)

@@ -35,7 +35,7 @@ export async function* exportState(source: ExportSource, control: ExportControl)
   const { thread } = source
   const { signal } = control
   signal.throwIfAborted()
-  const { pages } = await thread.call('track', undefined, { signal })
+  const { pages, needsRecheck } = await thread.call('track', undefined, { signal })
   const lengthBytes = pages * PAGE_BYTES
   const tree = createPageTree(source.hash, [{ pageBytes: PAGE_BYTES, lengthBytes, maxLengthBytes: source.maxMemoryBytes }])
   const opaque = (bytes: Uint8Array): StateChunk => {
@@ -75,8 +75,10 @@ export async function* exportState(source: ExportSource, control: ExportControl)
       collectedAtMs = nowMs
       if (unsent.length === 0) await sleepUntilAborted(systemClock, IDLE_ROUND_MS, ending.signal)
     }
-    const last = union(unsent, await source.stop(signal))
+    let last = union(unsent, await source.stop(signal))
     yield { kind: 'stopped' }
+    // Comparing does not notice a page that changes, is sent and changes back.
+    if (needsRecheck) last = union(last, await thread.call('recheck', tree.hashes(0), { signal }))
     for await (const chunk of chunks(last)) {
       yield chunk
       signal.throwIfAborted()

@@ -1,10 +1,12 @@
+import type { Hash } from '@dwcp/native-rdma/hash'
 import { type DirtyTracker, trackDirtyPages } from '@dwcp/native-rdma/memory'
 import type { EngineMemory } from '../module/engine-types.js'
-import { union } from '../page-lists.js'
+import { pageRange, union } from '../page-lists.js'
 import { PAGE_BYTES } from './state-digest.js'
 
 type Reader = 'export' | 'checkpoint'
 
+const HASH_BYTES = 16
 const NO_PAGES = new Uint32Array(0)
 
 /** A memory can have only one tracker. This shares it between an export and checkpoints, so that each learns of every written page. */
@@ -50,11 +52,21 @@ export class DirtyPages {
   }
 }
 
+/** The pages whose hashes are not the `known` ones. Pages without a known hash are left out. */
+export function differingPages(memory: EngineMemory, hash: Hash, known: Uint8Array): Uint32Array {
+  const count = Math.min(memory.buffer.byteLength / PAGE_BYTES, known.length / HASH_BYTES)
+  const present = Buffer.from(hash.hashPages(new Uint8Array(memory.buffer, 0, count * PAGE_BYTES), PAGE_BYTES))
+  return pageRange(0, count).filter((page) => {
+    const at = page * HASH_BYTES
+    return present.compare(known, at, at + HASH_BYTES, at, at + HASH_BYTES) !== 0
+  })
+}
+
 /** Copies pages into the front of `into`, and returns that part. */
 export function copyOut(
   memory: EngineMemory,
   pages: Uint32Array,
-  into: ArrayBuffer = new ArrayBuffer(pages.length * PAGE_BYTES),
+  into: ArrayBuffer,
 ): Uint8Array {
   const source = new Uint8Array(memory.buffer)
   const bytes = new Uint8Array(into, 0, pages.length * PAGE_BYTES)

@@ -3,7 +3,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { wasmError } from '../errors.js'
 import { pageRange, union } from '../page-lists.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
-import { copyOut, type DirtyPages } from './dirty-pages.js'
+import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import type { Program } from './program.js'
 import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, type RequestName, writeInput } from './record-format.js'
@@ -54,7 +54,7 @@ const GATHER_MS = 100
 const RECORD_BYTES = 255 << 10
 const MAX_ROUNDS = 8
 
-/** The worker's side of a durable workload: it turns slices into records, replays records, and copies the pages of checkpoints. */
+/** The worker's side of a durable workload: it turns slices into records, replays records, and picks the pages of checkpoints. */
 export class Recorder {
   readonly #program: Program
   readonly #options: RecorderOptions
@@ -161,31 +161,26 @@ export class Recorder {
   }
 
   /**
-   * Copies pages in batches, between which the program runs, until few are left or their number no longer halves. The last batch has all
+   * Lists pages in batches, between which the program runs, until few are left or their number no longer halves. The last batch has all
    * that are left.
    */
-  *checkpoint(which: 'whole' | 'changed' | 'again'): Generator<CheckpointBatch, undefined> {
+  *checkpoint(which: 'whole' | 'changed' | 'again'): Generator<Pick<CheckpointBatch, 'pages' | 'end'>, undefined> {
     const { dirty } = this.#options
     const { memory } = this.#program
-    let startedMs = performance.now()
     if (which !== 'again') this.#checkpointPages = pageRange(0, which === 'whole' ? memory.buffer.byteLength / PAGE_BYTES : 0)
     let left = union(this.#checkpointPages, dirty.collect('checkpoint'))
     this.#checkpointPages = left
     // Comparing does not notice a page that changes, is copied and changes back. With that method, all pages are copied at once.
     let rounds = dirty.backend === 'userfaultfd' ? MAX_ROUNDS : 0
     while (rounds > 0 && left.length > BATCH_PAGES) {
-      for (let first = 0; first < left.length; first += BATCH_PAGES) {
-        const pages = left.slice(first, first + BATCH_PAGES)
-        yield { pages, bytes: copyOut(memory, pages), pauseMs: performance.now() - startedMs }
-        startedMs = performance.now()
-      }
+      for (let first = 0; first < left.length; first += BATCH_PAGES) yield { pages: left.slice(first, first + BATCH_PAGES) }
       const written = dirty.collect('checkpoint')
       rounds = 2 * written.length > left.length ? 0 : rounds - 1
       left = written
       this.#checkpointPages = union(this.#checkpointPages, left)
     }
     const end = { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: memory.buffer.byteLength }
-    yield { pages: left, bytes: copyOut(memory, left), end, pauseMs: performance.now() - startedMs }
+    yield { pages: left, end }
     return undefined
   }
 

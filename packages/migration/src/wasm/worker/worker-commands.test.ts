@@ -7,6 +7,7 @@ import { WorkerWorkload } from './worker-commands.js'
 import { wasmLimits } from './worker-limits.js'
 import { LATER, type WorkerSetup } from './worker-protocol.js'
 
+const ANSWERED_BEFORE_INPUT = -1
 const hash = await loadHash()
 const module = new Uint8Array(await loadWorkload('kv'))
 const setup: WorkerSetup = {
@@ -27,7 +28,7 @@ function make(): { readonly worker: WorkerWorkload; readonly answered: Promise<r
   const slices: number[] = []
   const nothing = (): void => undefined
   const worker = new WorkerWorkload(hash, {
-    answered: (id, payload) => answer([id, payload]),
+    answered: (id, payload) => answer([slices.length > 0 ? id : ANSWERED_BEFORE_INPUT, payload]),
     recorded: ({ slice }) => slices.push(slice),
     sliced: nothing,
     logged: nothing,

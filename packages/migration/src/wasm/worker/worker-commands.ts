@@ -3,7 +3,7 @@ import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import type { Answer } from './client-requests.js'
-import { copyOut, DirtyPages } from './dirty-pages.js'
+import { copyOut, differingPages, DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { Program } from './program.js'
 import { type CheckpointBatch, type RecordedSlices, Recorder } from './recorder.js'
@@ -31,7 +31,7 @@ export class WorkerWorkload {
   #loop: RunLoop | undefined
   #dirty: DirtyPages | undefined
   #recorder: Recorder | undefined
-  #checkpoint: Iterator<CheckpointBatch, undefined> | undefined
+  #checkpoint: Iterator<Pick<CheckpointBatch, 'pages' | 'end'>, undefined> | undefined
   /** The answers of the slice in progress, if they must not leave before its input. */
   readonly #held: Answer[] = []
   #isReplaying = false
@@ -98,8 +98,9 @@ export class WorkerWorkload {
     track: () => {
       const { memory } = this.#require(this.#program)
       this.#require(this.#dirty).open('export')
-      return { pages: memory.buffer.byteLength / PAGE_BYTES }
+      return { pages: memory.buffer.byteLength / PAGE_BYTES, needsRecheck: this.#recorder !== undefined && this.#dirty?.backend === 'compare' }
     },
+    recheck: (hashes) => differingPages(this.#require(this.#program).memory, this.#hash, hashes),
     collect: () => this.#collect(),
     copy: ({ pages, into }) => copyOut(this.#require(this.#program).memory, pages, into),
     lend: (lengthBytes) => {
@@ -158,7 +159,13 @@ export class WorkerWorkload {
     checkpoint: (which) => {
       this.#checkpoint = this.#require(this.#recorder).checkpoint(which)
     },
-    nextBatch: () => this.#require(this.#checkpoint?.next().value),
+    nextBatch: (spare) => {
+const startedMs = performance.now()
+const batch = this.#require(this.#checkpoint?.next().value)
+const lengthBytes = batch.pages.length * PAGE_BYTES
+const bytes = copyOut(this.#require(this.#program).memory, batch.pages, lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes))
+return { ...batch, bytes, pauseMs: performance.now() - startedMs }
+},
     hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
     revive: () => this.#require(this.#recorder).revive(),
     leave: () => {

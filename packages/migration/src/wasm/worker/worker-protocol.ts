@@ -47,7 +47,9 @@ export interface Commands {
   readonly restore: { readonly takes: HostState; readonly gives: void }
   readonly run: { readonly takes: undefined; readonly gives: void }
   readonly stop: { readonly takes: undefined; readonly gives: Uint32Array }
-  readonly track: { readonly takes: undefined; readonly gives: { readonly pages: number } }
+  readonly track: { readonly takes: undefined; readonly gives: { readonly pages: number; readonly needsRecheck: boolean } }
+  /** Finds the pages that do not have these hashes. */
+  readonly recheck: { readonly takes: Uint8Array; readonly gives: Uint32Array }
   readonly collect: { readonly takes: undefined; readonly gives: Uint32Array }
   /** Copies pages into the front of `into`, which must be long enough, and returns that part. */
   readonly copy: { readonly takes: { readonly pages: Uint32Array; readonly into: ArrayBuffer }; readonly gives: Uint8Array }
@@ -67,7 +69,8 @@ export interface Commands {
   readonly flush: { readonly takes: undefined; readonly gives: RecorderState }
   /** Begins a checkpoint: of all pages, of those changed since the last one, or also of those of the last one, which was not stored. */
   readonly checkpoint: { readonly takes: 'whole' | 'changed' | 'again'; readonly gives: void }
-  readonly nextBatch: { readonly takes: undefined; readonly gives: CheckpointBatch }
+  /** Copies the next pages of the checkpoint, into this buffer if they fit. */
+  readonly nextBatch: { readonly takes: ArrayBuffer; readonly gives: CheckpointBatch }
   readonly hold: { readonly takes: boolean; readonly gives: void }
   readonly revive: { readonly takes: undefined; readonly gives: void }
   readonly leave: { readonly takes: undefined; readonly gives: LeftState }

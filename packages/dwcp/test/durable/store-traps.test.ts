@@ -112,7 +112,9 @@ test('a page that changes, is sent and changes back arrives as it is, also where
       yield chunk
       if (stop.signal.aborted) continue
       // The count has one byte, so it is 0 again after 256 requests.
-      await Promise.all(Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)))
+      await Promise.all(
+        Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)),
+      )
       if (chunk.kind === 'pages') stop.abort()
     }
   }

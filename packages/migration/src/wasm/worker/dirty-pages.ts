@@ -63,11 +63,7 @@ export function differingPages(memory: EngineMemory, hash: Hash, known: Uint8Arr
 }
 
 /** Copies pages into the front of `into`, and returns that part. */
-export function copyOut(
-  memory: EngineMemory,
-  pages: Uint32Array,
-  into: ArrayBuffer,
-): Uint8Array {
+export function copyOut(memory: EngineMemory, pages: Uint32Array, into: ArrayBuffer): Uint8Array {
   const source = new Uint8Array(memory.buffer)
   const bytes = new Uint8Array(into, 0, pages.length * PAGE_BYTES)
   for (const [index, page] of pages.entries()) bytes.set(source.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), index * PAGE_BYTES)

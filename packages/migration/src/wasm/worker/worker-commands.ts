@@ -3,7 +3,7 @@ import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import type { Answer } from './client-requests.js'
-import { copyOut, differingPages, DirtyPages } from './dirty-pages.js'
+import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { Program } from './program.js'
 import { type CheckpointBatch, type RecordedSlices, Recorder } from './recorder.js'
@@ -98,7 +98,10 @@ export class WorkerWorkload {
     track: () => {
       const { memory } = this.#require(this.#program)
       this.#require(this.#dirty).open('export')
-      return { pages: memory.buffer.byteLength / PAGE_BYTES, needsRecheck: this.#recorder !== undefined && this.#dirty?.backend === 'compare' }
+      return {
+        pages: memory.buffer.byteLength / PAGE_BYTES,
+        needsRecheck: this.#recorder !== undefined && this.#dirty?.backend === 'compare',
+      }
     },
     recheck: (hashes) => differingPages(this.#require(this.#program).memory, this.#hash, hashes),
     collect: () => this.#collect(),
@@ -160,12 +163,16 @@ export class WorkerWorkload {
       this.#checkpoint = this.#require(this.#recorder).checkpoint(which)
     },
     nextBatch: (spare) => {
-const startedMs = performance.now()
-const batch = this.#require(this.#checkpoint?.next().value)
-const lengthBytes = batch.pages.length * PAGE_BYTES
-const bytes = copyOut(this.#require(this.#program).memory, batch.pages, lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes))
-return { ...batch, bytes, pauseMs: performance.now() - startedMs }
-},
+      const startedMs = performance.now()
+      const batch = this.#require(this.#checkpoint?.next().value)
+      const lengthBytes = batch.pages.length * PAGE_BYTES
+      const bytes = copyOut(
+        this.#require(this.#program).memory,
+        batch.pages,
+        lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes),
+      )
+      return { ...batch, bytes, pauseMs: performance.now() - startedMs }
+    },
     hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
     revive: () => this.#require(this.#recorder).revive(),
     leave: () => {

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import type { StateChunk } from '@dwcp/interface'
 import { createWasmDriver, kv } from '@dwcp/migration'
@@ -16,7 +17,15 @@ test('another disk follows through checkpoints and an upgrade, and replaces what
   await using b = await openStore()
   const first = await run(a, KV, { logBytes: 20_000 })
   const counter = new Counter()
+  const early: Uint8Array[] = []
+  await keep(first, 'b', b, {
+    append: async () => undefined,
+    checkpoint: async (bytes) => {
+      for await (const piece of bytes) early.push(piece)
+    },
+  })
   await Promise.all([counter.raise(first, 12), keep(first, 'b', b)])
+  await b.disk('w').checkpoint(Readable.from(early))
   await Promise.all([counter.raise(first, 12), first.upgrade(NEXT_KV)])
   await expect(a.disk('w').append([])).rejects.toMatchObject({ code: 'ERR_WORKLOAD_STATE' })
   first.removeDisk('b')
@@ -31,6 +40,7 @@ test('another disk follows through checkpoints and an upgrade, and replaces what
   second.requireDisk('a')
   await Promise.all([counter.raise(second), keep(second, 'a', a)])
   await second.release(MOVED)
+  await expect(a.disk('w').checkpoint(Readable.from(early))).rejects.toThrow('a later owner')
   await expect(a.recover('w', 1)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_STATE' })
   const third = await started(a.recover('w', 3))
   await counter.raise(third)

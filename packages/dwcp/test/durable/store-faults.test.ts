@@ -77,7 +77,7 @@ async function nextLife(former: Life, left: readonly FileStep[], { told, program
 test(`no answer is lost or repeated by a kill or a power cut at any step, nor by one in the recovery (seed ${seed})`, async () => {
   const random = new SeededRandom(seed)
   const life = await firstLife()
-  for (const moment of shareOf('store crashes', life.moments, 2)) {
+  for (const moment of shareOf('store crashes', life.moments, 1)) {
     const steps = life.steps.slice(0, moment.steps)
     await nextLife(life, cutPower(steps, random), moment)
     const second = await nextLife(life, steps, moment)
@@ -88,7 +88,7 @@ test(`no answer is lost or repeated by a kill or a power cut at any step, nor by
   const last = life.moments.at(-1) as Moment
   const record = life.steps.findIndex((step) => step.kind === 'write' && Buffer.from(step.bytes).includes(`${last.told} `.repeat(100)))
   await expect(nextLife(life, life.steps.slice(0, record), last)).rejects.toThrow('an answer was lost or repeated')
-}, 600_000)
+}, 1_800_000)
 
 test('neither an answer nor its repetition goes out before the sync, whatever the clocks do', async () => {
   const directory = newDirectory()

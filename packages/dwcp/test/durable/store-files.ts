@@ -13,7 +13,7 @@ export type FileStep = { readonly path: string } & (
 )
 
 /** Watchers by directory. Each is called before a step in its directory, and can delay it or let it fail. */
-export const watchers = new Map<string, (step: FileStep) => void | Promise<void>>()
+export const watchers: Map<string, (step: FileStep) => void | Promise<void>> = new Map()
 const files = new Map<string, object>()
 const SECTOR_BYTES = 512
 

@@ -264,6 +264,7 @@ export class LocalDisk {
       const { state } = next
       const former = this.#sameLife(state)
       // The checkpoint that a migration brings can overtake one that the owner has sent.
+      if (former !== undefined && former.term > state.term) throw invalidState('this disk has a checkpoint of a later owner')
       if (former?.term === state.term && former.index > state.index) return
       // A snapshot behind the end of the log replaces all of it.
       const covered = former !== undefined && this.#has(state) ? state.index - former.index : this.#records.length + 1

@@ -72,6 +72,8 @@ export class DurableWorkloads implements AsyncDisposable {
     const settings = settingsFor(durable, room.needsOf(id))
     await this.#started
     await this.#inTurn(id, async () => {
+      // The copy of an ended workload must not be taken for the state of this one.
+      if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.#store.remove(id)
       let workload: DurableWorkload | undefined
       try {
         const created = await (group ? group.ownership.create(id, { durable: true }) : ownership.create(id))
@@ -140,7 +142,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Ends a workload, and then deletes its files. */
   end(id: WorkloadId, reason: string): Promise<void> {
-    const { group, ownership } = this.#parts
+    const { ownership } = this.#parts
     return this.#inTurn(id, async () => {
       const grant = this.owned(id)
       if (grant === undefined)
@@ -148,7 +150,7 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.loaded.release(id)
       await this.#untilKnown(() => ownership.end(grant, reason))
       this.loaded.failures.delete(id)
-      if (group === undefined) await this.#store.remove(id)
+      await this.#store.remove(id)
     }).finally(() => this.review(id))
   }
 

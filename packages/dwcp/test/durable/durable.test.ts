@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type DrainProgress, type DwcpNode, formatAddress } from '../../src/index.ts'
+import { type DrainProgress, type DwcpNode, formatAddress, type startNode } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
@@ -135,7 +135,7 @@ test('members run one workload between them, which outlasts a drain and the clos
 
 test.runIf(RELEASED)('a node of the release gets no durable workload until it is upgraded', async () => {
   const nodes = new TestNodes()
-  const released: typeof import('../../src/index.ts') = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
+  const released: { startNode: typeof startNode } = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
   const old = await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })
   onTestFinished(() => old.close())
   await old.run(program, { id: 'former' })

@@ -1,5 +1,5 @@
 import type { GroupOwnership } from '@dwcp/acp'
-import type { Clock, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
 import type { Room } from '../fleet/room.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
@@ -10,7 +10,7 @@ export interface DurableParts {
   readonly dataDirectory: string
   readonly journal: Journal
   readonly wasm: WasmDriverOptions | undefined
-  readonly ownership: OwnershipLedger
+  readonly ownership: OwnershipLedger & Pick<DurableOwnership, 'create'>
   readonly group: { readonly ownership: GroupOwnership; readonly recovered: Promise<void> } | undefined
   readonly transport: MessageTransport
   readonly table: WorkloadTable

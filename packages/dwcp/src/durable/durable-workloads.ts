@@ -12,7 +12,7 @@ import { needsIn, settingsFor } from './settings.js'
 
 /**
  * Keeps the durable workloads of a node in line with ownership: what the node owns runs, and files that nobody needs are deleted. In a
- * group, the keepers decide both. Without one, a workload is durable if the store has it, and the journal says who owns it.
+ * group, the keepers decide both. Without one, the journal does.
  */
 export class DurableWorkloads implements AsyncDisposable {
   readonly loaded: LoadedWorkloads
@@ -35,11 +35,10 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Resumes, in the background, what an earlier process of this node ran. */
   start(): void {
-    const { group, room } = this.#parts
-    for (const { id, settings } of this.#store.list()) {
-      if (this.owned(id)) room.restore(id, needsIn(settings))
-      this.review(id)
-    }
+    const { group, ownership, room } = this.#parts
+    const owned = ownership.allKnown().flatMap((grant) => (this.#isOwn(grant) ? [grant.workload] : []))
+    for (const id of owned) room.restore(id, needsIn(this.stored(id)?.settings))
+    for (const id of new Set([...owned, ...this.#store.list().map((each) => each.id)])) this.review(id)
     if (group !== undefined) this.#started = this.#startKeepers(group)
     this.#inBackground(undefined, this.#started)
   }
@@ -56,8 +55,7 @@ export class DurableWorkloads implements AsyncDisposable {
   /** The grant of a durable workload that this node owns, whether it is loaded or not. */
   owned(id: WorkloadId): Grant | undefined {
     const grant = this.#parts.ownership.known(id)
-    if (!this.#isOwn(grant)) return undefined
-    return (this.#parts.group ? grant.keepers : (this.loaded.get(id) ?? this.stored(id))) && grant
+    return this.#isOwn(grant) ? grant : undefined
   }
 
   /** Resolves when the workload is no longer being started, recovered, received or ended. Undefined if it is not. */
@@ -67,7 +65,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Starts a new workload. The name is taken first, since the new files would replace a keeper's copy of another workload. */
   async begin(options: WasmRunOptions, durable: DurableOptions): Promise<void> {
-    const { group, ownership, room } = this.#parts
+    const { ownership, room } = this.#parts
     const { id } = options
     const settings = settingsFor(durable, room.needsOf(id))
     await this.#started
@@ -76,7 +74,7 @@ export class DurableWorkloads implements AsyncDisposable {
       if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.#store.remove(id)
       let workload: DurableWorkload | undefined
       try {
-        const created = await (group ? group.ownership.create(id, { durable: true }) : ownership.create(id))
+        const created = await ownership.create(id, { durable: true })
         workload = await this.#store.create({ ...options, settings, epoch: created.epoch })
         await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)))
       } catch (error) {
@@ -94,14 +92,9 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.keepers?.copied(id)
   }
 
-  /** Deletes the files of a former workload of this name. After a restart, they would be taken for those of a new one. */
-  async clear(id: WorkloadId): Promise<void> {
-    if (this.#parts.group === undefined && this.stored(id) && !this.owned(id)) await this.#inTurn(id, () => this.#followJournal(id))
-  }
-
   /** Call this when a migration is over, whatever its result. */
   review(id: WorkloadId): void {
-    if (this.#parts.group === undefined && this.stored(id))
+    if (this.#parts.group === undefined && (this.stored(id) || this.owned(id)))
       this.#inBackground(
         id,
         this.#untilKnown(() => this.#inTurn(id, () => this.#followJournal(id))),
@@ -184,12 +177,13 @@ export class DurableWorkloads implements AsyncDisposable {
   /** @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` while the workload is offered to a node that does not answer. */
   async #followJournal(id: WorkloadId): Promise<void> {
     const { ownership } = this.#parts
-    if (!this.stored(id) || (this.loaded.get(id) && this.owned(id))) return
+    if (this.owned(id) ? this.loaded.get(id) : !this.stored(id)) return
     const grant = await unlessAborted(this.#closing.signal, ownership.current(id))
     if (!this.#isOwn(grant)) {
       await this.loaded.release(id)
       await this.#store.remove(id)
-    } else if (!this.loaded.failures.has(id)) await this.#recover(grant.active ? grant : await ownership.activate(grant))
+    } else if (grant.epoch === 1 && !grant.active && !this.stored(id)) await this.#giveUp(id, 'its process ended')
+    else if (!this.loaded.failures.has(id)) await this.#recover(grant.active ? grant : await ownership.activate(grant))
   }
 
   async #recover(grant: Grant): Promise<void> {
@@ -211,7 +205,7 @@ export class DurableWorkloads implements AsyncDisposable {
       this.loaded.add(workload, grant)
       await workload.start(grant)
     } catch (error) {
-      await workload.release(grant)
+      await Promise.all([this.loaded.release(workload.id), workload.release(grant)])
       throw error
     }
   }
@@ -226,7 +220,7 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   #isOwn(grant: Grant | undefined): grant is Grant {
-    return grant?.owner === this.#parts.self && grant.ended === undefined
+    return grant?.owner === this.#parts.self && grant.ended === undefined && grant.keepers !== undefined
   }
 
   #inTurn(id: WorkloadId, task: () => Promise<void>): Promise<void> {

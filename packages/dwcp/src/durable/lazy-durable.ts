@@ -19,7 +19,9 @@ export class LazyDurable implements AsyncDisposable {
   }
 
   async openIfStored(): Promise<void> {
-    if (existsSync(join(this.#parts.dataDirectory, 'durable'))) await this.open()
+    const { dataDirectory, ownership, self } = this.#parts
+    const ownsOne = ownership.allKnown().some(({ keepers, owner }) => keepers !== undefined && owner === self)
+    if (ownsOne || existsSync(join(dataDirectory, 'durable'))) await this.open()
   }
 
   /** Call this when the node can run workloads. */
@@ -46,7 +48,7 @@ export class LazyDurable implements AsyncDisposable {
   unreadable(id: WorkloadId): Pick<WasmWorkload, 'request'> | undefined {
     const error = this.current?.loaded.failures.get(id)
     const grant = error === undefined ? undefined : this.current?.owned(id)
-    return grant && (grant.keepers?.length ?? 1) === 1 ? { request: () => Promise.reject(error) } : undefined
+    return grant && grant.keepers?.length === 1 ? { request: () => Promise.reject(error) } : undefined
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

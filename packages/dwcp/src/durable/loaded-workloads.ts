@@ -18,7 +18,7 @@ export class LoadedWorkloads {
   constructor(parts: DurableParts, store: DurableStore) {
     this.#parts = parts
     this.#store = store
-    this.#watch = parts.group?.ownership.watchDurable((id) => this.#releaseIfLost(id))
+    this.#watch = parts.group?.ownership.watchDurable((id) => this.releaseIfLost(id))
   }
 
   get(id: WorkloadId): DurableWorkload | undefined {
@@ -48,7 +48,7 @@ export class LoadedWorkloads {
         this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it goes on at the next start of its node`))
       this.#remove(id)
     })
-    this.#releaseIfLost(id)
+    this.releaseIfLost(id)
   }
 
   /** Stops a workload without a checkpoint. Its files stay. */
@@ -59,8 +59,16 @@ export class LoadedWorkloads {
     await loaded.workload.release(loaded.grant)
   }
 
+  /** Stops a workload that has another owner now, or has ended. No request reaches it after this call. */
+  releaseIfLost(id: WorkloadId): void {
+    const { logger, ownership } = this.#parts
+    const [held, now] = [this.#workloads.get(id)?.grant, ownership.known(id)]
+    if (held && now && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined)))
+      this.release(id).catch((error: unknown) => logger.error({ workload: id, error }, 'a workload that has left could not be freed'))
+  }
+
   /** Describes a durable workload that this node owns. */
-  describe({ workload: id, keepers = [this.#parts.self] }: Grant): Pick<WorkloadStatus, 'durable' | 'reason'> {
+  describe({ workload: id, keepers = [] }: Grant): Pick<WorkloadStatus, 'durable' | 'reason'> {
     const workload = this.get(id)
     const stats = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
@@ -84,13 +92,6 @@ export class LoadedWorkloads {
         .catch((error: unknown) => this.#parts.logger.warn({ workload: id, error }, 'the last checkpoint could not be written'))
     })
     await Promise.all(closing)
-  }
-
-  #releaseIfLost(id: WorkloadId): void {
-    const { logger, ownership } = this.#parts
-    const [held, now] = [this.#workloads.get(id)?.grant, ownership.known(id)]
-    if (held && now && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined)))
-      this.release(id).catch((error: unknown) => logger.error({ workload: id, error }, 'a workload that has left could not be freed'))
   }
 
   #remove(id: WorkloadId): void {

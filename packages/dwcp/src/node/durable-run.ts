@@ -71,27 +71,29 @@ async function findExisting(parts: SchedulerParts, run: DurableRun): Promise<Wor
 type Place = Pick<Grant, 'owner' | 'epoch' | 'keepers'>
 
 async function locate(
-  { group, migrator, names, ownership }: SchedulerParts,
+  { group, migrator, names, options, ownership }: SchedulerParts,
   { asksFleet, request }: DurableRun,
 ): Promise<Place | undefined> {
   const known = ownership.known(request.workload)
   const live = known?.ended === undefined ? known : undefined
-  if (group !== undefined) return live
+  if (group !== undefined) {
+    if (live && live.keepers === undefined) throw notDurable(live.workload, live.owner)
+    return live
+  }
   const holder = asksFleet ? await names.find(request.workload) : undefined
   if (holder !== undefined) return { owner: holder.node, epoch: holder.epoch }
   const now = live && (await migrator.whereabouts(live).catch(() => live))
-  return now?.ended === undefined ? now : undefined
+  if (now === undefined || now.ended !== undefined || now.owner === options.id) return undefined
+  if (live?.keepers === undefined) throw notDurable(request.workload, now.owner)
+  return now
 }
 
 async function askOwner(
-  { calls, durable, group, network }: SchedulerParts,
+  { calls, durable, network }: SchedulerParts,
   { request, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {
   const { workload } = request
-  const { fleets } = network.greetings
-  const hasNoGossip = fleets.has(owner) && fleets.get(owner) === undefined
-  if (group === undefined ? hasNoGossip : keepers === undefined) throw notDurable(workload, owner)
   const status = { id: workload, owner, ...withoutUndefined({ address: network.peers.lookup(owner)[0] }) }
   try {
     const answer = await calls.call(owner, { kind: 'program', workload }, signal)

@@ -92,8 +92,7 @@ export async function openRuntime(
     new LazyDurable({ ...common, dataDirectory, wasm, group, transport, table, room, isReachable, candidates: keeperCandidates }),
   )
   await durable.openIfStored()
-  const isDurable = (workload: WorkloadId): boolean => durable.current?.owned(workload) !== undefined
-  const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, isDurable }))
+  const crashRecovery = group ? undefined : own(await recoverFromCrash(common))
   const codec = await openCodec(context)
   const driver = own(createWasmDriver({ logger, ...wasm }))
   const sources = new WeakMap<object, NodeId>()
@@ -105,10 +104,11 @@ export async function openRuntime(
     durableTarget: async (source) => (await durable.open()).target(source),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
-      if (!('durableStats' in workload)) table.add(workload, grant)
+      if (grant.keepers === undefined) table.add(workload, grant)
       room.arrived(workload.id)
     },
     onPhase: (workload, phase) => {
+      durable.current?.loaded.releaseIfLost(workload)
       if (phase === undefined) table.settle(workload)
       else onChange(workload)
       if (phase === undefined) durable.current?.review(workload)
@@ -117,7 +117,6 @@ export async function openRuntime(
     },
     admit: async (workload, from) => {
       await group?.admit(from)
-      await durable.current?.clear(workload)
       room.admit(workload, from)
       links.use(from)
     },

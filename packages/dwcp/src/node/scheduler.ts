@@ -254,7 +254,6 @@ export class Scheduler {
       signal?.throwIfAborted()
       room.reserve(workload, needs)
       const program = { id: workload, module, ...withoutUndefined({ seed }) }
-      await durable.current?.clear(workload)
       if (keeping === undefined) await table.begin(await driver.run(program))
       else await (await durable.open()).begin(program, keeping)
       return table.status(workload)

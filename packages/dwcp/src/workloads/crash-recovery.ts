@@ -1,5 +1,5 @@
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { type Clock, isDwcpError, type Logger, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface'
+import { type Clock, isDwcpError, type Logger, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { Journal, OwnershipRecord } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { PausedCopies } from './paused-copies.js'
@@ -26,8 +26,7 @@ const LOST = 'lost: the process that ran it ended'
 export async function recoverFromCrash(parts: {
   readonly self: NodeId
   readonly journal: Journal
-  readonly ownership: Ownership
-  readonly isDurable: (workload: WorkloadId) => boolean
+  readonly ownership: OwnershipLedger
   readonly clock: Clock
   readonly logger: Logger
   readonly onChange: (workload: WorkloadId) => void
@@ -63,7 +62,7 @@ export async function recoverFromCrash(parts: {
   const open: OwnershipRecord[] = []
   const settling = new Map<WorkloadId, Promise<void>>()
   for (const record of journal.records()) {
-    if (parts.isDurable(record.workload)) continue
+    if (ownership.known(record.workload)?.keepers !== undefined) continue
     if (record.state === 'offered' || previousOwner(record) !== undefined) open.push(record)
     else await endIfHeld(record)
   }

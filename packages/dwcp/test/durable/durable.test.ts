@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
@@ -57,7 +57,7 @@ test('a durable workload goes on after a restart and an upgrade, until it is end
   await fails(counter.raise(), 'ERR_CORE_WORKLOAD_ENDED')
 })
 
-test('a workload with a damaged image does not begin anew, and goes on when the image is repaired', async () => {
+test('a workload whose files are damaged or missing does not begin anew, and goes on when they are repaired', async () => {
   const nodes = new TestNodes()
   const options = { listen: { port: await reservePort() } }
   let a = await nodes.start('a', options)
@@ -76,8 +76,14 @@ test('a workload with a damaged image does not begin anew, and goes on when the 
   await fails(a.revive('store'), 'ERR_WORKLOAD_DAMAGED')
   await a.close()
   writeFileSync(image, bytes)
-  await nodes.start('a', options)
+  a = await nodes.start('a', options)
   await counter.raise()
+  await a.close()
+  rmSync(join(nodes.home, 'a', 'durable'), { recursive: true })
+  a = await nodes.start('a', options)
+  expect(await a.run(program, STORE)).toMatchObject({ isNew: false, durable: { condition: 'failed' } })
+  await a.end('store')
+  expect(statusOn(a)?.state).toBe('ended')
 })
 
 test('a drain moves what it is told to, and a start script finds the workload on its new node', async () => {
@@ -99,9 +105,15 @@ test('a drain moves what it is told to, and a start script finds the workload on
   expect(late.stayed).toEqual([{ workload: 'store', isDurable: true, reason: 'it did not move within 0 ms' }])
 
   const seen: DrainProgress[] = []
-  const report = await counter.during(() => a.drain({ only: 'durable', onProgress: (progress) => seen.push(progress) }))
+  const isListed = new Map<string | undefined, boolean>()
+  const follow = (progress: DrainProgress): void => {
+    seen.push(progress)
+    isListed.set(progress.moving[0]?.phase, a.workload('store') !== undefined)
+  }
+  const report = await counter.during(() => a.drain({ only: 'durable', onProgress: follow }))
   expect(report).toMatchObject({ moved: [{ workload: 'store', to: 'b' }], stayed: [] })
-  expect(seen.flatMap(({ moving }) => moving.map(({ phase }) => phase))).toContain('copying')
+  // Requests must not find a workload that has been released.
+  expect([isListed.get('copying'), isListed.get('starting')]).toEqual([true, false])
   expect(seen.at(-1)).toEqual({ ...report, total: 1, moving: [] })
   expect(statusOn(b)?.durable?.keepers).toEqual(['b'])
   await eventually(() => expect(images(nodes, 'a')).toEqual([]))

@@ -1,6 +1,7 @@
 import { KeyedSerialQueue, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
+  type DurableOwnership,
   DwcpError,
   type Grant,
   type Logger,
@@ -17,7 +18,7 @@ import { KnownRecords } from './known-records.js'
 import { carriedFields, firstRecordOf, type OwnershipRecord } from './ownership-record.js'
 import { OwnershipSource } from './ownership-source.js'
 import { OwnershipTarget } from './ownership-target.js'
-import { describe, grantOf, type Held, requireHeld } from './workload-grant.js'
+import { DURABLE_LINEAGE, describe, grantOf, type Held, requireHeld } from './workload-grant.js'
 
 /** The journal and the transport that ownership uses, and its time limits. */
 export interface JournalOwnershipOptions {
@@ -41,7 +42,7 @@ export interface JournalOwnershipOptions {
  * source that gets no answer inquires, and an inquiry refuses what was not accepted. So there is an answer whatever messages are lost,
  * and while the target does not reply, the workload runs nowhere. The proof is in docs/reference/ownership.md.
  */
-export function createJournalOwnership(self: NodeId, options: JournalOwnershipOptions): OwnershipLedger & Disposable {
+export function createJournalOwnership(self: NodeId, options: JournalOwnershipOptions): OwnershipLedger & Pick<DurableOwnership, 'create'> & Disposable {
   const { journal, transport, clock = systemClock, logger = silentLogger, maxRefusedUnknown: maxRefusedOnly = 16_384 } = options
   const { transferTimeoutMs = 30_000, inquiryTimeoutMs = 2_000 } = options
   const records = new KnownRecords({ journal, clock, logger, maxRefusedOnly })
@@ -79,7 +80,7 @@ export function createJournalOwnership(self: NodeId, options: JournalOwnershipOp
       }),
     known: (workload) => grantOf(self, records.get(workload)),
     allKnown: () => records.all().flatMap((record) => grantOf(self, record) ?? []),
-    create: (workload) =>
+    create: (workload: WorkloadId, { durable = false }: { readonly durable?: boolean } = {}) =>
       queue.run(workload, async () => {
         const record = records.get(workload)
         if (record !== undefined && record.state !== 'ended' && record.state !== 'none') {
@@ -87,7 +88,7 @@ export function createJournalOwnership(self: NodeId, options: JournalOwnershipOp
             details: { workload },
           })
         }
-        const first = firstRecordOf(record, { workload, lineage: crypto.randomUUID(), epoch: 1 })
+        const first = firstRecordOf(record, { workload, lineage: `${durable ? DURABLE_LINEAGE : ''}${crypto.randomUUID()}`, epoch: 1 })
         return writeHeld({ state: 'held', ...first, active: false, attempts: 0 })
       }),
     transfer: (workload, expectEpoch, to, { signal } = {}) =>

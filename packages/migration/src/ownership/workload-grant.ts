@@ -6,6 +6,9 @@ export type Held = Extract<OwnershipRecord, { state: 'held' }>
 export type Offered = Extract<OwnershipRecord, { state: 'offered' }>
 export type Moved = Extract<OwnershipRecord, { state: 'moved' }>
 
+/** Begins the lineage of a durable workload. A field of its own would make the journal unreadable for earlier versions. */
+export const DURABLE_LINEAGE = 'durable-'
+
 /** The grant that a record of the node `self` stands for. Undefined if the record is only a refusal. */
 export function grantOf(self: NodeId, record: Exclude<OwnershipRecord, { state: 'none' }>): Grant
 export function grantOf(self: NodeId, record: OwnershipRecord | undefined): Grant | undefined
@@ -13,8 +16,8 @@ export function grantOf(self: NodeId, record: OwnershipRecord | undefined): Gran
   if (record === undefined || record.state === 'none') return undefined
   const { workload, epoch, state } = record
   if (state === 'ended') return { workload, epoch, owner: self, active: true, ended: record.reason }
-  if (state === 'moved') return { workload, epoch, owner: record.owner, active: false }
-  return { workload, epoch, owner: self, active: record.active }
+  const [owner, active] = state === 'moved' ? [record.owner, false] : [self, record.active]
+  return { workload, epoch, owner, active, ...(record.lineage.startsWith(DURABLE_LINEAGE) && { keepers: [owner] }) }
 }
 
 /** Returns the record of a workload that this node owns. @throws `ERR_OWNERSHIP_EPOCH` if it does not own it at that epoch */

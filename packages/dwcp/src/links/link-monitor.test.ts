@@ -8,6 +8,7 @@ import { createLinks, type Links } from './link-monitor.ts'
 function near(
   tookMs: (probe: number) => number,
   isUsed = true,
+  streams: readonly object[] = [],
 ): {
   readonly links: Links
   readonly steered: NetworkMode[]
@@ -26,7 +27,7 @@ function near(
       await sleep(0)
       nowMs += tookMs(probes++)
     },
-    sessionStats: () => ({ rttMs: 0.1, minRttMs: 0.1, retransmittedRatio: 0, objectsOpen: 0, streams: [] }),
+    sessionStats: () => ({ rttMs: 0.1, minRttMs: 0.1, retransmittedRatio: 0, objectsOpen: 0, streams }),
     setMode: (_peer: string, mode: NetworkMode) => steered.push(mode),
   }
   const links = createLinks({
@@ -53,6 +54,17 @@ test('a near link that is slow is probed ten times', async () => {
   await expect.poll(probes).toBe(10)
   await sleep(20)
   expect([probes(), links.mode('b')]).toEqual([10, 'internet'])
+})
+
+test("a shaper's burst is not taken for the rate of its link", async () => {
+  const { links } = near(() => 210, true, [{ remoteHost: '192.0.2.1', deliveryRateBytesPerSecond: 2e8 }])
+  await expect.poll(() => links.mode('b')).toBe('internet')
+  expect(links.status('b')[0]?.bytesPerSecond).toBeCloseTo(5e6, -5)
+})
+
+test.each(['127.0.0.1', '::1', '::ffff:127.0.0.1'])('the link to %s is fast although the host is busy', async (remoteHost) => {
+  const { links } = near(() => 210, true, [{ remoteHost, deliveryRateBytesPerSecond: 2e8 }])
+  await expect.poll(() => links.mode('b')).toBe('datacenter')
 })
 
 test('a link is not probed until it is used', async () => {

@@ -2,6 +2,7 @@ import { randomFillSync } from 'node:crypto'
 import type { AmstTransport, SessionStats } from '@dwcp/amst'
 import { LinkedAbort, Notifier, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { Clock, LinkSample, Logger, NetworkMode, NodeId } from '@dwcp/interface'
+import { isLoopback } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
 import { DATACENTER_BYTES_PER_SECOND, LinkClassifier } from './link-classifier.js'
 
@@ -94,8 +95,10 @@ export function createLinks(parts: {
     const rttMs = stats?.rttMs ?? 0
     // The first byte and the receipt cost half a round trip each, which says nothing about the rate.
     const goodput = (lengthBytes * 1000) / Math.max(0.001, tookMs - rttMs)
-    // A busy host is slower than its path. The kernel knows at what rate one stream's burst was delivered.
-    const burst = Math.max(0, ...(stats?.streams ?? []).map((stream) => stream.deliveryRateBytesPerSecond ?? 0))
+    // Over loopback a slow probe shows a busy host, so the kernel's rate of the last burst counts. On other paths that rate may be the
+    // burst that a traffic shaper lets through.
+    const local = (stats?.streams ?? []).filter(({ remoteHost }) => isLoopback({ host: remoteHost.replace(/^::ffff:/, ''), port: 0 }))
+    const burst = Math.max(0, ...local.map((stream) => stream.deliveryRateBytesPerSecond ?? 0))
     const isFast = lengthBytes >= PROBE_CONCLUSIVE_BYTES && goodput >= DATACENTER_BYTES_PER_SECOND
     observe({
       link: peer,

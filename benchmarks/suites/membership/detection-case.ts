@@ -1,5 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { readFile } from 'node:fs/promises'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -13,10 +15,8 @@ import type { Order } from './member-process.js'
 export const IN_NEW_NETWORK: readonly string[] = ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
 const FIRST_PORT = 7000
 const WAIT_MS_MAX = 120_000
-/** The window covers two of memberlist's full exchanges, and one keep-alive of a lean session. Its first exchange comes after 30 s. */
+/** The window covers two of memberlist's full exchanges, and a ping of each resting stream. Its first exchange comes after 30 s. */
 const FULL = { count: 32, settleMs: 30_000, windowMs: 60_000, tuning: {} }
-/** A probe over TCP costs more than a datagram, so there are fewer. A suspect has the same two seconds as by default. */
-const LEAN_TUNING = { probeIntervalMs: 2200, suspicionIntervals: 2000 / 2200 }
 const SHORT = { count: 4, settleMs: 0, windowMs: 200, tuning: { probeIntervalMs: 300 } }
 
 export const detectionCase: Case = {
@@ -25,36 +25,51 @@ export const detectionCase: Case = {
     { name: 'the first knows', unit: 's', better: 'lower', exact: false },
     { name: 'all know', unit: 's', better: 'lower', exact: false },
     { name: 'traffic of a member', unit: 'B/s', better: 'lower', exact: false },
-    { name: 'without the upkeep of sessions', unit: 'B/s', better: 'lower', exact: false },
   ],
   warmups: 0,
   async open(context) {
     const size = context.short ? SHORT : FULL
     const credentials = await certificatesFor(Array.from({ length: size.count }, (_, index) => `n${index}`))
     const members = [...credentials].map(([id, tls], index) => ({ id, tls, port: FIRST_PORT + index }))
-    const contender = (name: string, command: readonly string[], isLean = false): Contender => ({
-      name,
-      ours: name !== 'memberlist',
-      run: () =>
-        measure(command, { members, seed: { id: 'n0', port: FIRST_PORT }, tuning: isLean ? LEAN_TUNING : size.tuning, isLean }, size),
-    })
-    const ours = [process.execPath, fileURLToPath(new URL('./member-process.js', import.meta.url))]
-    const contenders = [contender('dwcp', ours)]
+    const order = { members, seed: { id: 'n0', port: FIRST_PORT }, tuning: size.tuning }
+    const folder = await mkdtemp(join(tmpdir(), 'dwcp-fleet-'))
+    const commands = new Map([['dwcp, membership', script('./member-process.js')]])
     if (!context.short) {
-      contenders.push(contender('dwcp, lean sessions', ours, true))
+      commands.set('dwcp, whole nodes', [...script('./node-process.js'), folder])
       const memberlist = await goProgram('memberlist', 'github.com/hashicorp/memberlist', 'membership')
-      if (memberlist) contenders.push(contender('memberlist', [memberlist]))
+      if (memberlist) commands.set('memberlist', [memberlist])
       else context.note('without memberlist: apt-get install -y golang-go golang-github-hashicorp-memberlist-dev')
     }
     context.note(
       'the member is stopped by SIGSTOP, so no socket tells of its death; traffic is all IP bytes at rest, encrypted on both sides',
     )
     context.note(
-      'lean sessions have one stream, no UDP path and a keep-alive a minute, with a probe every 2.2 s; nodes use the default ones; claims are not signed',
+      'membership runs unsigned on the sessions that nodes keep with their neighbours; whole nodes are those of startNode, which also sign and replicate state',
     )
-    return { data: { kind: `${size.count} members on loopback`, bytes: 0 }, contenders, async [Symbol.asyncDispose]() {} }
+    // A run is mostly waiting, so the first contender of a round runs all fleets side by side.
+    const round = new Map<string, Promise<Measurement>>()
+    const contenders = [...commands].map(
+      ([name, own]): Contender => ({
+        name,
+        ours: name !== 'memberlist',
+        async run() {
+          if (round.size === 0) for (const [other, command] of commands) round.set(other, measure(command, order, size))
+          await Promise.allSettled(round.values())
+          const result = round.get(name) ?? measure(own, order, size)
+          round.delete(name)
+          return result
+        },
+      }),
+    )
+    return {
+      data: { kind: `${size.count} members on loopback`, bytes: 0 },
+      contenders,
+      [Symbol.asyncDispose]: () => rm(folder, { recursive: true, maxRetries: 3 }),
+    }
   },
 }
+
+const script = (path: string): readonly string[] => [process.execPath, fileURLToPath(new URL(path, import.meta.url))]
 
 async function measure(command: readonly string[], order: Order, { count, settleMs, windowMs }: typeof FULL): Promise<Measurement> {
   using fleet = new ObservedFleet()
@@ -67,12 +82,9 @@ async function measure(command: readonly string[], order: Order, { count, settle
   // The random part keeps the death from always falling on the same moment of a round of probes.
   await sleep(settleMs * (1 + Math.random() / 10))
   fleet.deaths.length = 0
-  fleet.gossipBytes = 0
   const bytesBefore = await sentBytes(others)
   await sleep(windowMs)
   const bytes = (await sentBytes(others)) - bytesBefore
-  // memberlist keeps no sessions, and those that are lean are counted in full.
-  const gossipBytes = command[0] === process.execPath && !order.isLean ? fleet.gossipBytes : bytes
   victim.kill('SIGSTOP')
   const stoppedMs = performance.now()
   await fleet.until('all members know of the death', () => fleet.deaths.length >= count - 1)
@@ -83,13 +95,11 @@ async function measure(command: readonly string[], order: Order, { count, settle
     'the first knows': Math.min(...seconds),
     'all know': Math.max(...seconds),
     'traffic of a member': (1000 * bytes) / windowMs / count,
-    'without the upkeep of sessions': (1000 * gossipBytes) / windowMs / count,
   }
 }
 
 /** The processes of one fleet, and what their members have reported. */
 class ObservedFleet implements Disposable {
-  gossipBytes = 0
   readonly alive = new Set<string>()
   readonly deaths: { readonly id: string; readonly atMs: number }[] = []
   readonly #children: ChildProcess[] = []
@@ -102,7 +112,6 @@ class ObservedFleet implements Disposable {
     createInterface({ input: child.stdout }).on('line', (line) => {
       const [event, at, id = ''] = line.split(' ')
       if (event === 'started') isStarted = true
-      if (event === 'sent') this.gossipBytes += Number(at)
       if (event === 'alive' && at !== id) this.alive.add(`${at} ${id}`)
       if (event === 'gone' && this.alive.delete(`${at} ${id}`)) this.deaths.push({ id, atMs: performance.now() })
     })

@@ -1,4 +1,4 @@
-/** Runs some members on the real transport. It reads an order as one line, and prints a line for each change and each message. */
+/** Runs some members on the real transport. It reads an order as one line, and prints a line for each change. */
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { type SwimTuning, startMembership } from '@dwcp/acp/swim'
@@ -9,26 +9,18 @@ export interface Order {
   readonly members: readonly { readonly id: string; readonly port: number; readonly tls: TlsCredentials }[]
   readonly seed: { readonly id: string; readonly port: number }
   readonly tuning: Partial<SwimTuning>
-  /** Whether sessions are set up for gossip alone: one stream, no UDP path to keep open, and rare keep-alives. */
-  readonly isLean: boolean
 }
 
 const host = '127.0.0.1'
-/** What a datagram adds to channel and payload: IP 20, UDP 8, the seal 33, its kind and the channel's length. */
-const DATAGRAM_HEADER_BYTES = 63
-const LEAN = { streams: () => 1, datagrams: false, limits: { keepAliveMs: 60_000, idleTimeoutMs: 240_000 } }
+/** The sessions that a node keeps with its neighbours, as in packages/dwcp/src/links/network.ts. */
+const SESSIONS = { streams: () => 1, limits: { restMs: 50_000 } }
 
 const input = createInterface({ input: process.stdin }).on('close', () => process.exit(0))
-const { members, seed, tuning, isLean }: Order = JSON.parse(String(await once(input, 'line')))
+const { members, seed, tuning }: Order = JSON.parse(String(await once(input, 'line')))
 for (const { id, port, tls } of members) {
   const addresses = new Map([[seed.id, [{ host, port: seed.port }]]])
   const directory = { lookup: (peer: string) => addresses.get(peer) ?? [], async *changes() {} }
-  const transport = await createTransport({ self: id, directory, listen: { host, port }, tls, ...(isLean ? LEAN : {}) })
-  const send = transport.send.bind(transport)
-  transport.send = (to, channel, payload, options) => {
-    console.log(`sent ${DATAGRAM_HEADER_BYTES + channel.length + payload.length}`)
-    return send(to, channel, payload, options)
-  }
+  const transport = await createTransport({ self: id, directory, listen: { host, port }, tls, ...SESSIONS })
   const membership = startMembership(transport, { fleet: 'dwcp', address: String(port), tuning })
   membership.onChange((member) => {
     addresses.set(member.id, [{ host, port: Number(member.address) }])

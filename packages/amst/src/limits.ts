@@ -33,6 +33,8 @@ export interface AmstLimits {
   readonly keepAliveMs: number
   /** A stream is given up if nothing has arrived on it for this long. */
   readonly idleTimeoutMs: number
+  /** The time between two pings of a stream on which nothing is awaited. The smaller value of the two ends applies. 0: streams never rest. */
+  readonly restMs: number
   /**
    * How long a session without a connection waits for its caller to come back. The smaller value of the two ends applies. 0: it ends at
    * once, for callers that open a new session instead.
@@ -68,6 +70,7 @@ export const DEFAULT_LIMITS: AmstLimits = {
   handshakeTimeoutMs: 10_000,
   keepAliveMs: 5000,
   idleTimeoutMs: 20_000,
+  restMs: 0,
   // Long enough for a network outage of two minutes. What waits meanwhile stays within the other limits.
   reconnectMs: 120_000,
   closeTimeoutMs: 5000,
@@ -76,7 +79,7 @@ export const DEFAULT_LIMITS: AmstLimits = {
 
 /** Fills in the defaults. @throws RangeError naming the limit that is unknown, not positive, or contradicts another. */
 export function resolveLimits(given: Partial<AmstLimits> = {}): AmstLimits {
-  const limits = mergeLimits(DEFAULT_LIMITS, given, 2 ** 31 - 1, 'reconnectMs')
+  const limits = mergeLimits(DEFAULT_LIMITS, given, 2 ** 31 - 1, 'reconnectMs', 'restMs')
   if (limits.chunkBytes * 4 > limits.initialWindowBytes || limits.initialWindowBytes > limits.objectWindowBytes)
     throw new RangeError('chunkBytes must be at most a quarter of initialWindowBytes, and that at most objectWindowBytes')
   if (limits.objectWindowBytes > limits.objectWindowMaxBytes) throw new RangeError('objectWindowBytes must be at most objectWindowMaxBytes')
@@ -87,19 +90,19 @@ export function resolveLimits(given: Partial<AmstLimits> = {}): AmstLimits {
 /**
  * Fills in `defaults`.
  *
- * @param optional - The limit that may be 0.
+ * @param optional - The limits that may be 0.
  * @throws RangeError naming the limit that is unknown, not positive, or above `most`.
  */
 export function mergeLimits<T extends Readonly<Record<keyof T, number>>>(
   defaults: T,
   given: Partial<T>,
   most: number,
-  optional?: keyof T,
+  ...optional: readonly string[]
 ): T {
   const limits = { ...defaults, ...given }
   for (const [name, value] of Object.entries<number>(limits)) {
     if (!(name in defaults)) throw new RangeError(`unknown limit "${name}": known are ${Object.keys(defaults).join(', ')}`)
-    const least = name === optional ? 0 : 1
+    const least = optional.includes(name) ? 0 : 1
     if (!Number.isSafeInteger(value) || value < least || value > most)
       throw new RangeError(`limit ${name} must be an integer from ${least} to ${most}, not ${value}`)
   }

@@ -10,6 +10,7 @@ export function routeDatagrams(session: TcpSession, socket: DatagramSocket, ends
   const path = new DatagramPath({
     ...ends,
     sharedForged: socket.forged,
+    mayRest: () => session.streams.mayRest,
     transmit: (datagram, to) => socket.send(datagram, to),
     deliver: (body) => session.takeDatagram(body),
   })

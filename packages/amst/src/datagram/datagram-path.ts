@@ -11,6 +11,8 @@ export interface DatagramPathEnvironment {
   readonly remote?: UdpAddress
   /** Limits, for all sessions of the port, how many datagrams that fail to decrypt are looked at. */
   readonly sharedForged: TokenBucket
+  /** Whether the caller may leave out probes while messages prove the path, or while nobody uses it. */
+  readonly mayRest?: () => boolean
   readonly transmit: (datagram: Buffer, to: UdpAddress) => boolean
   readonly deliver: (body: Buffer) => void
 }
@@ -50,6 +52,8 @@ const REPROBE_MS = 500
 const LOST_PROBES = 3
 /** The listener gets a probe every {@link PROBE_MS}. If three are missing, it counts the path as lost. */
 const SILENCE_MS = 3 * PROBE_MS
+/** Traffic in both directions stands in for a probe for this long. The next probe then still comes within {@link SILENCE_MS}. */
+const PROVEN_MS = 8000
 /** Failing to decrypt a datagram costs 9 to 28 µs. After this many failures in a second, the session drops all datagrams for a while. */
 const FORGED_PER_SECOND = 500
 
@@ -70,6 +74,10 @@ export class DatagramPath implements Disposable {
   #token: Buffer
   #unanswered = 0
   #heardMs = 0
+  #sentMs = 0
+  /** When a message was last sent, streamed or received. */
+  #usedMs: number
+  /** Undefined at the listener, and while the path is unused. */
   #probing: Disposable | undefined
   #isOver = false
   readonly #counts = { sent: 0, received: 0, streamed: 0, refused: 0 }
@@ -80,6 +88,7 @@ export class DatagramPath implements Disposable {
     this.#opener = new DatagramOpener(environment.secret)
     this.#forged = [new TokenBucket(FORGED_PER_SECOND, environment.clock.monotonicMs()), environment.sharedForged]
     this.#token = randomBytes(TOKEN_BYTES)
+    this.#usedMs = environment.clock.monotonicMs()
     if (environment.remote) this.#probe(environment.remote, FIRST_PROBE_MS)
   }
 
@@ -98,12 +107,15 @@ export class DatagramPath implements Disposable {
     const address = this.#address
     if (address === undefined || !this.#transmit([Uint8Array.of(KIND.message), body], address)) return false
     this.#counts.sent += 1
+    this.#use()
+    this.#sentMs = this.#usedMs
     return true
   }
 
   /** Counts a datagram that was sent as a message. */
   streamed(): void {
     this.#counts.streamed += 1
+    this.#use()
   }
 
   readonly take: TakeDatagram = (datagram, from) => {
@@ -124,12 +136,19 @@ export class DatagramPath implements Disposable {
     if (body[0] !== KIND.message) return
     if (wantsProof) this.#sendPathMessage({ ask: this.#tokenFor(from), answer: NO_TOKEN }, from, body.byteLength)
     this.#counts.received += 1
+    this.#use()
     this.#environment.deliver(body.subarray(1))
   };
 
   [Symbol.dispose](): void {
     this.#isOver = true
     this.#probing?.[Symbol.dispose]()
+  }
+
+  #use(): void {
+    const { clock, remote } = this.#environment
+    this.#usedMs = clock.monotonicMs()
+    if (remote && !this.#probing && !this.#isOver) this.#probe(remote, FIRST_PROBE_MS)
   }
 
   #refuse(): void {
@@ -161,18 +180,31 @@ export class DatagramPath implements Disposable {
     return this.#candidate?.token ?? NO_TOKEN
   }
 
-  /** Sends a probe of the greatest length, so that an answer proves that datagrams of any length get through. */
   #probe(remote: UdpAddress, nextMs: number): void {
-    this.#sendPathMessage({ ask: this.#token, answer: NO_TOKEN }, remote, MESSAGE_BODY_MAX + 1)
-    const { clock } = this.#environment
+    const { clock, mayRest } = this.#environment
+    const nowMs = clock.monotonicMs()
+    if (mayRest?.() && nowMs - this.#usedMs >= SILENCE_MS) {
+      // Routers will forget the path, so it has to be validated again before its next use.
+      this.#address = undefined
+      this.#probing = undefined
+      return
+    }
+    const rests = this.isOpen && mayRest?.()
+    if (rests && this.#unanswered === 0 && nowMs - Math.min(this.#heardMs, this.#sentMs) < PROVEN_MS) return this.#probeLater(remote)
+    // The answer to a probe of the greatest length proves that datagrams of any length get through.
+    this.#sendPathMessage({ ask: this.#token, answer: NO_TOKEN }, remote, rests ? PATH_BODY_BYTES : MESSAGE_BODY_MAX + 1)
     const token = this.#token
     this.#probing = clock.after(this.isOpen ? REPROBE_MS : nextMs, () => {
       if (this.#token === token) {
         this.#unanswered += 1
         return this.#probe(remote, Math.min(2 * nextMs, PROBE_MS))
       }
-      this.#probing = clock.after(PROBE_MS, () => this.#probe(remote, FIRST_PROBE_MS))
+      this.#probeLater(remote)
     })
+  }
+
+  #probeLater(remote: UdpAddress): void {
+    this.#probing = this.#environment.clock.after(PROBE_MS, () => this.#probe(remote, FIRST_PROBE_MS))
   }
 
   /** Sends a path message of exactly `bodyBytes`, or nothing if it does not fit: an answer must not be longer than the question. */

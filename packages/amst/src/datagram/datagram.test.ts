@@ -62,7 +62,7 @@ class Wire {
   readonly listener: DatagramPath
   readonly caller: DatagramPath
 
-  constructor() {
+  constructor(mayRest = false) {
     const put = (datagram: Buffer, from: UdpAddress, to: UdpAddress): boolean => this.sent.push({ datagram, from, to }) > 0
     this.listener = new DatagramPath({
       clock: this.clock,
@@ -75,6 +75,7 @@ class Wire {
       clock: this.clock,
       secret: secretOf(true),
       remote: LISTENER,
+      mayRest: () => mayRest,
       sharedForged: new TokenBucket(5000, 0),
       transmit: (datagram, to) => put(datagram, this.callerAt, to),
       deliver: (body) => this.heard.atCaller.push(body),
@@ -149,6 +150,41 @@ test('a path that is lost is noticed at both ends, and found again', () => {
   }
   expect([wire.caller.isOpen, wire.listener.isOpen]).toEqual([false, false])
   wire.clock.pass(5000)
+  wire.carry()
+  expect([wire.caller.isOpen, wire.listener.isOpen]).toEqual([true, true])
+})
+
+/** Lets the given ends send a message in each step of 400 ms, and returns the lengths of the caller's probes. */
+function probesDuring(wire: Wire, steps: number, senders: readonly DatagramPath[]): readonly number[] {
+  return Array.from({ length: steps }, () => {
+    for (const sender of senders) sender.send(Buffer.from('x'))
+    wire.carry()
+    wire.clock.pass(400)
+    const lengths = wire.sent.map(({ datagram }) => datagram.byteLength)
+    wire.carry()
+    return lengths
+  }).flat()
+}
+
+test('a resting path has no probes while messages go both ways, and short ones while they go one way', () => {
+  const wire = new Wire(true)
+  wire.carry()
+  expect(probesDuring(wire, 150, [wire.caller, wire.listener])).toEqual([])
+  for (const sender of [wire.caller, wire.listener]) {
+    expect(new Set(probesDuring(wire, 150, [sender]))).toEqual(new Set([SEAL_BYTES + 17]))
+    expect([wire.caller.isOpen, wire.listener.isOpen]).toEqual([true, true])
+  }
+  wire.clock.pass(10_000)
+  expect(wire.caller.isOpen).toBe(false)
+})
+
+test('a resting path that nobody uses closes, and opens again from a new address', () => {
+  const wire = new Wire(true)
+  probesDuring(wire, 50, [])
+  expect(probesDuring(wire, 150, [])).toEqual([])
+  expect([wire.caller.isOpen, wire.listener.isOpen]).toEqual([false, false])
+  wire.callerAt = MOVED
+  wire.caller.streamed()
   wire.carry()
   expect([wire.caller.isOpen, wire.listener.isOpen]).toEqual([true, true])
 })

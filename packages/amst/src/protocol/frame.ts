@@ -31,7 +31,7 @@ export interface Frame {
   readonly type: FrameType
   /** The number of the object or request that the frame belongs to; otherwise 0. */
   readonly id: number
-  /** The number of a chunk in its object, or of a control frame in the order of control frames; otherwise 0. */
+  /** The number of a chunk in its object, or of a control frame in the order of control frames; a ping's offer of rest; otherwise 0. */
   readonly sequence: number
   readonly body: Uint8Array
   /** The digest of the body, if it is already known. */

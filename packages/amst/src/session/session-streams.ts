@@ -15,6 +15,8 @@ export interface SessionStreamsEvents {
   readonly ready: () => void
   /** A stream has ended before the session. */
   readonly ended: (stream: Stream, reason: Error) => void
+  /** Whether an object or a request is open, so that no stream may rest. */
+  readonly isBusy: () => boolean
 }
 
 /** The streams of a session. One carries the control frames; the others, if there are any, carry chunks. */
@@ -39,6 +41,11 @@ export class SessionStreams {
     this.#controlQueue = controlQueue
     this.#events = events
     this.#scheduleKeepAlive()
+  }
+
+  /** Whether both ends allow the session to rest. */
+  get mayRest(): boolean {
+    return (this.#control?.restMs ?? 0) > 0
   }
 
   get isEmpty(): boolean {
@@ -95,7 +102,7 @@ export class SessionStreams {
     const stream = new Stream(
       { index, serial: this.#lastSerial },
       connection,
-      { clock, bounds, mode: this.#mode },
+      { clock, bounds, mode: this.#mode, restMs: limits.restMs },
       {
         proven: (proven) => this.#attach(proven),
         frame: this.#events.frame,
@@ -164,12 +171,15 @@ export class SessionStreams {
   }
 
   #scheduleKeepAlive(): void {
-    const { clock, limits } = this.#environment
+    const { clock, limits, streamDied } = this.#environment
+    // The listener rests longer, so that the caller's ping serves both ends.
+    const extraMs = streamDied ? 0 : 2 * limits.keepAliveMs
     const dueMs = clock.monotonicMs() + limits.keepAliveMs
     this.#keepAliveTimer = clock.after(limits.keepAliveMs, () => {
       // A late timer means that this process was stalled, not the peer: the peer's data still waits in the kernel.
       const isLate = clock.monotonicMs() - dueMs > limits.keepAliveMs / 2
       for (const stream of [...this.#streams.values()]) {
+        if (!this.#events.isBusy() && stream.rest(extraMs)) continue
         const silentMs = stream.probe()
         if (silentMs > limits.idleTimeoutMs && !isLate)
           stream.fail(amstError('ERR_AMST_TIMEOUT', `nothing has arrived for ${Math.round(silentMs)} ms`, { retryable: true }))

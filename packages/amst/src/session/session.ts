@@ -58,6 +58,7 @@ export class TcpSession implements Session {
         this.#sender.streamAdded()
       },
       ended: (stream, reason) => this.#streamEnded(stream, reason),
+      isBusy: () => this.#outgoing.open + this.#incoming.open + this.#requests.pending > 0,
     })
     this.#sender = new SendLoop(environment, this.streams, this.#controlQueue, {
       moved: (stream) => this.#renewStreams(stream.index),
@@ -311,8 +312,9 @@ export class TcpSession implements Session {
     if (!stream.isRetired) this.#sender.streamLost(stream)
     if (!stream.isRetiring) {
       this.#streamsLost += 1
-      // While the session closes, the peer may end its streams before its close frame is read.
-      const level = this.#state === 'closing' ? 'debug' : 'warn'
+      // While the session closes, the peer may end its streams before its close frame is read. A stream on which nothing has
+      // arrived belongs to a dial that the peer gave up.
+      const level = this.#state === 'closing' || stream.stats().receivedBytes === 0 ? 'debug' : 'warn'
       logger[level]({ peer: this.peer.nodeId, stream: stream.index, reason: reason.message }, 'a stream was lost')
     }
     if (this.streams.isEmpty) {

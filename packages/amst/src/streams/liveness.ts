@@ -12,6 +12,8 @@ export class Liveness {
   readonly #clock: Clock
   #lastAliveMs: number
   #last: Pick<StreamProgress, 'receivedBytes' | 'deliveredSegments'> = { receivedBytes: 0, deliveredSegments: 0 }
+  #restedMs = Number.NEGATIVE_INFINITY
+  #awaitsPeer = false
   #pings = 0
   /** When the last ping was sent, until it is answered. */
   #pingSentMs: number | undefined
@@ -24,13 +26,26 @@ export class Liveness {
     this.#lastAliveMs = clock.monotonicMs()
   }
 
-  /** How long ago the peer last showed that it is alive. */
+  /** How long the peer has been silent, without the time in which the stream rested. */
   get silentMs(): number {
-    return this.#clock.monotonicMs() - this.#lastAliveMs
+    return this.#clock.monotonicMs() - Math.max(this.#lastAliveMs, this.#restedMs)
   }
 
   heard(): void {
     this.#lastAliveMs = this.#clock.monotonicMs()
+    this.#awaitsPeer = false
+  }
+
+  sent(): void {
+    this.#awaitsPeer = true
+  }
+
+  /** Excuses the peer's silence, unless it has lasted `mostMs` or something was sent during it. @returns whether it is excused. */
+  rest(mostMs: number): boolean {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#awaitsPeer || nowMs - this.#lastAliveMs >= mostMs) return false
+    this.#restedMs = nowMs
+    return true
   }
 
   /**

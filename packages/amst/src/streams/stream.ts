@@ -82,11 +82,14 @@ export class Stream {
   /** The peer was the one that began to retire this stream. */
   #answersLast = false
   #damaged = 0
+  readonly #offeredRestMs: number
+  /** The rest that both ends have offered in their pings. */
+  restMs = 0
 
   constructor(
     name: { readonly index: number; readonly serial: number },
     connection: Connection,
-    environment: { readonly clock: Clock; readonly bounds: FrameBounds; readonly mode: SessionMode },
+    environment: { readonly clock: Clock; readonly bounds: FrameBounds; readonly mode: SessionMode; readonly restMs: number },
     events: StreamEvents,
   ) {
     this.index = name.index
@@ -95,7 +98,8 @@ export class Stream {
     this.path = `${localAddress} ${remoteAddress}`
     this.#remote = remoteAddress
     this.#connection = connection
-    const { bounds, clock, mode } = environment
+    const { bounds, clock, mode, restMs } = environment
+    this.#offeredRestMs = restMs
     this.#clock = clock
     this.#bounds = bounds
     this.congestion = new CongestionControl({ clock, mode, isFar: isFar(connection.socket), isControl: name.index === 0 })
@@ -153,6 +157,7 @@ export class Stream {
     const frames = this.#frames
     if (this.#dead || frames === undefined || !this.#isProven) return
     const { body, digest, id, sequence, type } = frame
+    if (type !== FRAME.pong) this.#liveness.sent()
     if (frames.write({ type, id, sequence, ack: this.#events.ack(), body, digest }) || this.#awaitsRoom) return
     this.#awaitsRoom = true
     void frames.drained().then(() => {
@@ -191,12 +196,17 @@ export class Stream {
     this.#die(amstError('ERR_AMST_CLOSED', 'the stream was retired'))
   }
 
+  /** Lets the stream go without a ping, if both ends allow that and nothing is awaited on it. @returns whether it does. */
+  rest(extraMs: number): boolean {
+    return this.restMs > 0 && this.#liveness.rest(this.restMs + extraMs)
+  }
+
   /** Sends a ping. @returns how long ago the peer last showed that it is alive. */
   probe(): number {
     const receivedBytes = this.#frames?.receivedBytes ?? 0
     const deliveredSegments = this.info()?.deliveredSegments ?? 0
     const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#awaitsRoom })
-    this.write({ type: FRAME.ping, id, sequence: 0, body: EMPTY })
+    this.write({ type: FRAME.ping, id, sequence: this.#offeredRestMs, body: EMPTY })
     return this.#liveness.silentMs
   }
 
@@ -293,6 +303,7 @@ export class Stream {
       return this.#events.frame(this, { type: frameType, id, sequence, ack, body: bytes, digest, intact })
     }
     if (frameType === FRAME.ping) {
+      this.restMs = Math.min(this.#offeredRestMs, sequence)
       // No answer while the queue is full: what is queued proves to the peer that this end is alive, and a peer that never reads cannot
       // fill it.
       if (this.writable) this.write({ type: FRAME.pong, id, sequence: 0, body: EMPTY })

@@ -52,6 +52,8 @@ const V1_STREAMS = 16
  * On other paths a larger window would only make V8 collect garbage for each 16 MiB that come and go.
  */
 const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
+/** Gossip finds dead nodes, so a quiet stream needs pings only for the proxies and routers that drop it after a minute. */
+const REST_MS = 50_000
 
 export async function openNetwork(options: NetworkOptions, parts: NetworkParts): Promise<Network> {
   const { addresses, clock, fleet, isV1, logger, own, security } = parts
@@ -76,7 +78,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         listen: { host, ...options.listen, ...port },
         streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
         advisor,
-        limits: TRANSPORT_LIMITS,
+        limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
         logger,
         ...security,

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createTransport } from '@dwcp/amst'
-import { isDwcpError } from '@dwcp/interface'
+import { isDwcpError, systemClock } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import {
@@ -114,6 +114,17 @@ test('a client that starts again under its name is answered what it asks, and no
     await using user = await connectClient({ nodes: [formatAddress(a.address)], id: 'same', plaintext: true })
     await user.request('w', kv.put(`key ${value}`, Uint8Array.of(value)))
     expect(await count(user, 'w')).toBe(value)
+  }
+})
+
+test('a client that starts again under its name is not shut out when its clock was set back', async () => {
+  const a = await node('a')
+  await a.run(await loadWorkload('kv'), { id: 'w' })
+  for (const days of [1, 2]) {
+    const clock = { ...systemClock, nowMs: () => Date.now() - days * 86_400_000 }
+    await using user = await connectClient({ nodes: [formatAddress(a.address)], id: 'same', plaintext: true, clock })
+    const { payload } = await user.request('w', kv.cas(`key ${days}`, undefined, Uint8Array.of(1)))
+    expect([kv.decode(payload).status, await count(user, 'w')]).toEqual(['done', days])
   }
 })
 

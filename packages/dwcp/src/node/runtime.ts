@@ -15,6 +15,7 @@ import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Room } from '../fleet/room.js'
 import type { Network } from '../links/network.js'
+import { membersOf } from '../membership/group-members.js'
 import type { Own } from '../owned.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
@@ -138,6 +139,11 @@ export async function openRuntime(
       incoming: (workload) => migrator.arrival(workload),
       migratingTo: (workload) => migrator.destination(workload),
       address: (node) => peers.lookup(node)[0],
+      standbys: (workload) => {
+        if (!isDurable(workload)) return undefined
+        const connected = peers.nodes().filter((peer) => network.isConnected(peer))
+        return [...(ownership.known(workload)?.keepers ?? []), ...(group ? membersOf(group.group) : []), ...connected]
+      },
       ownership,
       isAgreed: group !== undefined,
     }),

@@ -14,11 +14,14 @@ import {
 import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { KnownNodes, type NodeEvent } from './known-nodes.js'
-import { Inbox, type KnownLocation, PendingRequest, type WorkloadAnswer } from './pending-request.js'
+import { Inbox, type KnownLocation, PendingRequest, sequenceAt, type WorkloadAnswer } from './pending-request.js'
 
 /** The options of a client: the nodes to ask, its name and its security. */
 export interface ClientOptions {
-  /** The addresses of nodes where a workload may run, as `host:port`. The client learns of further nodes when a workload moves there. */
+  /**
+   * The addresses of nodes where a workload may run, as `host:port`. The client learns of further nodes when a workload moves there,
+   * and of those that may take a durable workload over.
+   */
   readonly nodes: readonly string[]
   /**
    * The client's name. Requests are told apart by it, so two clients must not share one. With `tls` it is the certificate's name.
@@ -50,6 +53,9 @@ export interface WorkloadClient extends AsyncDisposable {
   close(): Promise<void>
 }
 
+/** A node that is frozen or cut off must not hold up `close`. */
+const LIMITS = { closeTimeoutMs: 500 }
+
 /**
  * Creates a client for workloads, wherever they run. It tries nodes that are down again.
  *
@@ -60,18 +66,20 @@ export async function connectClient(options: ClientOptions): Promise<WorkloadCli
   const addresses = options.nodes.map(parseAddress)
   const security = withoutUndefined({ tls: options.tls, trust: options.trust, plaintext: options.plaintext })
   let inbox = new Inbox<NodeEvent>()
-  const nodes = new KnownNodes(addresses, { nodeId: id, streams: 1, clock, logger, ...security }, (event) => inbox.push(event))
+  const nodes = new KnownNodes(addresses, { nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...security }, (event) =>
+    inbox.push(event),
+  )
   const knownLocations = new Map<WorkloadId, KnownLocation>()
-  // The sequence starts from the time of day: a restarted client of the same name must not get the answer to a request of its former
-  // run.
-  let sequence = Math.floor(clock.nowMs()) * 1000
+  let sequence = sequenceAt(clock.nowMs())
   const queue = new SerialQueue()
 
   return {
     request(workload, payload, { signal, timeoutMs = 30_000 } = {}) {
       return queue.run(async () => {
         inbox = new Inbox()
-        const request = new PendingRequest({ nodes, inbox, knownLocations, clock, resendMs }, { workload, sequence: ++sequence, payload })
+        const next = (): PendingRequest =>
+          new PendingRequest({ nodes, inbox, knownLocations, clock, resendMs }, { workload, sequence: ++sequence, payload })
+        let request = next()
         const unanswered = (): DwcpError =>
           new DwcpError('ERR_CORE_NO_ANSWER', `no node answered for ${workload} within ${timeoutMs} ms: ${request.describe()}`, {
             retryable: true,
@@ -80,6 +88,13 @@ export async function connectClient(options: ClientOptions): Promise<WorkloadCli
         // The clock's timers do not keep the process alive, but a pending request must.
         const hold = setInterval(() => undefined, 2 ** 30)
         try {
+          return await request.answer(ending.signal)
+        } catch (error) {
+          // The clock of this client is behind that of its former run.
+          const former = request.formerSequence(error)
+          if (former === undefined) throw error
+          sequence = former
+          request = next()
           return await request.answer(ending.signal)
         } finally {
           clearInterval(hold)

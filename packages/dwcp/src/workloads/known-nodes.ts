@@ -1,14 +1,22 @@
 import { type ConnectOptions, connect, type Session } from '@dwcp/amst'
 import { asError } from '@dwcp/base'
-import type { Address, NodeId } from '@dwcp/interface'
+import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
+import { isLoopback } from '../links/advertised-address.js'
 import { formatAddress } from '../links/peer-directory.js'
-import { parseReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
+import { encodeMessage, parseReply, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
 
 /** What a client learns from a node: a reply, or, without one, that a session has been opened or could not be opened. */
-export interface NodeEvent {
+export interface NodeEvent<Reply = WorkloadReply> {
   readonly node: KnownNode
-  readonly reply?: WorkloadReply
+  readonly reply?: Reply
 }
+
+type NodeListener = (event: NodeEvent<WorkloadReply | StandbyReply>) => void
+
+/** How often a client that sends requests asks for the standbys of their workload. */
+const STANDBYS_EVERY_MS = 5_000
+/** The most standbys of all workloads together. The one that was learned first is forgotten first. */
+const MAX_KNOWN_STANDBYS = 32
 
 /** One node that a client asks. The session with it is opened when there is something to send. */
 export class KnownNode {
@@ -19,15 +27,20 @@ export class KnownNode {
   failure: Error | undefined
   /** The name of the node. If no other node has named it, it is undefined until there is a session. */
   name: NodeId | undefined
+  /** Whether the client knows this node only as one to ask when the owner of a durable workload is silent. */
+  isStandby = false
+  /** The workloads whose standbys this node has been asked for since `#askedSinceMs`. */
+  readonly #askedFor = new Set<WorkloadId>()
+  #askedSinceMs = 0
   #session: Session | undefined
   #isDialling = false
   readonly #dial: (node: KnownNode) => Promise<Session>
-  readonly #onEvent: (event: NodeEvent) => void
+  readonly #onEvent: NodeListener
 
   constructor(
     place: { readonly address: Address; readonly name?: NodeId },
     dial: (node: KnownNode) => Promise<Session>,
-    onEvent: (event: NodeEvent) => void,
+    onEvent: NodeListener,
   ) {
     this.address = place.address
     this.name = place.name
@@ -43,12 +56,23 @@ export class KnownNode {
     return false
   }
 
+  /** Asks for the standbys of a workload, unless that was done lately. A request that has to be repeated may have lost its question. */
+  askForStandbys(workload: WorkloadId, nowMs: number, isRepeated: boolean): void {
+    if (isRepeated) this.#askedFor.delete(workload)
+    if (nowMs - this.#askedSinceMs >= STANDBYS_EVERY_MS) {
+      this.#askedFor.clear()
+      this.#askedSinceMs = nowMs
+    }
+    if (!this.#askedFor.has(workload) && this.send(encodeMessage({ kind: 'standbys', workload }))) this.#askedFor.add(workload)
+  }
+
   /** Replaces the session by a new one, since a node only keeps the latest session of each client. */
   useSession(session: Session): void {
     const former = this.#session
     this.#session = session
     this.name = session.peer.nodeId
     this.failure = undefined
+    this.#askedFor.clear()
     former?.destroy()
     session.handle(WORKLOAD_CHANNEL, async (bytes) => {
       const reply = parseReply(bytes)
@@ -89,6 +113,7 @@ export class KnownNodes {
   readonly #options: ConnectOptions
   readonly #onEvent: (event: NodeEvent) => void
   readonly #closing = new AbortController()
+  readonly #durable = new Set<WorkloadId>()
   #all: readonly KnownNode[]
 
   constructor(addresses: readonly Address[], options: ConnectOptions, onEvent: (event: NodeEvent) => void) {
@@ -97,8 +122,19 @@ export class KnownNodes {
     this.#all = addresses.map((address) => this.#node({ address }))
   }
 
+  /** All nodes but the standbys. */
   get all(): readonly KnownNode[] {
-    return this.#all
+    return this.#all.filter(({ isStandby }) => !isStandby)
+  }
+
+  /** Whether a node has said that the workload is durable. */
+  isDurable(workload: WorkloadId): boolean {
+    return this.#durable.has(workload)
+  }
+
+  /** The nodes to ask when the location of a workload is lost. */
+  candidates(workload: WorkloadId): readonly KnownNode[] {
+    return this.isDurable(workload) ? this.#all : this.all
   }
 
   /** Returns the node of that name, or undefined if its address is not known. */
@@ -107,6 +143,7 @@ export class KnownNodes {
     const isThere = (node: KnownNode): boolean =>
       node.failure === undefined || address === undefined || formatAddress(address) === formatAddress(node.address)
     const usable = known.find(isThere)
+    if (usable !== undefined) usable.isStandby = false
     if (usable !== undefined || address === undefined) return usable
     const node = this.#node({ address, name })
     this.#all = [...this.#all.filter((other) => other.isFromUser || other.name !== name), node]
@@ -119,7 +156,30 @@ export class KnownNodes {
   }
 
   #node(place: { readonly address: Address; readonly name?: NodeId }): KnownNode {
-    return new KnownNode(place, (node) => this.#dial(node), this.#onEvent)
+    return new KnownNode(
+      place,
+      (node) => this.#dial(node),
+      ({ node, reply }) => {
+        if (reply?.kind === 'standbys') this.#learn(node, reply)
+        else this.#onEvent(reply === undefined ? { node } : { node, reply })
+      },
+    )
+  }
+
+  #learn(owner: KnownNode, { workload, nodes }: StandbyReply): void {
+    this.#durable.add(workload)
+    for (const { name, address } of nodes) {
+      // On another host, an address on loopback would mean the client's own.
+      if (isLoopback(address) && !isLoopback(owner.address)) continue
+      const isThere = (node: KnownNode): boolean => (node.name ?? name) === name && formatAddress(node.address) === formatAddress(address)
+      if (this.#all.some((node) => isThere(node) || (node.name === name && !node.isStandby))) continue
+      const standbys = this.#all.filter(({ isStandby }) => isStandby)
+      const outdated = standbys.find((node) => node.name === name) ?? standbys.at(-MAX_KNOWN_STANDBYS)
+      void outdated?.close()
+      const standby = this.#node({ address, name })
+      standby.isStandby = true
+      this.#all = [...this.#all.filter((node) => node !== outdated), standby]
+    }
   }
 
   async #dial(node: KnownNode): Promise<Session> {
@@ -131,6 +191,7 @@ export class KnownNodes {
     if (twin === undefined) node.useSession(session)
     else {
       this.#all = this.#all.filter((other) => other !== node)
+      twin.isStandby &&= node.isStandby
       twin.useSession(session)
     }
     return session

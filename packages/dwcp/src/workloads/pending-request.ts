@@ -43,6 +43,8 @@ export class PendingRequest {
   /** The nodes to which the request is sent again if no answer comes. */
   #asked = new Set<KnownNode>()
   readonly #tried = new Set<KnownNode>()
+  /** The nodes that have replied to this request. */
+  readonly #heard = new Set<KnownNode>()
   /** What the nodes know that do not run the workload. The value is undefined if a node says that another one has it. */
   readonly #fates = new Map<KnownNode, Fate | undefined>()
   /** The nodes with which no session could be opened since the request began. */
@@ -77,7 +79,9 @@ export class PendingRequest {
         silences++
         if (silences >= MAX_UNANSWERED) {
           this.#askAll()
-          pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_RATIO * this.#parts.resendMs)
+          // A node that is down is not busy, and its durable workload may be back at any moment.
+          const isDown = this.#unreachable.size > 0 && this.#parts.nodes.isDurable(this.#workload)
+          pauseMs = Math.min(2 * pauseMs, (isDown ? 1 : MAX_PAUSE_RATIO) * this.#parts.resendMs)
         }
         for (const node of this.#asked) this.#send(node)
         dueMs = this.#parts.clock.monotonicMs() + pauseMs
@@ -92,6 +96,18 @@ export class PendingRequest {
     }
   }
 
+  /**
+   * The last sequence number of a former client of this name, if `error` says that it is ahead of this request's. Undefined if this
+   * request may have been carried out, and then overtaken by that of a client which shares the name.
+   */
+  formerSequence(error: unknown): number | undefined {
+    if (!isDwcpError(error, 'ERR_WORKLOAD_STALE_REQUEST')) return undefined
+    // Nodes of all versions say the number in the message. Clients of former versions would drop a refusal with another field.
+    const newest = Number(/ after (\d+);[^;]*$/.exec(error.message)?.[1])
+    if (!Number.isSafeInteger(newest + 1) || newest < this.#sequence) return undefined
+    return this.#sends === 1 || newest > sequenceAt(this.#parts.clock.nowMs() + 1) ? newest : undefined
+  }
+
   /** Describes why there is no answer yet, node by node. */
   describe(): string {
     return this.#parts.nodes.all.map((node) => describe(node, this.#fates.get(node))).join('; ')
@@ -100,13 +116,15 @@ export class PendingRequest {
   #send(node: KnownNode): void {
     this.#asked.add(node)
     this.#tried.add(node)
+    // The question goes first, so that a client which has an answer also knows the standbys.
+    node.askForStandbys(this.#workload, this.#parts.clock.monotonicMs(), this.#sends > 0)
     if (node.send(this.#message)) this.#sends++
   }
 
   /** Asks all nodes: those that were not asked yet at once, and the others after the next pause. */
   #askAll(): void {
     this.#isLocationLost = true
-    for (const node of this.#parts.nodes.all) {
+    for (const node of this.#parts.nodes.candidates(this.#workload)) {
       if (this.#tried.has(node)) this.#asked.add(node)
       else this.#send(node)
     }
@@ -124,12 +142,17 @@ export class PendingRequest {
   /** Handles a reply. @returns the answer if the reply contains it */
   #handleReply(node: KnownNode, reply: WorkloadReply): Uint8Array | undefined {
     if (reply.kind !== 'fate') this.#fates.delete(node)
+    this.#heard.add(node)
     switch (reply.kind) {
       case 'answer':
+        node.isStandby = false
         this.#parts.knownLocations.set(this.#workload, { node, epoch: this.#parts.knownLocations.get(this.#workload)?.epoch ?? 0 })
         return new Uint8Array(reply.payload)
       case 'refused':
-        throw new DwcpError(reply.code, reply.message, { details: { node: node.name, workload: this.#workload } })
+        throw new DwcpError(reply.code, reply.message, {
+          retryable: reply.code === 'ERR_WORKLOAD_DISK_FULL',
+          details: { node: node.name, workload: this.#workload },
+        })
       case 'wait': {
         const nextNode = reply.toward === undefined ? undefined : this.#parts.nodes.find(reply.toward, reply.address)
         // Both nodes are asked from now on: the workload carries the request out only once, wherever it then runs.
@@ -139,6 +162,7 @@ export class PendingRequest {
       case 'moved': {
         const owner = this.#parts.nodes.find(reply.owner, reply.address)
         if (owner === undefined) this.#askAll()
+        else if (this.#awaitsTakeOver(owner)) this.#fates.set(node, undefined)
         else if (this.#isLocationLost || reply.epoch >= (this.#parts.knownLocations.get(this.#workload)?.epoch ?? 0)) {
           this.#parts.knownLocations.set(this.#workload, { node: owner, epoch: reply.epoch })
           this.#isLocationLost = false
@@ -155,11 +179,18 @@ export class PendingRequest {
         this.#askAll()
         return undefined
       case 'fate':
-        if (reply.round !== this.#round) return undefined
+        if (reply.round !== this.#round || (node.isStandby && reply.state === 'unknown')) return undefined
         this.#fates.set(node, reply)
         this.#giveUpIfOver()
         return undefined
     }
+  }
+
+  /** Whether the owner of a durable workload is silent. The others name it until one has taken over, so the client goes on asking all. */
+  #awaitsTakeOver(owner: KnownNode): boolean {
+    const { knownLocations, nodes } = this.#parts
+    const isSilent = this.#isLocationLost && !this.#heard.has(owner)
+    return isSilent && nodes.isDurable(this.#workload) && owner === knownLocations.get(this.#workload)?.node
   }
 
   /**
@@ -185,6 +216,11 @@ export class PendingRequest {
       })
     )
   }
+}
+
+/** Sequences start from the time of day, so that a restarted client of the same name does not get an answer to its former run. */
+export function sequenceAt(nowMs: number): number {
+  return Math.floor(nowMs) * 1000
 }
 
 function endError(workload: WorkloadId, { state, reason = '' }: Fate): DwcpError {

@@ -27,6 +27,24 @@ export interface FateQuestion extends Subject {
   readonly round: number
 }
 
+/**
+ * Asks where to look for a workload if this node stops answering. Only the owner of a durable workload replies. Nodes of former versions
+ * ignore the question.
+ */
+interface StandbyQuestion {
+  readonly kind: 'standbys'
+  readonly workload: WorkloadId
+}
+
+export interface StandbyReply extends StandbyQuestion {
+  readonly nodes: readonly { readonly name: NodeId; readonly address: Address }[]
+}
+
+/** The most nodes in a {@link StandbyReply}. One that is alive is enough, since it names the owner. */
+export const MAX_STANDBYS = 8
+
+type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion
+
 /** What a node knows of a workload that nobody runs: it has ended, it was lost with the process that ran it, or nothing is known of it. */
 export interface Fate {
   readonly state: 'ended' | 'lost' | 'unknown'
@@ -57,13 +75,14 @@ export const AddressSchema: v.GenericSchema<Address> = v.strictObject({
   port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
 })
 
-export const parseQuestion: MessageParser<WorkloadRequestMessage | FateQuestion> = messageParser(
+export const parseQuestion: MessageParser<Question> = messageParser(
   v.variant('kind', [
     v.strictObject({ kind: v.literal('ask'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('fate'), ...subject, round: Count }),
+    v.strictObject({ kind: v.literal('standbys'), workload: Name }),
   ]),
 )
-export const parseReply: MessageParser<WorkloadReply> = messageParser(
+export const parseReply: MessageParser<WorkloadReply | StandbyReply> = messageParser(
   v.variant('kind', [
     v.strictObject({ kind: v.literal('answer'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('moved'), workload: Name, owner: Name, epoch: Count, address: v.exactOptional(AddressSchema) }),
@@ -78,9 +97,14 @@ export const parseReply: MessageParser<WorkloadReply> = messageParser(
       state: v.picklist(['ended', 'lost', 'unknown']),
       reason: v.exactOptional(Text),
     }),
+    v.strictObject({
+      kind: v.literal('standbys'),
+      workload: Name,
+      nodes: v.pipe(v.array(v.strictObject({ name: Name, address: AddressSchema })), v.maxLength(MAX_STANDBYS)),
+    }),
   ]),
 )
 
-export function encodeMessage(message: WorkloadRequestMessage | FateQuestion | WorkloadReply): Uint8Array {
+export function encodeMessage(message: Question | WorkloadReply | StandbyReply): Uint8Array {
   return encode(message)
 }

@@ -4,7 +4,9 @@ import type { WasmWorkload } from '@dwcp/migration'
 import {
   encodeMessage,
   type Fate,
+  MAX_STANDBYS,
   parseQuestion,
+  type StandbyReply,
   WORKLOAD_CHANNEL,
   type WorkloadReply,
   type WorkloadRequestMessage,
@@ -36,14 +38,18 @@ export function openRequestServer(parts: {
   /** The node to which a workload is migrating. */
   readonly migratingTo: (workload: WorkloadId) => NodeId | undefined
   readonly address: (node: NodeId) => Address | undefined
+  /** The nodes that may take a workload over or know who has, best first. Undefined unless it is a durable workload of this node. */
+  readonly standbys: (workload: WorkloadId) => readonly NodeId[] | undefined
   readonly ownership: Pick<Ownership, 'current'> & { known(workload: WorkloadId): Grant | undefined }
   /** Whether a group decides about ownership. */
   readonly isAgreed: boolean
 }): RequestServer {
-  const { transport, find, location, search, incoming, migratingTo, address, ownership, isAgreed } = parts
+  const { transport, find, location, search, incoming, migratingTo, address, standbys, ownership, isAgreed } = parts
   let held = 0
   const waiting = new Map<WorkloadId, Set<NodeId>>()
-  const reply = (to: NodeId, message: WorkloadReply): boolean =>
+  /** The latest clients of durable workloads. They hear of a move even if they are idle, since this node may be gone when they ask. */
+  const followers = new Map<string, { readonly client: NodeId; readonly workload: WorkloadId }>()
+  const reply = (to: NodeId, message: WorkloadReply | StandbyReply): boolean =>
     transport.send(to, WORKLOAD_CHANNEL, encodeMessage(message), { class: 'sync' })
 
   const answer = async (client: NodeId, ask: WorkloadRequestMessage): Promise<void> => {
@@ -69,8 +75,9 @@ export function openRequestServer(parts: {
     try {
       reply(client, { kind: 'answer', workload, sequence, payload: await local.request({ client, sequence, payload }) })
     } catch (error) {
-      if (isDwcpError(error, 'ERR_WORKLOAD_MOVED')) return answer(client, ask)
-      if (isDwcpError(error, 'ERR_WORKLOAD_STOPPED')) {
+      const hasMoved = isDwcpError(error, 'ERR_WORKLOAD_MOVED')
+      if (hasMoved && find(workload) !== local) return answer(client, ask)
+      if (hasMoved || isDwcpError(error, 'ERR_WORKLOAD_STOPPED')) {
         const clients = waiting.get(workload) ?? new Set()
         waiting.set(workload, clients)
         if (clients.size < MAX_WAITING) clients.add(client)
@@ -100,9 +107,35 @@ export function openRequestServer(parts: {
     return { state: grant.ended.startsWith('lost: ') ? 'lost' : 'ended', reason: grant.ended.slice(0, 4096), isAgreed }
   }
 
+  const tellStandbys = (client: NodeId, workload: WorkloadId, names: readonly NodeId[]): void => {
+    const nodes = [...new Set(names)].flatMap((name) => {
+      const known = address(name)
+      return known === undefined || name === transport.self ? [] : [{ name, address: { host: known.host, port: known.port } }]
+    })
+    reply(client, { kind: 'standbys', workload, nodes: nodes.slice(0, MAX_STANDBYS) })
+  }
+
+  const follow = async (client: NodeId, workload: WorkloadId): Promise<void> => {
+    const arriving = standbys(workload) === undefined ? incoming(workload) : undefined
+    // Requests keep most of the room.
+    if (arriving !== undefined && held < MAX_WAITING / 4) {
+      held++
+      await arriving.finally(() => held--)
+    }
+    const names = standbys(workload)
+    if (names === undefined) return
+    tellStandbys(client, workload, names)
+    const key = JSON.stringify([client, workload])
+    followers.delete(key)
+    followers.set(key, { client, workload })
+    const [oldest = ''] = followers.keys()
+    if (followers.size > MAX_WAITING) followers.delete(oldest)
+  }
+
   const receiver = transport.receive(WORKLOAD_CHANNEL, (from, bytes) => {
     const question = parseQuestion(bytes)
     if (question?.kind === 'ask') void answer(from.nodeId, question)
+    if (question?.kind === 'standbys') void follow(from.nodeId, question.workload)
     if (question?.kind !== 'fate') return
     const { workload, sequence, round } = question
     fateOf(workload).then(
@@ -118,6 +151,11 @@ export function openRequestServer(parts: {
         if (there !== undefined) reply(client, { kind: 'moved', workload, ...there })
       }
       waiting.delete(workload)
+      for (const [key, follower] of followers) {
+        if (there === undefined || follower.workload !== workload) continue
+        tellStandbys(follower.client, workload, [there.owner])
+        followers.delete(key)
+      }
     },
     [Symbol.dispose]: () => receiver[Symbol.dispose](),
   }

@@ -181,6 +181,9 @@ importers:
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp
+      assemblyscript:
+        specifier: 0.28.20
+        version: 0.28.20
 
   packages/acp:
     dependencies:

@@ -26,5 +26,5 @@ console.log(`typecheck: ${folders.length - failures} of ${folders.length} folder
 process.exitCode = failures === 0 ? 0 : 1
 
 function holdsTypeScript(folder) {
-  return readdirSync(folder, { recursive: true }).some((name) => name.endsWith('.ts') && !name.includes('node_modules'))
+  return readdirSync(folder, { recursive: true }).some((name) => name.endsWith('.ts') && !/node_modules|assembly/.test(name))
 }

@@ -1,13 +1,12 @@
-import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { type IncomingMessage, request } from 'node:http'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { Deferred, writeAddress } from '@dwcp/base'
 // The commands load it when first used, which takes seconds from source.
 import '@dwcp/core'
 import type { Address } from '@dwcp/interface'
-import { type Browser, chromium, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openControlSocket } from '../../src/control/control-socket.ts'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
@@ -15,21 +14,9 @@ import { withFleet } from '../../src/dashboard/dashboard-state.ts'
 import type { FleetView } from '../../src/fleet/operations.ts'
 import { type ForegroundOptions, runForeground } from '../../src/node/foreground.ts'
 import { createOutput, type Output } from '../../src/output.ts'
+import { hasChromium, launchChromium } from '../chromium.ts'
 import { run } from '../command-line.ts'
 
-const executablePath =
-  (process.env['PATH'] ?? '')
-    .split(delimiter)
-    .map((folder) => join(folder, 'chromium'))
-    .find(existsSync) ?? ''
-const OFFLINE = [
-  '--disable-gpu',
-  '--disable-quic',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
-]
 const WAIT = { timeout: 60_000 }
 
 let home: string
@@ -148,11 +135,11 @@ test('a migration is noted once, whether it was given up or its workload was bri
   expect(noted(viewOf(['a']), arrived)).toEqual([])
 })
 
-describe.skipIf(executablePath === '')('in Chromium', { timeout: 120_000 }, () => {
+describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
   let browser: Browser
   let page: Page
   beforeAll(async () => {
-    browser = await chromium.launch({ executablePath, args: OFFLINE })
+    browser = await launchChromium()
     page = await browser.newPage({ colorScheme: 'dark', reducedMotion: 'reduce' })
     page.setDefaultTimeout(WAIT.timeout)
   }, WAIT.timeout)

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { basename, extname } from 'node:path'
+import { basename, extname, resolve } from 'node:path'
 import { messageOf } from '@dwcp/base'
 import type { loadWorkload as load } from '@dwcp/core/samples'
 import { usageError } from './errors.js'
@@ -9,6 +9,12 @@ export type BundledProgram = Parameters<typeof load>[0]
 
 export const BUNDLED: readonly BundledProgram[] = ['hash-chain', 'kv', 'simulation']
 
+/** The name of a program's workload, unless its user gives one. */
+export const defaultName = (source: string): string => basename(source, extname(source))
+
+/** Names a program for a running node, which may have another working directory. */
+export const absoluteSource = (source: string): string => (BUNDLED.some((name) => name === source) ? source : resolve(source))
+
 /** Loads a program by its bundled name or from a file, and gives the default name of its workload. */
 export async function loadProgram(source: string): Promise<{ readonly module: Uint8Array; readonly name: string }> {
   const bundled = BUNDLED.find((name) => name === source)
@@ -17,7 +23,7 @@ export async function loadProgram(source: string): Promise<{ readonly module: Ui
     return { module: await loadWorkload(bundled), name: bundled }
   }
   try {
-    return { module: new Uint8Array(await readFile(source)), name: basename(source, extname(source)) }
+    return { module: new Uint8Array(await readFile(source)), name: defaultName(source) }
   } catch (cause) {
     const reason = messageOf(cause)
     throw usageError(`${source}: give a WebAssembly file that can be read, or one of ${BUNDLED.join(', ')} (${reason})`, cause)

@@ -9,6 +9,8 @@ import { addForecastCommand } from './forecast/forecast-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addNodeCommands } from './node/commands.js'
+import { addDrainCommand } from './node/drain-command.js'
+import { addDurableCommands } from './node/durable-commands.js'
 import { addEndCommand } from './node/end-command.js'
 import { addMigrateCommand } from './node/migrate-command.js'
 import { addPsCommand } from './node/ps-command.js'
@@ -40,6 +42,8 @@ export function createProgram(version: string): Command {
   addFleetCommand(program)
   addRequestCommand(program)
   addEndCommand(program)
+  addDrainCommand(program)
+  addDurableCommands(program)
   addClusterCommand(program)
   addKvCommand(program)
   addStateCommand(program)

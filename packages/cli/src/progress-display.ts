@@ -12,6 +12,8 @@ export interface ProgressDisplay extends Disposable {
    * `doneBytes` that were transferred now and did not exist before; only they count for the speed.
    */
   amount(doneBytes: number, ofBytes: number | undefined, movedBytes?: number): void
+  /** Shows how many of several things are done. */
+  count(finished: number, total: number): void
   note(text: string): void
   end(): void
 }
@@ -71,6 +73,11 @@ export async function createProgressDisplay(
       state = `${formatBytes(doneBytes)} of ${formatBytes(ofBytes)}${perMs > 0 ? `, ${formatByteRate(perMs * 1000)}${left}` : ''}`
       draw(done)
     },
+    count(finished, total) {
+      done = total > 0 ? finished / total : 1
+      state = `${finished} of ${total}`
+      draw(done)
+    },
     note(text) {
       extra = text
       draw(done)
@@ -91,6 +98,7 @@ const noDisplay: ProgressDisplay = {
   begin: noop,
   migration: noop,
   amount: noop,
+  count: noop,
   note: noop,
   end: noop,
   [Symbol.dispose]: noop,

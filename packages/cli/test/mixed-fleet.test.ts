@@ -64,6 +64,17 @@ async function ask(build: Build, address: string, key: string, value?: string): 
 }
 
 describe.skipIf(RELEASED === '')('with nodes of the release', () => {
+  test('their clients use a durable workload, and their nodes refuse to start one', { timeout: 120_000 }, async () => {
+    const [a] = await Promise.all([start('today', 'a', ['node']), start('released', 'b', ['node'])])
+    const startOn = (id: string): Promise<string> => dwcp('today', 'start', 'kv', '--id', 'store', '--durable', '--dir', join(home, id))
+    await expect(startOn('b')).rejects.toThrow('ERR_CLI_CONTROL')
+    await startOn('a')
+    expect(await ask('released', a.address, 'key', 'kept')).toBe('kept')
+    a.child.kill('SIGKILL')
+    await once(a.child, 'exit')
+    expect(await ask('released', (await start('today', 'a', ['node'])).address, 'key')).toBe('kept')
+  })
+
   test.each([
     ['released', 'today'],
     ['today', 'released'],

@@ -9,9 +9,12 @@ import { usageError } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
+import { defaultName } from '../program-source.js'
 import { openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type SecurityFlags } from '../security-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
+import { parseDuration } from '../units.js'
+import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
 import { addPeer } from './node-flags.js'
 
@@ -32,15 +35,16 @@ interface NodeFlags extends SecurityFlags, Pick<NodeOptions, 'join' | 'advertise
   readonly group?: readonly string[]
   readonly cluster?: string
   readonly successorOf?: string
+  readonly drainTimeout?: number
 }
 
-interface RunFlags extends NodeFlags {
+interface RunFlags extends NodeFlags, DurableFlags {
   readonly id?: string
   readonly seed?: number
 }
 
 export function addNodeCommands(program: Command): void {
-  nodeFlags(program.command('run'))
+  addDurableFlags(nodeFlags(program.command('run')))
     .summary('run a WebAssembly program on a node in the foreground')
     .description(
       'Starts a node in the foreground and runs a WebAssembly program on it. The program is a file (docs/guides/programs.md explains how to write one), or one of hash-chain, kv, simulation.',
@@ -50,7 +54,7 @@ export function addNodeCommands(program: Command): void {
     .option('--seed <number>', 'the seed of the program’s random numbers (default: random)', parseSeed)
     .action(async (source: string, flags: RunFlags) => {
       const { id, seed } = flags
-      await start(flags, 0, { source, ...withoutUndefined({ id, seed }) })
+      await start(flags, 0, { source, ...withoutUndefined({ id, seed, durable: readDurable(flags) }) })
     })
   nodeFlags(program.command('node'))
     .summary('run a node in the foreground that waits for workloads')
@@ -62,7 +66,10 @@ export function addNodeCommands(program: Command): void {
 
 function nodeFlags(command: Command): Command {
   return addSecurityFlags(command)
-    .option('--node-id <name>', 'the permanent name of this node (default: host name and process id)')
+    .option(
+      '--node-id <name>',
+      'the permanent name of this node (default: host name and process id; with --durable, host name and workload)',
+    )
     .option('--listen <host:port>', 'the address for peers and clients (port 0: any free port)')
     .option(
       '--dir <directory>',
@@ -92,6 +99,11 @@ function nodeFlags(command: Command): Command {
       'the name of the fleet, unless --identity gives it, and of the group, which starts with an empty log under a new name (default: dwcp)',
     )
     .option('--successor-of <cluster>', 'start the log with this node’s data of that cluster, if the majority of its members is lost')
+    .option(
+      '--drain-timeout <duration>',
+      'how long durable workloads may take to move away when the node is stopped; 0s keeps them here (default: 60s)',
+      (text) => parseDuration(text, '--drain-timeout'),
+    )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
     .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
@@ -99,19 +111,11 @@ function nodeFlags(command: Command): Command {
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
 
-async function start(flags: NodeFlags, preferredPort: number, program?: { source: string; id?: string; seed?: number }): Promise<void> {
+async function start(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
   const { join, advertise, capacity, labels } = flags
   using interruption = listenForInterruption()
   const security = await readSecurity(flags)
-  const id = checkNodeId(
-    flags.nodeId ??
-      (flags.identity === undefined ? undefined : certifiedName(security)) ??
-      `${
-        hostname()
-          .replace(/[^A-Za-z0-9-]/g, '-')
-          .slice(0, 40) || 'node'
-      }-${process.pid}`,
-  )
+  const id = checkNodeId(flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(program))
   const detached = new AbortController()
   if (flags.attached) process.stdin.once('end', () => detached.abort()).resume()
   const output = outputFor(flags.json)
@@ -128,10 +132,17 @@ async function start(flags: NodeFlags, preferredPort: number, program?: { source
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     signal: AbortSignal.any([interruption.signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
-    ...withoutUndefined({ flags: flags.flags }),
+    ...withoutUndefined({ flags: flags.flags, drainTimeoutMs: flags.drainTimeout }),
     ...(flags.group === undefined ? {} : { group: groupOf(flags.group, flags) }),
     ...withoutUndefined({ program }),
   })
+}
+
+/** The node of a durable workload must find its directory again, so its name does not depend on the process. */
+function defaultNodeId(program: ForegroundOptions['program']): string {
+  const plain = (text: string, length: number): string => text.replace(/[^A-Za-z0-9-]/g, '-').slice(0, length)
+  const suffix = program?.durable ? plain(program.id ?? defaultName(program.source), 22) : process.pid
+  return `${plain(hostname(), 40) || 'node'}-${suffix}`
 }
 
 const groupOf = (members: readonly string[], { cluster, successorOf }: NodeFlags): NonNullable<ForegroundOptions['group']> => ({

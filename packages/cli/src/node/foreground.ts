@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Deferred, isAddressInUse, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DwcpNode, NodeOptions } from '@dwcp/core'
+import type { DurableOptions, DwcpNode, NodeOptions, WorkloadStatus } from '@dwcp/core'
 import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { openControlSocket, requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
@@ -12,6 +12,7 @@ import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
 import { stateOperations } from '../state/operations.js'
+import { showDrain } from './drain-command.js'
 import { nodeOperations } from './operations.js'
 import { workloadLog } from './workload-log.js'
 import { workloadText } from './workload-text.js'
@@ -32,17 +33,20 @@ export interface ForegroundOptions {
   readonly invitation?: OpenInvitation
   /** The node's group, given by the first members. The list is empty if the members add this node later. */
   readonly group?: { readonly members: readonly string[]; readonly cluster?: string; readonly recoverFromCluster?: string }
-  readonly program?: { readonly source: string; readonly id?: string; readonly seed?: number }
+  readonly program?: { readonly source: string; readonly id?: string; readonly seed?: number; readonly durable?: DurableOptions }
+  /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
+  readonly drainTimeoutMs?: number
   readonly output: Output
   readonly signal: AbortSignal
 }
 
 /** A request can contain the longest value of the key-value store, 1 MiB, in base64, and some other fields. */
 const MAX_LINE_BYTES = 1_500_000
+const DRAIN_TIMEOUT_MS = 60_000
 
 /** Runs a node until `signal` aborts. It answers other shells, and prints what happens to workloads and links. */
 export async function runForeground(options: ForegroundOptions): Promise<void> {
-  const { output, signal, directory, program } = options
+  const { output, signal, directory, program, drainTimeoutMs = DRAIN_TIMEOUT_MS } = options
   const { palette } = output
   // Errors of the command line are reported before the node begins to listen.
   await requireNoLiveNode(directory)
@@ -78,20 +82,23 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     ...invitationRecord(options.invitation),
   })
   listening.resolve()
+  for (const status of node.workloads()) if (status.durable) printWorkload(status, tell)
   if (options.group) watch = watchGroup(node, signal, (text, record) => tell('group', text, record))
   if (loaded !== undefined && program !== undefined) {
     const running = node.run(loaded.module, {
       id: program.id ?? loaded.name,
-      ...withoutUndefined({ seed: program.seed }),
+      ...withoutUndefined({ seed: program.seed, durable: program.durable }),
     })
     // In a group a workload starts only when a majority of the members is connected.
-    await unlessAborted(signal, running).catch((error: unknown) => {
+    const started = await unlessAborted(signal, running).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })
+    if (started?.isNew === false && started.owner !== node.id) output.line(`${started.id} exists already, on ${started.owner}`)
   }
   if (!signal.aborted) await once(signal, 'abort')
   await following
-  const lost = node.workloads().filter(({ state }) => state === 'running' || state === 'leaving')
+  if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
+  const lost = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
   if (lost.length > 0) output.line(`${palette.yellow('ending')} with this node: ${lost.map(({ id }) => id).join(', ')}`)
   output.record({ event: 'closing', ends: lost.map(({ id }) => id) })
 }
@@ -135,13 +142,17 @@ function createEventPrinter(output: Output): PrintEvent {
   }
 }
 
+function printWorkload(status: WorkloadStatus, tell: PrintEvent): void {
+  tell(`workload ${status.id}`, workloadText(status), { event: 'workload', ...status })
+}
+
 async function printChanges(node: DwcpNode, tell: PrintEvent, signal: AbortSignal): Promise<void> {
   const known = new Set<string>()
   try {
     for await (const change of node.changes({ signal })) {
       if (change.kind === 'workload') {
         const status = node.workloads().find(({ id }) => id === change.workload)
-        if (status !== undefined) tell(`workload ${status.id}`, workloadText(status), { event: 'workload', ...status })
+        if (status !== undefined) printWorkload(status, tell)
       } else if (change.kind === 'link') {
         const [link] = node.links(change.peer)
         // A client with a single request is a link too, but is not worth a line.

@@ -7,6 +7,7 @@ import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 import { addDirectoryFlag } from './node-flags.js'
 import { type NodeStatus, statusOf } from './running-node.js'
+import { copiesText } from './workload-text.js'
 
 interface PsFlags {
   readonly dir: readonly string[]
@@ -38,11 +39,14 @@ function print({ id, pid, address, workloads, links, flags }: NodeStatus, direct
   output.line(`${bold(id)}  ${cyan(writeAddress(address))}  ${dim(`process ${pid}, ${directory}`)}`)
   if (workloads.length === 0) output.line('  no workloads')
   else {
-    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason }) => {
+    const hasCopies = workloads.some(({ durable }) => durable !== undefined)
+    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable }) => {
       const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : '')
-      return [name, state, String(epoch), more]
+      const condition = durable === undefined || durable.condition === 'running' ? state : durable.condition
+      return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
-    for (const line of formatTable(['workload', 'state', right('epoch'), ''], rows)) output.line(`  ${line}`)
+    for (const line of formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows))
+      output.line(`  ${line}`)
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {

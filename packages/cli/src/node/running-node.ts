@@ -2,7 +2,7 @@ import type { FlagsStatus, LinkStatus, MigrationProgress, NodeMigrationReport, W
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import type { ControlArguments } from '../control/serve.js'
-import { cliError } from '../errors.js'
+import { cliError, usageError } from '../errors.js'
 import { type ReachedNode, reachNodes } from '../state-directory.js'
 
 export interface NodeStatus {
@@ -31,7 +31,9 @@ export async function findWorkload(workload: string, directories: readonly strin
   let found: ReachedNode | undefined
   for (const node of nodes) {
     const { id, workloads } = await statusOf(node)
-    const present = workloads.filter(({ state }) => state === 'running' || state === 'leaving' || state === 'settling')
+    const present = workloads.filter(
+      ({ state, durable }) => durable !== undefined || state === 'running' || state === 'leaving' || state === 'settling',
+    )
     known.push(...present.map((each) => `${each.id} on ${id}`))
     if (found === undefined && present.some((each) => each.id === workload)) found = node
   }
@@ -39,6 +41,17 @@ export async function findWorkload(workload: string, directories: readonly strin
   if (found === undefined)
     throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}; there is ${known.join(', ') || 'none at all'}`)
   return found
+}
+
+/** @throws `ERR_CLI_NO_NODE`; `ERR_CLI_USAGE` if several nodes run. */
+export async function findOnlyNode(directories: readonly string[], choice: string): Promise<ReachedNode> {
+  const [node, ...others] = await reachNodes(directories)
+  if (node === undefined)
+    throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node, or say where it is with --dir')
+  if (others.length === 0) return node
+  for (const { caller } of [node, ...others]) caller.close()
+  const known = [node, ...others].map(({ directory }) => directory).join(', ')
+  throw usageError(`several nodes of this user run: say with --dir ${choice}; there are ${known}`)
 }
 
 export async function callMigrate(

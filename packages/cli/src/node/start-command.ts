@@ -1,23 +1,22 @@
-import { resolve } from 'node:path'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from 'commander'
 import { answerWith } from '../control/call.js'
-import { cliError, usageError } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { outputFor } from '../output.js'
-import { BUNDLED } from '../program-source.js'
-import { type ReachedNode, reachNodes } from '../state-directory.js'
+import { absoluteSource } from '../program-source.js'
+import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { addDirectoryFlag } from './node-flags.js'
+import { findOnlyNode, statusOf } from './running-node.js'
 
-interface StartFlags extends Pick<RunOptions, 'on' | 'demand' | 'nodeLabels'> {
+interface StartFlags extends DurableFlags, Pick<RunOptions, 'on' | 'demand' | 'nodeLabels'> {
   readonly dir: readonly string[]
   readonly id?: string
   readonly json?: boolean
 }
 
 export function addStartCommand(program: Command): void {
-  addDirectoryFlag(program.command('start'))
+  addDurableFlags(addDirectoryFlag(program.command('start')))
     .summary('start a WebAssembly program on a running node')
     .description(
       'Starts a WebAssembly program on a running node of this user, or with --on anywhere in its fleet. The program is a file that the node can read, or one of hash-chain, kv, simulation.',
@@ -30,29 +29,22 @@ export function addStartCommand(program: Command): void {
     )
     .option('--node-labels <pairs>', 'the labels that its node must have, such as region=eu', (text) => parsePairs(text, '--node-labels'))
     .option('--json', 'print one JSON object')
-    .action(async (source: string, { dir, id, on, demand, nodeLabels, json = false }: StartFlags) => {
-      const { caller, directory } = await (on === undefined ? findOnlyNode(dir) : reachFleet(dir))
+    .action(async (source: string, { dir, id, on, demand, nodeLabels, json = false, ...flags }: StartFlags) => {
+      const durable = readDurable(flags)
+      const { caller, directory } = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
       try {
-        // The node may have another working directory, so it gets the absolute path.
-        const file = BUNDLED.some((name) => name === source) ? source : resolve(source)
-        const status = answerWith<StartedWorkload>(await caller.call('run', { program: file, id, on, demand, nodeLabels }), 'id')
+        const args = { program: absoluteSource(source), id, on, demand, nodeLabels, ...durable }
+        const status = answerWith<StartedWorkload>(await caller.call(durable ? 'run-durable' : 'run', args), 'id')
         const output = outputFor(json)
-        output.line(`${status.id} runs on ${on === undefined ? `the node in ${directory}` : status.owner}`)
+        if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
+        else output.line(`${status.id} runs on ${on === undefined ? `the node in ${directory}` : status.owner}`)
         if (status.placement) output.line(`  ${status.placement.reason}`)
+        const node = durable && (await statusOf({ caller }))
+        if (node?.id.endsWith(`-${node.pid}`))
+          output.line(`  this node is named after its process: to find its workloads again, restart it with --node-id ${node.id}`)
         output.record({ ...status, directory })
       } finally {
         caller.close()
       }
     })
-}
-
-/** @throws `ERR_CLI_NO_NODE`; `ERR_CLI_USAGE` if several nodes run. */
-async function findOnlyNode(directories: readonly string[]): Promise<ReachedNode> {
-  const [node, ...others] = await reachNodes(directories)
-  if (node === undefined)
-    throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node, or say where it is with --dir')
-  if (others.length === 0) return node
-  for (const { caller } of [node, ...others]) caller.close()
-  const known = [node, ...others].map(({ directory }) => directory).join(', ')
-  throw usageError(`several nodes of this user run: say with --dir on which one to start it; there are ${known}`)
 }

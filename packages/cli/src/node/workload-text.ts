@@ -1,6 +1,14 @@
-import type { WorkloadStatus } from '@dwcp/core'
+import type { DurableStatus, WorkloadStatus } from '@dwcp/core'
 
-export function workloadText({ id, state, epoch, owner, reason, phase }: WorkloadStatus): string {
+export function copiesText({ keepers, wanted }: DurableStatus): string {
+  return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
+}
+
+export function workloadText({ id, state, epoch, owner, reason, phase, durable }: WorkloadStatus): string {
+  if (durable?.condition === 'recovering') return `${id} is being recovered from this disk`
+  if (durable?.condition === 'failed') return `${id} has failed: ${reason ?? 'no reason was given'}; its state is kept: dwcp revive ${id}`
+  if (durable?.condition === 'held up') return `${id} is held up: its answers wait until they are on disk`
+  if (durable && state === 'running') return `${id} runs here (epoch ${epoch}), copies ${copiesText(durable)}`
   if (state === 'running') return `${id} runs here (epoch ${epoch})`
   if (state === 'leaving') return `${id} is leaving: ${phase ?? 'preparing'}`
   if (state === 'settling') return `${id}: not known yet whether it has moved; nothing runs until its target answers`

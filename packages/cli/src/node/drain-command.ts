@@ -1,0 +1,80 @@
+import type { DrainProgress, DrainReport } from '@dwcp/core'
+import type { Command } from 'commander'
+import { answerWith, hasFields } from '../control/call.js'
+import { cliError } from '../errors.js'
+import { listenForInterruption } from '../interruption.js'
+import { type Output, outputFor } from '../output.js'
+import { createProgressDisplay } from '../progress-display.js'
+import { formatBytes, formatDuration, parseDuration } from '../units.js'
+import { addDirectoryFlag } from './node-flags.js'
+import { findOnlyNode } from './running-node.js'
+
+interface DrainFlags {
+  readonly dir: readonly string[]
+  readonly timeout?: number
+  readonly json?: boolean
+}
+
+export function addDrainCommand(program: Command): void {
+  addDirectoryFlag(program.command('drain'))
+    .summary('move all workloads away from a node')
+    .description(
+      'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted. The command fails if something has to stay. Ctrl-C cancels the drain.',
+    )
+    .option('--timeout <duration>', 'how long to try', (text) => parseDuration(text, '--timeout'))
+    .option('--json', 'print one JSON object on each line')
+    .action(async ({ dir, timeout, json }: DrainFlags) => {
+      using interruption = listenForInterruption()
+      const output = outputFor(json)
+      const { caller } = await findOnlyNode(dir, 'which one to drain')
+      const { stayed, copies } = await showDrain(output, async (onProgress) => {
+        const onEvent = (event: object): void => {
+          if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
+        }
+        const answer = await caller.call('drain', { timeoutMs: timeout }, { signal: interruption.signal, onEvent })
+        return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
+      }).finally(() => caller.close())
+      const left = [...stayed.map(({ workload }) => workload), ...copies]
+      if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
+      output.line('the node is drained and can be stopped')
+      output.record({ event: 'drained' })
+    })
+}
+
+/** Shows how far a drain is, and what becomes of each workload. It prints nothing if there is nothing to move. */
+export async function showDrain(
+  output: Output,
+  drain: (onProgress: (progress: DrainProgress) => void) => Promise<DrainReport>,
+): Promise<DrainReport> {
+  const { green, yellow } = output.palette
+  using display = await createProgressDisplay(output)
+  let printed = 0
+  const printMoved = ({ moved }: DrainReport, total: number): void => {
+    display.end()
+    for (const move of moved.slice(printed)) {
+      output.line(
+        `${green('✓')} ${++printed}/${total} ${move.workload} runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`,
+      )
+      output.record({ event: 'moved', ...move })
+    }
+  }
+  display.begin('draining')
+  const report = await drain((progress) => {
+    const { moved, moving, stayed, copies, total } = progress
+    if (moved.length > printed) {
+      printMoved(progress, total)
+      display.begin('draining')
+    }
+    display.count(moved.length + stayed.length, total)
+    const moves = moving.map(({ workload, to, ackedBytes }) => `${workload} → ${to}, ${formatBytes(ackedBytes)}`)
+    display.note(moves.join('; ') || copies.map((workload) => `the copy of ${workload}`).join(', '))
+    if (total + copies.length > 0) output.record({ event: 'progress', ...progress })
+  })
+  printMoved(report, report.moved.length + report.stayed.length)
+  for (const stay of report.stayed) {
+    output.line(`${stay.workload} ${yellow('stays')} ${stay.isDurable ? 'on this disk' : 'here'}: ${stay.reason}`)
+    output.record({ event: 'stayed', ...stay })
+  }
+  for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
+  return report
+}

@@ -1,0 +1,45 @@
+import type { WorkloadStatus } from '@dwcp/core'
+import type { Command } from 'commander'
+import { answerWith } from '../control/call.js'
+import { outputFor } from '../output.js'
+import { absoluteSource } from '../program-source.js'
+import { addDirectoryFlag } from './node-flags.js'
+import { findWorkload } from './running-node.js'
+
+interface Flags {
+  readonly dir: readonly string[]
+  readonly json?: boolean
+}
+
+export function addDurableCommands(program: Command): void {
+  addDirectoryFlag(program.command('revive'))
+    .summary('let a durable workload go on after its program has failed')
+    .description('Lets a durable workload go on from its state before the failure. The requests that it was working on are refused.')
+    .argument('<workload>')
+    .option('--json', 'print one JSON object')
+    .action((workload: string, flags: Flags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
+  addDirectoryFlag(program.command('upgrade'))
+    .summary('replace the program of a durable workload')
+    .description(
+      'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/programs.md explains how). If that fails, the old one goes on.',
+    )
+    .argument('<workload>')
+    .argument('<file.wasm>', 'the new program')
+    .option('--json', 'print one JSON object')
+    .action((workload: string, source: string, flags: Flags) =>
+      callOwner('upgrade', { workload, program: absoluteSource(source) }, flags, `${workload} runs ${source} now`),
+    )
+}
+
+async function callOwner(
+  operation: string,
+  args: { readonly workload: string; readonly program?: string },
+  { dir, json }: Flags,
+  success: string,
+): Promise<void> {
+  const { caller, directory } = await findWorkload(args.workload, dir)
+  const status = answerWith<WorkloadStatus>(await caller.call(operation, args).finally(() => caller.close()), 'id', 'state')
+  const output = outputFor(json)
+  output.line(success)
+  output.record({ ...status, directory })
+}

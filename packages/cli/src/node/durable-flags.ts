@@ -1,0 +1,29 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { DurableOptions } from '@dwcp/core'
+import type { Command } from 'commander'
+import { usageError } from '../errors.js'
+
+export interface DurableFlags {
+  readonly durable?: boolean
+  readonly replicas?: number
+  readonly waitForCopies?: boolean
+}
+
+export function addDurableFlags(command: Command): Command {
+  return command
+    .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it goes on')
+    .option('--replicas <count>', 'how many other members keep a copy (default: 1 in a group of three or more, else 0)', parseReplicas)
+    .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')
+}
+
+/** Returns undefined without `--durable`. @throws `ERR_CLI_USAGE` */
+export function readDurable({ durable, replicas, waitForCopies }: DurableFlags): DurableOptions | undefined {
+  if (durable) return { ...withoutUndefined({ replicas }), ...(waitForCopies ? { whenFewer: 'wait' } : {}) }
+  if (replicas !== undefined || waitForCopies) throw usageError('--replicas and --wait-for-copies need --durable')
+  return undefined
+}
+
+function parseReplicas(text: string): number {
+  if (!/^\d{1,3}$/.test(text)) throw usageError(`--replicas ${text}: write a small whole number, such as 2`)
+  return Number(text)
+}

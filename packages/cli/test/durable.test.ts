@@ -1,0 +1,104 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connectClient, kv, simulation, workloadPath } from '@dwcp/core'
+import { reservePort } from '@dwcp/sim'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { run } from './command-line.ts'
+
+const MAIN = join(import.meta.dirname, '..', 'dist', 'main.js')
+const WAIT = { timeout: 60_000 }
+const LONG = { timeout: 180_000 }
+
+let home: string
+beforeEach(async () => {
+  home = await mkdtemp(join(tmpdir(), 'dwcp-durable-'))
+  onTestFinished(() => rm(home, { recursive: true }))
+})
+
+async function start(...words: readonly string[]) {
+  const env = { ...process.env, XDG_STATE_HOME: home }
+  const child = spawn(process.execPath, [MAIN, ...words], { env, stdio: ['ignore', 'pipe', 'inherit'] })
+  const closed = once(child, 'close')
+  const stop = (signal: NodeJS.Signals): Promise<unknown[]> => {
+    child.kill(signal)
+    return closed
+  }
+  onTestFinished(async () => void (await stop('SIGKILL')))
+  let printed = ''
+  child.stdout.on('data', (text) => (printed += text))
+  const prints = (text: string | RegExp): Promise<void> => expect.poll(() => printed, WAIT).toMatch(text)
+  await prints('state in')
+  const [, address = '', directory = ''] = /listens on (\S+), state in (.+)/.exec(printed) ?? []
+  return { child, address, prints, stop, dwcp: (...command: readonly string[]) => run(...command, '--dir', directory) }
+}
+
+/** Returns a function that raises a number in the workload `kv`, and names the node that has answered. */
+async function counterAt(address: string): Promise<() => Promise<string>> {
+  const client = await connectClient({ nodes: [address], plaintext: true })
+  onTestFinished(() => client.close())
+  let count = 0
+  return async () => {
+    const request = kv.cas('count', count === 0 ? undefined : Uint8Array.of(count), Uint8Array.of(++count))
+    const { payload, node } = await client.request('kv', request, { timeoutMs: WAIT.timeout })
+    expect(kv.decode(payload).status).toBe('done')
+    return node
+  }
+}
+
+test.each([
+  ['--replicas', '1'],
+  ['--durable', '--replicas', 'two'],
+  ['--drain-timeout', '5'],
+])('run refuses %s %s', async (...flags) => {
+  expect((await run('run', 'kv', ...flags)).status).toBe(2)
+})
+
+test('the same command goes on after kill -9; its workloads are upgraded, revived and drained', LONG, async () => {
+  const command = ['run', 'kv', '--durable', '--listen', `127.0.0.1:${await reservePort()}`]
+  const first = await start(...command)
+  await first.prints('kv runs here')
+  const raise = await counterAt(first.address)
+  await raise()
+  await first.stop('SIGKILL')
+  const [a] = await Promise.all([start(...command), raise()])
+  expect((await a.dwcp('ps')).stdout).toMatch(/kv +running +\d+ +1\/1 on /)
+  expect((await a.dwcp('start', 'kv', '--durable')).stdout).toContain('kv exists already')
+
+  const newer = join(home, 'newer.wasm')
+  const customSection = Uint8Array.of(0, 2, 1, 120)
+  await writeFile(newer, Buffer.concat([await readFile(workloadPath('kv')), customSection]))
+  expect(await a.dwcp('upgrade', 'kv', newer)).toMatchObject({ status: 0, stderr: '' })
+  expect((await a.dwcp('start', 'kv', '--durable')).stderr).toContain('ERR_CORE_OTHER_PROGRAM')
+
+  await a.dwcp('start', 'simulation', '--durable')
+  const ask = (request: Uint8Array) => run('request', 'simulation', '--nodes', a.address, '--hex', Buffer.from(request).toString('hex'))
+  const tooLarge = simulation.configure({ pages: 2 ** 32 - 1, changingPages: 1, pagesPerSecond: 1, seed: 1 })
+  expect((await ask(tooLarge)).stderr).toContain('ERR_WORKLOAD_TRAPPED')
+  await a.prints('dwcp revive simulation')
+  expect((await a.dwcp('revive', 'simulation')).stdout).toBe('simulation runs again\n')
+  expect((await ask(simulation.status())).status).toBe(0)
+  await a.dwcp('end', 'simulation')
+
+  expect(await a.dwcp('drain')).toMatchObject({ status: 1, stdout: expect.stringContaining('kv stays on this disk') })
+  await start('node', '--node-id', 'b', '--listen', '127.0.0.1:0', '--join', a.address)
+  await expect.poll(async () => (await a.dwcp('fleet')).stdout, WAIT).toMatch(/^\s*b .*alive/m)
+  expect(await a.stop('SIGTERM')).toEqual([0, null])
+  await a.prints('1/1 kv runs on b')
+  expect(await raise()).toBe('b')
+})
+
+test('a client with one address finds the keeper that takes over from a frozen owner', LONG, async () => {
+  const member = (id: string, ...more: readonly string[]) =>
+    start('node', '--node-id', id, '--listen', '127.0.0.1:0', '--group', 'a,b,c', ...more)
+  const a = await member('a')
+  await Promise.all(['b', 'c'].map((id) => member(id, '--join', a.address)))
+  expect(await a.dwcp('start', 'kv', '--durable', '--replicas', '2')).toMatchObject({ status: 0, stderr: '' })
+  await a.prints('copies 3/3')
+  const raise = await counterAt(a.address)
+  await raise()
+  a.child.kill('SIGSTOP')
+  expect(await raise()).not.toBe('a')
+})

@@ -69,6 +69,17 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       metric: 'bytes',
     })),
   ],
+  durable: [
+    { what: 'Nodes were killed, and no answer was lost, repeated or given by two', suite: 'durable', case: 'kills', metric: 'kills' },
+    { what: 'An answer to one client, from one disk', suite: 'durable', case: 'one client', metric: 'latency' },
+    { what: 'The same with a replica', suite: 'durable', case: 'one client with a replica', metric: 'latency' },
+    { what: 'Answers to 64 clients', suite: 'durable', case: '64 clients', metric: 'answers' },
+    { what: 'Links that `hash-chain` computes', suite: 'durable', case: 'compute', metric: 'links' },
+    { what: 'A node with 256 MiB restarts: first answer after', suite: 'durable', case: 'restart', metric: 'first answer' },
+    { what: 'The owner is killed: a client waits for', suite: 'durable', case: 'take-over after kill -9', metric: 'longest silence' },
+    { what: 'The owner is cut off: a client waits for', suite: 'durable', case: 'take-over after a cut link', metric: 'longest silence' },
+    { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
+  ],
   membership: [
     { what: 'One of 32 members dies: the first other one knows after', ...DEATH, metric: 'the first knows' },
     { what: 'Traffic of a member at rest', ...DEATH, metric: 'traffic of a member' },

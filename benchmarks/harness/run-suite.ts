@@ -133,7 +133,7 @@ async function interleave(subject: Case, contenders: readonly Contender[], optio
       options.onProgress(
         `${subject.name}: ${contender.name}, ${round < 0 ? 'warm-up' : `run ${round + 1} of ${contender.slow === true ? 1 : runs}`}`,
       )
-      const timeoutMs = options.runTimeoutMs ?? (contender.slow === true ? SLOW_RUN_TIMEOUT_MS : RUN_TIMEOUT_MS)
+      const timeoutMs = options.runTimeoutMs ?? contender.timeoutMs ?? (contender.slow === true ? SLOW_RUN_TIMEOUT_MS : RUN_TIMEOUT_MS)
       const measurement = await attempt(subject, contender, timeoutMs)
       if (round >= 0) measurements.push(measurement)
     }

@@ -32,6 +32,8 @@ export interface Contender {
   readonly ours: boolean
   /** Set if a run takes minutes. The contender then runs once, without a warm-up, and may take half an hour. */
   readonly slow?: true
+  /** How long a run may take, if that depends on a size that the user chooses. */
+  readonly timeoutMs?: number
   /** Does the work once and checks the result. */
   run(): Promise<Measurement>
 }

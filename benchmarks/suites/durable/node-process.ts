@@ -1,0 +1,42 @@
+// One node of the suite. It loads its code at once, and opens its directory when it is told to.
+import { appendFileSync } from 'node:fs'
+import { type DwcpNode, loadWorkload, type NodeOptions, type RunOptions, startNode } from '@dwcp/core'
+import { silentLogger } from '@dwcp/interface'
+import { answerParent } from '../../harness/process.js'
+
+export type Program = Parameters<typeof loadWorkload>[0]
+
+export interface Checkpoint {
+  readonly pages: number
+  readonly pausedMs: number
+}
+
+let node: DwcpNode
+const checkpoints: Checkpoint[] = []
+
+/** Notes under which epochs this node runs workloads. The file outlives the process. */
+async function noteEpochs(file: string): Promise<void> {
+  const note = (): void => {
+    for (const { id, state, epoch } of node.workloads()) if (state === 'running') appendFileSync(file, `${id}@${epoch} ${node.id}\n`)
+  }
+  note()
+  for await (const { kind } of node.changes()) if (kind === 'workload') note()
+}
+
+answerParent({
+  load: async () => undefined,
+  async start({ epochFile, ...options }: NodeOptions & { readonly epochFile: string }) {
+    const debug = (fields: object): void => {
+      if ('pages' in fields && 'pausedMs' in fields) checkpoints.push({ pages: Number(fields.pages), pausedMs: Number(fields.pausedMs) })
+    }
+    const error = (fields: object, message: string): void => console.error(options.id, message, fields)
+    node = await startNode({ ...options, logger: { ...silentLogger, debug, error } })
+    void noteEpochs(epochFile)
+  },
+  run: async ({ program, ...options }: RunOptions & { readonly program: Program }) => node.run(await loadWorkload(program), options),
+  end: (id: string) => node.end(id),
+  migrate: async ({ id, to }: { readonly id: string; readonly to: string }) =>
+    (await node.migrate(id, to, { exceedDowntime: true })).pausedMs,
+  workloads: async () => node.workloads(),
+  checkpoints: async () => checkpoints.splice(0),
+})

@@ -242,8 +242,11 @@ export class NodeFleet implements AsyncDisposable {
 
   /** Returns a process that has loaded its code already, which takes about 0.3 s, and starts the next one. */
   async #takeSpare(): Promise<NodeProcess> {
-    const spare = await (this.#spare ?? this.#fork())
-    this.#spare = this.#fork()
+    const taken = this.#spare ?? this.#fork()
+    // Nodes that start at the same time must not get the same process.
+    this.#spare = undefined
+    const spare = await taken
+    this.#spare ??= this.#fork()
     return spare
   }
 

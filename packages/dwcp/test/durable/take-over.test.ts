@@ -1,0 +1,152 @@
+// Three members in processes of their own. Each client raises its number by compare-and-swap, so a lost or repeated answer shows at once.
+import { kv } from '@dwcp/migration'
+import { shareOf } from '@dwcp/sim'
+import { expect, onTestFinished, test } from 'vitest'
+import { connectClient } from '../../src/index.ts'
+import { NodeFleet, unlessEnded } from '../node-fleet.ts'
+
+const MEMBERS = ['a', 'b', 'c']
+const workload = 'store'
+
+interface Stage {
+  readonly fleet: NodeFleet
+  /** Waits until each client has got further answers. */
+  readonly answers: () => Promise<unknown>
+  /** Waits until the workload has all its copies, and returns the owner, the keeper and the third member. */
+  readonly roles: () => Promise<readonly [string, string, string]>
+  /** Cuts "a" off, or connects it again. */
+  readonly toggle: () => void
+}
+
+async function openStage(): Promise<Stage> {
+  const fleet = await NodeFleet.open({ peers: MEMBERS, isGroup: true })
+  onTestFinished(() => fleet[Symbol.asyncDispose]())
+  const wires = await fleet.wire(['b', 'c'].map((other) => ['a', other] as const))
+  await Promise.all(MEMBERS.map((id) => fleet.start(id)))
+  // On a busy machine, an owner that may go on alone could drop its keeper just before it is killed.
+  const durable = { whenFewer: 'wait', replicas: 1, takeOverMs: 1000, logBytes: 64 * 1024 }
+  // These members wait only a second for their group, which a busy machine may miss.
+  const run = () => fleet.node('a').call('run', { workload, program: 'kv', seed: 1, durable }).catch(String)
+  await fleet.until('the workload', run, (result) => typeof result !== 'string')
+
+  const counts = [0, 0, 0]
+  const failures: unknown[] = []
+  const ending = new AbortController()
+  const raise = async (index: number): Promise<void> => {
+    await using client = await connectClient({ nodes: MEMBERS.map((id) => fleet.address(id)), plaintext: true })
+    const bytesOf = (count: number) => Buffer.from(String(count).padEnd(1000))
+    for (let count = 0; !ending.signal.aborted; counts[index] = ++count) {
+      const request = kv.cas(`key ${index}`, count === 0 ? undefined : bytesOf(count), bytesOf(count + 1))
+      const { payload } = await client.request(workload, request, { signal: ending.signal, timeoutMs: 120_000 })
+      expect(kv.decode(payload).status).toBe('done')
+    }
+  }
+  const clients = counts.map((_, index) => raise(index).catch((error: unknown) => failures.push(error)))
+  onTestFinished(async () => {
+    ending.abort()
+    await Promise.all(clients)
+  })
+  const statuses = () => Promise.all(MEMBERS.map((id) => unlessEnded(fleet.status(id, workload))))
+  const keepersIn = (all: Awaited<ReturnType<typeof statuses>>) =>
+    all.flatMap((status) => (status?.state === 'running' ? [status.durable?.keepers ?? []] : []))
+  return {
+    fleet,
+    toggle: () => wires.toggle(),
+    async answers() {
+      const before = [...counts]
+      await fleet.until(
+        'answers',
+        async () => counts,
+        () => failures.length > 0 || before.every((count, index) => (counts[index] ?? 0) > count + 20),
+      )
+      expect(failures).toEqual([])
+    },
+    async roles() {
+      const all = await fleet.until(
+        'two copies',
+        statuses,
+        (seen) =>
+          keepersIn(seen)
+            .map(({ length }) => length)
+            .join() === '2',
+      )
+      return [...new Set([...keepersIn(all).flat(), ...MEMBERS])] as [string, string, string]
+    },
+  }
+}
+
+async function kill({ fleet }: Stage, id: string): Promise<void> {
+  fleet.node(id).kill()
+  await fleet.node(id).exited
+}
+
+/** Kills the member with this role, and starts it again when the others have answered without it. */
+async function doWithout(stage: Stage, role: 0 | 1): Promise<void> {
+  const id = (await stage.roles())[role]
+  await kill(stage, id)
+  await stage.answers()
+  await stage.fleet.start(id)
+}
+
+const FAULTS: Record<string, (stage: Stage) => Promise<unknown>> = {
+  'the keeper is killed': (stage) => doWithout(stage, 1),
+  async 'the owner is stopped, and wakes up to requests'({ answers, fleet, roles }) {
+    const owner = fleet.node((await roles())[0])
+    owner.kill('SIGSTOP')
+    await answers()
+    owner.kill('SIGCONT')
+  },
+  async 'the owner is cut off from all but the clients'({ answers, toggle }) {
+    toggle()
+    await answers()
+    toggle()
+  },
+  async 'all members are killed'(stage) {
+    await Promise.all(MEMBERS.map((id) => kill(stage, id)))
+    await Promise.all(MEMBERS.map((id) => stage.fleet.start(id)))
+  },
+  async 'the program is upgraded'({ fleet, roles }) {
+    const upgrade = async () =>
+      fleet
+        .node((await roles())[0])
+        .call('upgrade', { workload, program: 'kv' })
+        .then(() => 'done', String)
+    await fleet.until('an upgrade', upgrade, (result) => result === 'done')
+  },
+  async 'the workload moves to its keeper, and on to the third member'({ fleet, roles }) {
+    for (const role of [1, 2] as const) {
+      const move = () => roles().then((ids) => fleet.node(ids[0]).call('migrate', { workload, to: ids[role] }))
+      await fleet.until('a migration', move, ({ code }) => code === undefined)
+    }
+  },
+}
+
+for (const phase of ['stopped', 'transferring', 'starting'] as const) {
+  for (const side of ['source', 'target']) {
+    FAULTS[`the ${side} of a migration is killed in the phase "${phase}"`] = async (stage) => {
+      const { answers, fleet, roles } = stage
+      const [owner, keeper, third] = await roles()
+      const to = phase === 'transferring' ? third : keeper
+      const victim = side === 'source' ? owner : to
+      const blow = { pid: fleet.node(victim).pid, signal: 'SIGKILL', name: phase, phase, delayMs: 0 } as const
+      await unlessEnded(fleet.node(owner).call('migrate', { workload, to, blow }))
+      await kill(stage, victim)
+      await answers()
+      await fleet.start(victim)
+    }
+  }
+}
+
+test.each(shareOf('take-overs', Object.entries(FAULTS), 1))(
+  'no answer is lost when %s, and then the owner is killed',
+  { timeout: 180_000 },
+  async (_, fault) => {
+    const stage = await openStage()
+    await stage.answers()
+    await stage.roles()
+    await fault(stage)
+    await stage.answers()
+    await kill(stage, (await stage.roles())[0])
+    await stage.answers()
+  },
+)

@@ -1,6 +1,5 @@
 // Three members in processes of their own. Each client raises its number by compare-and-swap, so a lost or repeated answer shows at once.
 import { kv } from '@dwcp/migration'
-import { shareOf } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient } from '../../src/index.ts'
 import { NodeFleet, unlessEnded } from '../node-fleet.ts'
@@ -137,7 +136,8 @@ for (const phase of ['stopped', 'transferring', 'starting'] as const) {
   }
 }
 
-test.each(shareOf('take-overs', Object.entries(FAULTS), 1))(
+// Each case takes several seconds of processor time, so only the long form has them.
+test.runIf(process.env['DWCP_WHOLE'] === '1').each(Object.entries(FAULTS))(
   'no answer is lost when %s, and then the owner is killed',
   { timeout: 180_000 },
   async (_, fault) => {

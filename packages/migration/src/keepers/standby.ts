@@ -1,4 +1,4 @@
-import { sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, sleep, unlessAborted } from '@dwcp/base'
 import { type Grant, type NodeId } from '@dwcp/interface'
 import type { StoredWorkload } from '../durable/durable-types.js'
 import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
@@ -209,7 +209,8 @@ export class Standby {
       await resume(grant)
       this.#retryMs = FIRST_RETRY_MS
     } catch (error) {
-      if (!this.#node.closing.aborted) this.failed(grant.epoch, error)
+      // A node closes its workloads before its keepers.
+      if (!this.#node.closing.aborted && codeOf(error) !== 'ERR_CORE_CLOSED') this.failed(grant.epoch, error)
     } finally {
       this.formerOwner = undefined
     }

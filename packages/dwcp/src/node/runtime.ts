@@ -140,7 +140,7 @@ export async function openRuntime(
       migratingTo: (workload) => migrator.destination(workload),
       address: (node) => peers.lookup(node)[0],
       standbys: (workload) => {
-        if (!isDurable(workload)) return undefined
+        if (durable.current?.owned(workload) === undefined) return undefined
         const connected = peers.nodes().filter((peer) => network.isConnected(peer))
         return [...(ownership.known(workload)?.keepers ?? []), ...(group ? membersOf(group.group) : []), ...connected]
       },

@@ -156,11 +156,11 @@ test.each(shareOf('failed syncs', ['.wal', '.image', '.snapshot'], 1))(
     await workload.checkpoint()
     watchers.set(directory, ({ kind, path }) => {
       if (kind !== 'sync' || !path.includes(ending)) return
-      watchers.delete(directory)
       throw Object.assign(new Error('input/output error'), { code: 'EIO' })
     })
     const error = { code: 'ERR_WORKLOAD_DISK_FAILED' }
     await expect(counter.raise(workload).then(() => workload.checkpoint())).rejects.toMatchObject(error)
+    watchers.delete(directory)
     expect(await workload.finished).toMatchObject({ kind: 'failed', error })
     await expect(store.recover('w', 1)).rejects.toMatchObject(error)
     await store.close()

@@ -26,6 +26,7 @@ export {
 export { type Journal, openJournal } from './ownership/journal.js'
 export { createJournalOwnership, type JournalOwnershipOptions } from './ownership/journal-ownership.js'
 export type { OwnershipRecord } from './ownership/ownership-record.js'
+export { DURABLE_LINEAGE } from './ownership/workload-grant.js'
 export { type BundledWorkload, loadWorkload, workloadPath } from './wasm/driver/bundled-programs.js'
 export { type ReplayOptions, type ReplayReport, replay } from './wasm/driver/replay.js'
 export { createWasmDriver, type WasmDriver, type WasmRunOptions } from './wasm/driver/wasm-driver.js'

@@ -14,7 +14,7 @@ export interface CrashRecovery extends Disposable {
 /** How long a new workload waits for what peers know of the former one with its name. */
 const NAME_TIMEOUT_MS = 2_000
 
-const LOST = 'lost: the process that ran it ended'
+export const LOST = 'lost: the process that ran it ended'
 
 /**
  * Records the end of the workloads that an earlier process of this node ran: they were in its memory, and are lost. This resolves when

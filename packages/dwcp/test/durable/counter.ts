@@ -36,7 +36,7 @@ export class Counter {
     const raising = async (): Promise<void> => {
       while (!over.signal.aborted) {
         await this.raise()
-        await wait(3)
+        await wait(10)
       }
       await this.raise()
     }

@@ -86,6 +86,31 @@ test('a workload whose files are damaged or missing does not begin anew, and goe
   expect(statusOn(a)?.state).toBe('ended')
 })
 
+test('a trap is reported as a change, and revive lets the workload go on', async () => {
+  // Its step is: if (receive(0, 8) >= 0) unreachable; return 1
+  const sections = [
+    '010c0260027f7f017f60017f017f',
+    '021001046477637007726563656976650000',
+    '03020101',
+    '0503010001',
+    '07080104737465700001',
+  ]
+  const module = Buffer.from(`0061736d01000000${sections.join('')}0a1301110041004108100041004e0440000b41010b`, 'hex')
+  const a = await new TestNodes().start('a')
+  await a.run(new Uint8Array(module), STORE)
+  const failed = async () => {
+    for await (const _change of a.changes()) if (statusOn(a)?.durable?.condition === 'failed') break
+  }
+  await Promise.all([
+    failed(),
+    expect(a.workload('store')?.request({ client: 'c', sequence: 1, payload: new Uint8Array(1) })).rejects.toMatchObject({
+      code: 'ERR_WORKLOAD_TRAPPED',
+    }),
+  ])
+  expect(statusOn(a)).toMatchObject({ state: 'waiting', reason: expect.stringContaining('unreachable') })
+  expect(await a.revive('store')).toMatchObject({ state: 'running', durable: { condition: 'running' } })
+})
+
 test('a drain moves what it is told to, and a start script finds the workload on its new node', async () => {
   const nodes = new TestNodes()
   const a = await nodes.start('a')
@@ -145,7 +170,7 @@ test('members run one workload between them, which outlasts a drain and the clos
   await eventually(() => expect([first, third].flatMap(({ id }) => images(nodes, id))).toEqual([]))
 })
 
-test.runIf(RELEASED)('a node of the release gets no durable workload until it is upgraded', async () => {
+test.runIf(RELEASED)('a node of the release gets no durable workload, and a roll-back to it loses none', async () => {
   const nodes = new TestNodes()
   const released: { startNode: typeof startNode } = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
   const old = await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })
@@ -163,4 +188,8 @@ test.runIf(RELEASED)('a node of the release gets no durable workload until it is
     { id: 'former', state: 'ended' },
     { id: 'store', durable: { condition: 'running' } },
   ])
+  await b.close()
+  await (await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })).close()
+  await nodes.start('b', { join: [a.address] })
+  await counter.raise()
 })

@@ -5,7 +5,7 @@ import { NodeFleet, unlessEnded, type WriteFault } from '../node-fleet.ts'
 import { Counter } from './counter.ts'
 
 interface Plan {
-  /** In a group, the victim stays dead unless it has the only copy. */
+  /** The victim is started again only if there are no replicas. */
   readonly to: 'a node without a group' | 'a keeper' | 'another member' | 'a member, without replicas'
   readonly victim: 'source' | 'target'
   /** A phase of the migration, or a write to the victim's journal. */

@@ -7,6 +7,7 @@ import { type DrainProgress, type DwcpNode, formatAddress, type startNode } from
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
+import { hasTurn } from './turns.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
@@ -147,7 +148,7 @@ test('a drain moves what it is told to, and a start script finds the workload on
   expect((await a.drain()).moved).toMatchObject([{ workload: 'plain', to: 'b' }])
 })
 
-test('members run one workload between them, which outlasts a drain and the close of its owner', async () => {
+test.runIf(hasTurn('group'))('members run one workload between them, which outlasts a drain and the close of its owner', async () => {
   const nodes = new TestNodes()
   const members = ['a', 'b', 'c']
   const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))

@@ -12,6 +12,14 @@ export const LONE: readonly string[] = ['a']
 export const GROUP: readonly string[] = ['a', 'b', 'c']
 const PATIENCE_MS = 60_000
 
+/** Flags of V8 void Node's code cache, and extra certificates are parsed at each start. These nodes need neither. */
+const plainly = (command: readonly string[]): string[] => [
+  'env',
+  '-u',
+  'NODE_EXTRA_CA_CERTS',
+  ...command.filter((word) => word !== '--expose-gc'),
+]
+
 export type Memory = Parameters<typeof simulation.configure>[0]
 
 /** Nodes in processes of their own, which keep their ports and directories when they are restarted. Three of them form a group. */
@@ -44,7 +52,7 @@ export class Nodes implements AsyncDisposable {
 
   /** Starts the process of a node, unless it runs. */
   async load(name: string): Promise<void> {
-    if (!this.#processes.has(name)) this.#processes.set(name, startPeer(new URL('./node-process.js', import.meta.url)))
+    if (!this.#processes.has(name)) this.#processes.set(name, startPeer(new URL('./node-process.js', import.meta.url), plainly))
     await this.ask(name, 'load')
   }
 

@@ -63,6 +63,7 @@ const manyClients = (name: string, names: readonly string[]): Case => ({
   name,
   metrics: [higher('answers', '1/s'), lower('syncs', 'per answer and disk')],
   runs: 5,
+  warmups: 2,
   async open(context) {
     const nodes = await openStores(names)
     const disks = (await nodes.keepers('durable')).length

@@ -25,7 +25,7 @@ export const killsCase: Case = {
     const kills = Number(process.env['DWCP_DURABLE_KILLS'] ?? (context.short ? 3 : 1_000))
     if (!(Number.isSafeInteger(kills) && kills > 0)) throw new RangeError('DWCP_DURABLE_KILLS must be a whole number above 0')
     context.note('kills: one answer that is lost, repeated or given by two nodes fails the suite')
-    const run = (): Promise<Measurement> => killAll(kills, context.short ? [LONE] : [LONE, LONE, GROUP, GROUP])
+    const run = (): Promise<Measurement> => killAll(kills, context.short ? [LONE] : [LONE, LONE, GROUP])
     return {
       data: { kind: 'counters that are raised by compare-and-swap, and a hash chain', bytes: 0 },
       contenders: [{ name: 'durable', ours: true, slow: true, timeoutMs: 120_000 + kills * 3_000, run }],

@@ -13,6 +13,7 @@ export class Handover {
   readonly #workload: Workload
   readonly #to: NodeId
   readonly #notify: (phase: MigrationPhase) => void
+  #released: Promise<void> | undefined
 
   constructor(context: MigrationContext, workload: Workload, to: NodeId, notify: (phase: MigrationPhase) => void) {
     this.#context = context
@@ -61,7 +62,9 @@ export class Handover {
    */
   async leaveDurable(moved: Grant): Promise<void> {
     this.#notify('starting')
-    const [result] = await Promise.all([this.#askOutcome(moved), this.release(moved)])
+    // A failure is reported by the next call of `release`, which the pause need not wait for.
+    this.release(moved).catch(() => undefined)
+    const result = await this.#askOutcome(moved)
     this.#confirm(moved)
     if (result?.outcome === 'running') return
     const { workload } = moved
@@ -73,7 +76,8 @@ export class Handover {
   /** Frees the copy here, since nobody may run it any more. */
   async release(moved: Grant): Promise<void> {
     try {
-      await this.#workload.release({ ...moved, active: true })
+      this.#released ??= this.#workload.release({ ...moved, active: true })
+      await this.#released
     } catch (cause) {
       throw new DwcpError(
         'ERR_MIGRATION_RELEASE_FAILED',

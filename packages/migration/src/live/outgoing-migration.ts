@@ -53,7 +53,7 @@ export class OutgoingMigration {
     const nowMs = this.#context.clock.monotonicMs()
     // Clients are sent to the new node before the copy here is freed, since that takes time.
     this.#notify('done')
-    if (!target.isDurable) await this.#handover.release(moved)
+    await this.#handover.release(moved)
     return {
       workload: this.#parts.workload.id,
       from: this.#context.self,

@@ -1,5 +1,6 @@
 import type { StateChunk } from '@dwcp/interface'
-import { type DurableWorkload, durableSettings, programDigest } from '@dwcp/migration/durable'
+import { createWasmDriver, type WasmWorkload } from '@dwcp/migration'
+import { durableSettings, programDigest } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { Counter, KV, MOVED, openStore, reached, run, started } from './store-lab.ts'
@@ -39,7 +40,7 @@ function counting({ leave = REPLY_FIRST_BYTE, enter = RECEIVE_FIRST_BYTE, entry 
   ])
 }
 
-const ask = async (workload: DurableWorkload, client: string, what: number): Promise<number | undefined> =>
+const ask = async (workload: WasmWorkload, client: string, what: number): Promise<number | undefined> =>
   (await workload.request({ client, sequence: 1, payload: new Uint8Array(what) }))[0]
 
 test('a trap outlives a restart, and revive goes on from the slice before it without its request', async () => {
@@ -101,26 +102,40 @@ test('settings and names that could not be stored are refused', async () => {
   await expect(new Counter('\ud800').raise(await run(store, KV))).rejects.toThrow(RangeError)
 })
 
+/** Exports a counting program whose page changes before it is sent, and changes back afterwards. */
+async function* changingBack(source: WasmWorkload): AsyncGenerator<StateChunk> {
+  const stop = new AbortController()
+  const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
+  for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
+    yield chunk
+    if (stop.signal.aborted) continue
+    // The count has one byte, so it is 0 again after 256 requests.
+    await Promise.all(
+      Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)),
+    )
+    if (chunk.kind === 'pages') stop.abort()
+  }
+}
+
 test('a page that changes, is sent and changes back arrives as it is, also where dirty pages are found by comparing', async () => {
   await using a = await openStore(undefined, { dirtyTracking: 'compare' })
   await using b = await openStore()
   const source = await run(a, counting())
-  const exported = async function* (): AsyncGenerator<StateChunk> {
-    const stop = new AbortController()
-    const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
-    for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
-      yield chunk
-      if (stop.signal.aborted) continue
-      // The count has one byte, so it is 0 again after 256 requests.
-      await Promise.all(
-        Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)),
-      )
-      if (chunk.kind === 'pages') stop.abort()
-    }
-  }
   const target = b.target()
   await target.prepare(await source.describe())
-  await target.import(exported())
+  await target.import(changingBack(source))
   await target.discard()
   expect(await ask(await started(b.recover('w', 2)), 'a', COUNT)).toBe(1)
+})
+
+test('a page that changes back arrives as it is without durable too', async () => {
+  await using a = createWasmDriver({ dirtyTracking: 'compare' })
+  await using b = createWasmDriver()
+  await using source = await a.run({ id: 'w', module: counting() })
+  await source.start()
+  const target = b.target()
+  await target.prepare(await source.describe())
+  await target.import(changingBack(source))
+  await using arrived = await target.start(MOVED)
+  expect(await ask(arrived, 'a', COUNT)).toBe(1)
 })

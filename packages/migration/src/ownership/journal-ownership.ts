@@ -42,7 +42,10 @@ export interface JournalOwnershipOptions {
  * source that gets no answer inquires, and an inquiry refuses what was not accepted. So there is an answer whatever messages are lost,
  * and while the target does not reply, the workload runs nowhere. The proof is in docs/reference/ownership.md.
  */
-export function createJournalOwnership(self: NodeId, options: JournalOwnershipOptions): OwnershipLedger & Pick<DurableOwnership, 'create'> & Disposable {
+export function createJournalOwnership(
+  self: NodeId,
+  options: JournalOwnershipOptions,
+): OwnershipLedger & Pick<DurableOwnership, 'create'> & Disposable {
   const { journal, transport, clock = systemClock, logger = silentLogger, maxRefusedUnknown: maxRefusedOnly = 16_384 } = options
   const { transferTimeoutMs = 30_000, inquiryTimeoutMs = 2_000 } = options
   const records = new KnownRecords({ journal, clock, logger, maxRefusedOnly })

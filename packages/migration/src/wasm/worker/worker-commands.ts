@@ -100,7 +100,7 @@ export class WorkerWorkload {
       this.#require(this.#dirty).open('export')
       return {
         pages: memory.buffer.byteLength / PAGE_BYTES,
-        needsRecheck: this.#recorder !== undefined && this.#dirty?.backend === 'compare',
+        needsRecheck: this.#dirty?.backend === 'compare',
       }
     },
     recheck: (hashes) => differingPages(this.#require(this.#program).memory, this.#hash, hashes),

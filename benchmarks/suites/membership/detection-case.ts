@@ -52,6 +52,7 @@ export const detectionCase: Case = {
       ([name, own]): Contender => ({
         name,
         ours: name !== 'memberlist',
+        timeoutMs: 4 * WAIT_MS_MAX,
         async run() {
           if (round.size === 0) for (const [other, command] of commands) round.set(other, measure(command, order, size))
           await Promise.allSettled(round.values())

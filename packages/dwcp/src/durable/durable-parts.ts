@@ -3,6 +3,7 @@ import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, Ownersh
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
 import type { Room } from '../fleet/room.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
+import type { GroupNames } from './stored-cluster.js'
 
 /** What the durable workloads use of their node. */
 export interface DurableParts {
@@ -12,6 +13,7 @@ export interface DurableParts {
   readonly wasm: WasmDriverOptions | undefined
   readonly ownership: OwnershipLedger & Pick<DurableOwnership, 'create'>
   readonly group: { readonly ownership: GroupOwnership; readonly recovered: Promise<void> } | undefined
+  readonly groupNames: GroupNames | undefined
   readonly transport: MessageTransport
   readonly table: WorkloadTable
   readonly room: Room

@@ -90,7 +90,18 @@ export async function openRuntime(
   })
   const common = { self: id, journal, ownership, clock, logger, onChange }
   const durable: LazyDurable = own(
-    new LazyDurable({ ...common, dataDirectory, wasm, group, transport, table, room, isReachable, candidates: keeperCandidates }),
+    new LazyDurable({
+      ...common,
+      dataDirectory,
+      wasm,
+      group,
+      groupNames: options.group,
+      transport,
+      table,
+      room,
+      isReachable,
+      candidates: keeperCandidates,
+    }),
   )
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash(common))

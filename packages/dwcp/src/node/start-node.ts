@@ -5,6 +5,7 @@ import { silentLogger, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
+import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import { type FlagsStatus, watchFlags } from '../flags/flags-file.js'
 import { startGossip } from '../fleet/gossip.js'
@@ -67,6 +68,7 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
   }
 
   await mkdir(dataDirectory, { recursive: true })
+  await requireOwnershipRecords(dataDirectory, options.group)
   // The journal is opened in a group too, since it locks the directory against other processes.
   const ownershipDirectory = join(dataDirectory, 'ownership')
   const journal = own(await openJournal(ownershipDirectory))

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
@@ -146,6 +146,24 @@ test('a drain moves what it is told to, and a start script finds the workload on
   expect(await a.run(program, STORE)).toMatchObject({ isNew: false, state: 'moved', owner: 'b' })
   await fails(a.run(otherProgram, STORE), 'ERR_CORE_OTHER_PROGRAM')
   expect((await a.drain()).moved).toMatchObject([{ workload: 'plain', to: 'b' }])
+})
+
+test.each([
+  { records: 'ownership', options: {} },
+  { records: 'consensus', options: { group: { members: ['a'] } } },
+])('a start without $records or in another cluster is refused, and deletes nothing', async ({ records, options }) => {
+  const nodes = new TestNodes()
+  const first = await nodes.start('a', options)
+  await first.run(program, STORE)
+  await first.close()
+  await fails(nodes.start('a', { group: { members: ['a'], cluster: 'mistyped' } }), 'ERR_CORE_STORED_WORKLOAD')
+  const path = join(nodes.home, 'a', records)
+  renameSync(path, `${path}.away`)
+  await fails(nodes.start('a', options), 'ERR_CORE_STORED_WORKLOAD')
+  expect(existsSync(path)).toBe(false)
+  renameSync(`${path}.away`, path)
+  const second = await nodes.start('a', options)
+  expect(await second.run(program, STORE)).toMatchObject({ isNew: false })
 })
 
 test.runIf(hasTurn('group'))('members run one workload between them, which outlasts a drain and the close of its owner', async () => {

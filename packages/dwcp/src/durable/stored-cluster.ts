@@ -1,0 +1,44 @@
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { GroupOptions } from '@dwcp/acp'
+import { replaceFile } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+
+export type GroupNames = Pick<GroupOptions, 'cluster' | 'recoverFromCluster' | 'successorOf'>
+
+const NO_GROUP = ''
+
+/** Notes which cluster's group has the ownership records of the durable workloads in this directory. */
+export async function storeCluster(dataDirectory: string, group: GroupNames | undefined): Promise<void> {
+  const cluster = clusterOf(group)
+  if ((await storedCluster(dataDirectory)) !== cluster) await replaceFile(fileIn(dataDirectory), (file) => file.writeFile(cluster))
+}
+
+/**
+ * Refuses to start a node without the ownership records of its durable workloads, since it would delete their files as leftovers. Call
+ * this before the journal and the group's log are opened, which creates them.
+ *
+ * @throws `ERR_CORE_STORED_WORKLOAD`
+ */
+export async function requireOwnershipRecords(dataDirectory: string, group: GroupNames | undefined): Promise<void> {
+  const directory = join(dataDirectory, 'durable')
+  const stored = await storedCluster(dataDirectory)
+  if (stored === undefined || !(await readdir(directory)).some((name) => name.endsWith('.image'))) return
+  const refusal = (problem: string): DwcpError =>
+    new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}, or move that folder away to give them up`)
+  if (stored !== clusterOf(group) && stored !== (group?.recoverFromCluster ?? group?.successorOf)) {
+    const how = stored === NO_GROUP ? 'without a group' : `in the group of the cluster "${stored}"`
+    throw refusal(`that ran ${how}: start the node as before`)
+  }
+  const records = join(dataDirectory, stored === NO_GROUP ? 'ownership/ownership.journal' : 'consensus')
+  if (!existsSync(records)) throw refusal(`whose ownership is unknown, since ${records} is missing: restore it`)
+}
+
+async function storedCluster(dataDirectory: string): Promise<string | undefined> {
+  const file = fileIn(dataDirectory)
+  return existsSync(file) ? readFile(file, 'utf8') : undefined
+}
+
+const fileIn = (dataDirectory: string): string => join(dataDirectory, 'durable', 'cluster')
+const clusterOf = (group: GroupNames | undefined): string => (group === undefined ? NO_GROUP : (group.cluster ?? 'dwcp'))

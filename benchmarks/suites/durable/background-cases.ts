@@ -73,7 +73,8 @@ const idle: Case = {
         watch(join(nodes.root, name, 'durable'), { recursive: true }, () => writes++),
       )
       await raise()
-      await sleep(1_000)
+      // The request causes one more write: a second after its last record, the log confirms that this was synced.
+      await sleep(2_000)
       const ofRequest = writes
       await sleep(watchMs)
       for (const watcher of watchers) watcher.close()

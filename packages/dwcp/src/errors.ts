@@ -3,7 +3,7 @@ import type { AmstErrorCode } from '@dwcp/amst'
 import type { AssErrorCode } from '@dwcp/ass'
 import type { HdeErrorCode } from '@dwcp/hde'
 import type { ItpErrorCode } from '@dwcp/itp'
-import type { MigrationErrorCode, WasmErrorCode } from '@dwcp/migration'
+import type { DurableErrorCode, MigrationErrorCode, WasmErrorCode } from '@dwcp/migration'
 import type { PbaErrorCode } from '@dwcp/pba'
 import type { SecurityErrorCode } from '@dwcp/security'
 
@@ -49,3 +49,4 @@ export type DwcpErrorCode =
   | SecurityErrorCode
   | WalErrorCode
   | WasmErrorCode
+  | DurableErrorCode

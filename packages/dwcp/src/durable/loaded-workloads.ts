@@ -1,5 +1,5 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -43,7 +43,7 @@ export class LoadedWorkloads {
     workload.onChange(() => onChange(id))
     void workload.finished.then((end) => {
       if (end.kind === 'finished' || this.get(id) !== workload) return
-      if (end.kind === 'failed') this.failures.set(id, end.error)
+      if (end.kind === 'failed') this.failures.set(id, isDwcpError(end.error.cause) ? end.error.cause : end.error)
       if (end.kind === 'closed')
         this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it goes on at the next start of its node`))
       this.#remove(id)

@@ -161,7 +161,7 @@ test.each(shareOf('failed syncs', ['.wal', '.image', '.snapshot'], 1))(
     const error = { code: 'ERR_WORKLOAD_DISK_FAILED' }
     await expect(counter.raise(workload).then(() => workload.checkpoint())).rejects.toMatchObject(error)
     watchers.delete(directory)
-    expect(await workload.finished).toMatchObject({ kind: 'failed', error })
+    expect(await workload.finished).toMatchObject({ kind: 'failed', error: { code: 'ERR_WORKLOAD_CRASHED', cause: error } })
     await expect(store.recover('w', 1)).rejects.toMatchObject(error)
     await store.close()
     await using again = await openStore(directory)

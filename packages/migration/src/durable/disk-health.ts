@@ -1,14 +1,14 @@
 import { isSystemError, messageOf } from '@dwcp/base'
 import { type DwcpError, isDwcpError } from '@dwcp/interface'
-import { type WasmErrorCode, wasmError } from '../wasm/errors.js'
+import { type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 
 /** Translates the errors of one node's disk, and remembers a failed write: a later sync could report success for data that is lost. */
 export class DiskHealth {
   readonly #directory: string
-  readonly #onFailed: (error: DwcpError<WasmErrorCode>) => void
-  #failure: DwcpError<WasmErrorCode> | undefined
+  readonly #onFailed: (error: DwcpError<WorkloadErrorCode>) => void
+  #failure: DwcpError<WorkloadErrorCode> | undefined
 
-  constructor(directory: string, onFailed: (error: DwcpError<WasmErrorCode>) => void) {
+  constructor(directory: string, onFailed: (error: DwcpError<WorkloadErrorCode>) => void) {
     this.#directory = directory
     this.#onFailed = onFailed
   }
@@ -50,7 +50,7 @@ export function isDamage(error: unknown): boolean {
   )
 }
 
-export function damaged(workload: string, cause: unknown): DwcpError<WasmErrorCode> {
+export function damaged(workload: string, cause: unknown): DwcpError<WorkloadErrorCode> {
   const reason = messageOf((isDwcpError(cause) && cause.details['reason']) || cause)
   const message = `the copy of "${workload}" on this disk cannot be used: ${reason}; use another copy or a backup`
   return wasmError('ERR_WORKLOAD_DAMAGED', message, { workload, reason }, cause)

@@ -9,7 +9,7 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
-import { WASM_ERROR_CODES, type WasmErrorCode, wasmError } from '../wasm/errors.js'
+import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import { opaqueParts } from '../wasm/state-parts.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, RECORD_KINDS } from '../wasm/worker/record-format.js'
@@ -253,16 +253,16 @@ export class KeptWorkload implements DurableWorkload {
   /** Stops the workload on this node, because its disk cannot be used. */
   fail(cause: unknown): void {
     const error = wasmError(
-      WASM_ERROR_CODES.find((code) => code === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED',
+      WORKLOAD_ERROR_CODES.find((code) => code === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED',
       messageOf(cause),
       {},
       cause,
     )
-    void this.end({ kind: 'failed', error }, error)
+    void this.end({ kind: 'failed', error: endingError(error) }, error)
   }
 
   /** Stops the workload on this node. Open and later requests get `reason`. */
-  end(end: WorkloadEnd, reason: DwcpError<WasmErrorCode>, lastCheckpoint?: () => Promise<void>): Promise<void> {
+  end(end: WorkloadEnd, reason: DwcpError<WorkloadErrorCode>, lastCheckpoint?: () => Promise<void>): Promise<void> {
     const close = async (): Promise<void> => {
       this.#ending.abort(reason)
       this.#replaced.notify()

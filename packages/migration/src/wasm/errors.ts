@@ -6,10 +6,6 @@ const CODES = [
   'ERR_MIGRATION_STATE_INVALID',
   'ERR_WORKLOAD_BUSY',
   'ERR_WORKLOAD_CRASHED',
-  'ERR_WORKLOAD_DAMAGED',
-  'ERR_WORKLOAD_DISK_FAILED',
-  'ERR_WORKLOAD_DISK_FULL',
-  'ERR_WORKLOAD_DIVERGED',
   'ERR_WORKLOAD_FINISHED',
   'ERR_WORKLOAD_LIMIT',
   'ERR_WORKLOAD_MOVED',
@@ -30,7 +26,14 @@ export type WasmErrorCode = (typeof CODES)[number]
 /** All of {@link WasmErrorCode}, for checks of completeness. */
 export const WASM_ERROR_CODES: readonly WasmErrorCode[] = CODES
 
-const RETRYABLE: ReadonlySet<WasmErrorCode> = new Set([
+const DURABLE_CODES = ['ERR_WORKLOAD_DAMAGED', 'ERR_WORKLOAD_DISK_FAILED', 'ERR_WORKLOAD_DISK_FULL', 'ERR_WORKLOAD_DIVERGED'] as const
+
+/** What goes wrong with durable workloads only. It is a type of its own, because programs may handle every {@link WasmErrorCode}. */
+export type DurableErrorCode = (typeof DURABLE_CODES)[number]
+export type WorkloadErrorCode = WasmErrorCode | DurableErrorCode
+export const WORKLOAD_ERROR_CODES: readonly WorkloadErrorCode[] = [...CODES, ...DURABLE_CODES]
+
+const RETRYABLE: ReadonlySet<WorkloadErrorCode> = new Set([
   'ERR_WORKLOAD_BUSY',
   'ERR_WORKLOAD_DISK_FAILED',
   'ERR_WORKLOAD_DISK_FULL',
@@ -40,13 +43,19 @@ const RETRYABLE: ReadonlySet<WasmErrorCode> = new Set([
 ])
 
 /** Whether a code is retryable is a property of the code, so it is decided here and nowhere else. */
-export function wasmError(
-  code: WasmErrorCode,
+export function wasmError<Code extends WorkloadErrorCode>(
+  code: Code,
   message: string,
   details: Readonly<Record<string, unknown>> = {},
   cause?: unknown,
-): DwcpError<WasmErrorCode> {
+): DwcpError<Code> {
   return new DwcpError(code, message, { retryable: RETRYABLE.has(code), details, ...withoutUndefined({ cause }) })
+}
+
+/** The error with which a workload's run ends. A failure of its disk is a crash with that `cause`. */
+export function endingError(error: DwcpError<WorkloadErrorCode>): DwcpError<WasmErrorCode> {
+  const code = CODES.find((each) => each === error.code)
+  return wasmError(code ?? 'ERR_WORKLOAD_CRASHED', error.message, error.details, code === undefined ? error : error.cause)
 }
 
 /** `reason` completes "this workload cannot be carried: …". */

@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { messageOf } from '@dwcp/base'
 import type { DwcpError, Logger } from '@dwcp/interface'
-import { type WasmErrorCode, wasmError } from '../errors.js'
+import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
@@ -121,7 +121,7 @@ export class WorkerThread {
       case 'finished':
         return this.#end({ kind: 'finished' })
       case 'trapped':
-        return this.#end({ kind: 'failed', error: restoreError(message.error) })
+        return this.#end({ kind: 'failed', error: endingError(restoreError(message.error)) })
     }
   }
 
@@ -133,6 +133,6 @@ export class WorkerThread {
   }
 }
 
-function restoreError({ code, message, details }: PlainError): DwcpError<WasmErrorCode> {
+function restoreError({ code, message, details }: PlainError): DwcpError<WorkloadErrorCode> {
   return wasmError(code ?? 'ERR_WORKLOAD_CRASHED', message, details)
 }

@@ -1,9 +1,7 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { wasmError } from '../errors.js'
-import type { SliceInput } from './slice-input.js'
+import type { RequestName, SliceInput } from './slice-input.js'
 
-/** Names one request of one client. */
-export type RequestName = readonly [client: string, sequence: number]
 type RecordedInput = Pick<SliceInput, 'nowMs' | 'budget' | 'requests'>
 
 /** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */

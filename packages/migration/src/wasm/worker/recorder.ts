@@ -6,8 +6,8 @@ import type { Answer, WorkloadRequest } from './client-requests.js'
 import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import type { Program } from './program.js'
-import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, type RequestName, writeInput } from './record-format.js'
-import type { SliceInput } from './slice-input.js'
+import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, writeInput } from './record-format.js'
+import type { RequestName, SliceInput } from './slice-input.js'
 import { BATCH_PAGES, PAGE_BYTES } from './state-digest.js'
 
 /** What traps have left behind. */

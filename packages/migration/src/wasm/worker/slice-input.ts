@@ -36,3 +36,6 @@ function numbers(...values: readonly number[]): Uint8Array {
   for (const [index, value] of values.entries()) view.setFloat64(8 * index, value)
   return new Uint8Array(view.buffer)
 }
+
+/** Names one request of one client. */
+export type RequestName = readonly [client: string, sequence: number]

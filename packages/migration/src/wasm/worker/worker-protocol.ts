@@ -1,5 +1,5 @@
 import type { Digest, LentMemory } from '@dwcp/interface'
-import type { WasmErrorCode } from '../errors.js'
+import type { WorkloadErrorCode } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
 import type { CheckpointBatch, Failures, RecordedSlices, RecorderState } from './recorder.js'
@@ -95,7 +95,7 @@ export const LATER: unique symbol = Symbol('later')
 
 /** An error in the form in which it is sent to another thread, which accepts only plain data. */
 export interface PlainError {
-  readonly code: WasmErrorCode | undefined
+  readonly code: WorkloadErrorCode | undefined
   readonly message: string
   readonly details: Readonly<Record<string, unknown>>
 }

@@ -2,7 +2,7 @@ import { type MessagePort, parentPort } from 'node:worker_threads'
 import { messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { WASM_ERROR_CODES } from '../errors.js'
+import { WORKLOAD_ERROR_CODES } from '../errors.js'
 import { WorkerWorkload } from './worker-commands.js'
 import { type Command, type CommandName, type Handlers, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
 
@@ -39,7 +39,7 @@ function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] 
 function plain(error: unknown): PlainError {
   const message = messageOf(error)
   if (!isDwcpError(error)) return { code: undefined, message, details: {} }
-  return { code: WASM_ERROR_CODES.find((code) => code === error.code), message, details: { ...error.details } }
+  return { code: WORKLOAD_ERROR_CODES.find((code) => code === error.code), message, details: { ...error.details } }
 }
 
 if (parentPort !== null) await serve(parentPort)

@@ -16,7 +16,7 @@ const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost' } as const
 const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
 const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
 const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ in 100' } as const
-const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp' } as const
+const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, membership' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -83,6 +83,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   membership: [
     { what: 'One of 32 members dies: the first other one knows after', ...DEATH, metric: 'the first knows' },
     { what: 'Traffic of a member at rest', ...DEATH, metric: 'traffic of a member' },
+    {
+      what: 'The same for a whole node, which also compares its state',
+      ...DEATH,
+      case: 'a dead member is noticed, dwcp, whole nodes',
+      metric: 'traffic of a member',
+    },
   ],
   state: [
     { what: 'Finding the 100 of 100,000 items that differ', ...DIFFERING, metric: 'bytes without the missing items' },

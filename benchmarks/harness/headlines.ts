@@ -17,6 +17,8 @@ const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
 const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
 const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ in 100' } as const
 const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, membership' } as const
+const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
+const LARGE_STATE = { suite: 'state', case: '100,000 nodes with 10 fields' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -106,6 +108,10 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: 'traffic of 1,000 nodes',
       metric: 'sent by each node',
     },
+    { what: 'A small update in a batch of ten', ...UPDATES, metric: 'bytes per update' },
+    { what: 'Such updates applied, among 10,000 nodes', ...UPDATES, metric: 'updates applied' },
+    { what: '100,000 nodes with 10 fields: memory', ...LARGE_STATE, metric: 'memory' },
+    { what: '… and the time to load them', ...LARGE_STATE, metric: 'load' },
   ],
   placement: [{ what: 'GPUs of a recorded cluster that were given away', ...GPUS, metric: 'GPUs given away' }],
 }

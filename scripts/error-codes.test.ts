@@ -28,7 +28,14 @@ test.each(all)('the README of $name lists no error code that no source knows', (
 })
 
 test('an application can import the codes of the facade and of migrations, every one', () => {
-  const files = ['dwcp/src/errors.ts', 'migration/src/errors.ts', 'migration/src/wasm/errors.ts', 'hde/src/errors.ts', 'acp/src/wal/wal.ts']
+  const files = [
+    'dwcp/src/errors.ts',
+    'migration/src/errors.ts',
+    'migration/src/wasm/errors.ts',
+    'hde/src/errors.ts',
+    'acp/src/wal/wal.ts',
+    'amst/src/errors.ts',
+  ]
   const listed = files.flatMap((file) => codesOf(join(root, 'packages', file)))
   const used = ['@dwcp/core', '@dwcp/migration'].flatMap((name) => [...(declared.get(name) ?? [])])
   expect(used.filter((code) => !listed.includes(code))).toEqual([])

@@ -8,6 +8,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
+import { RollBack } from './roll-back.js'
 import { needsIn, settingsFor } from './settings.js'
 
 /**
@@ -20,6 +21,8 @@ export class DurableWorkloads implements AsyncDisposable {
   keepers: Keepers | undefined
   readonly #parts: DurableParts
   readonly #store: DurableStore
+  /** Absent in a group, whose records an older version cannot change. */
+  readonly #rollBack: RollBack | undefined
   /** Whatever loads a workload or changes its files takes a turn here. */
   readonly #queue = new KeyedSerialQueue<WorkloadId>()
   readonly #busy = new Map<WorkloadId, Promise<void>>()
@@ -29,8 +32,17 @@ export class DurableWorkloads implements AsyncDisposable {
   constructor(parts: DurableParts, store: DurableStore) {
     this.#parts = parts
     this.#store = store
+    this.#rollBack = parts.group ? undefined : new RollBack(parts)
     this.loaded = new LoadedWorkloads(parts, store)
     setMaxListeners(0, this.#closing.signal)
+  }
+
+  /** Takes back what an older version has given up on this directory. Call this before `start`. */
+  async repairRollBack(): Promise<void> {
+    for (const stored of this.#store.list()) {
+      const reason = await this.#rollBack?.repair(stored)
+      if (reason !== undefined) this.loaded.failures.set(stored.id, reason)
+    }
   }
 
   /** Resumes, in the background, what an earlier process of this node ran. */
@@ -107,6 +119,7 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.#started
     const [turn, over] = [new Deferred(), new Deferred()]
     this.#inTurn(id, async () => {
+      await this.#rollBack?.beforeArrival(id)
       turn.resolve()
       await over.promise
     }).then(
@@ -123,6 +136,7 @@ export class DurableWorkloads implements AsyncDisposable {
   /** Lets a workload go on after a trap, or tries again to read it from the disk. */
   revive(id: WorkloadId): Promise<void> {
     return this.#inTurn(id, async () => {
+      await this.#rollBack?.forget(id)
       if (this.#parts.group === undefined && this.loaded.failures.delete(id)) await this.#followJournal(id)
       else await this.loaded.require(id).revive()
       this.loaded.require(id)
@@ -144,6 +158,7 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.#untilKnown(() => ownership.end(grant, reason))
       this.loaded.failures.delete(id)
       await this.#store.remove(id)
+      await this.#rollBack?.forget(id)
     }).finally(() => this.review(id))
   }
 

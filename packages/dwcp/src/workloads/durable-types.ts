@@ -20,7 +20,8 @@ export interface DurableStatus {
    * - `recovering`: it is being read from the disk, or waits until it is certain that this node owns it.
    * - `short of copies`: it has fewer keepers than it wants.
    * - `held up`: its answers wait, because the disk is full.
-   * - `failed`: its program has trapped, or its state could not be read. The state stays until it is revived or ended.
+   * - `failed`: its program has trapped, its state could not be read, or an older version has used its name. The state stays until it is
+   *   revived or ended.
    */
   readonly condition: 'recovering' | 'running' | 'short of copies' | 'held up' | 'failed'
   /** The nodes whose disks have all that it has answered. The owner is one of them. */

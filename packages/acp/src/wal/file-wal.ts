@@ -43,6 +43,7 @@ export interface Found {
   readonly mayLackLogs: boolean
   /** The number of the oldest segment. */
   readonly firstSegment: number
+  readonly shortRecords: boolean
 }
 
 /** A write-ahead log in files. Everything that waits while one batch is written goes into the next one. */
@@ -108,7 +109,7 @@ export class FileWal implements Wal {
   commit(log: LogState | undefined, content: RecordContent): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#stopped) return reject(this.#stopped)
-      this.#jobs.push({ log, content, resolve, reject })
+      this.#jobs.push({ log, content: this.#found.shortRecords ? { ...content, mayBeShort: true } : content, resolve, reject })
       this.#working ??= this.#work()
     })
   }

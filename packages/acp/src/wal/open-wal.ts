@@ -13,6 +13,11 @@ import type { Wal, WalErrorCode } from './wal.js'
 export interface WalOptions {
   /** The size of a segment, which is allocated at once: at least 4,096 bytes. @defaultValue 16 MiB */
   readonly segmentBytes?: number
+  /**
+   * Saves 12 bytes for each write of a single entry. Versions that lack this option cannot read such a log, so leave it off where a
+   * roll-back would open the directory. @defaultValue false
+   */
+  readonly shortRecords?: boolean
   /** Makes all changes to files. Tests replace it to let them fail. @defaultValue two threads */
   readonly disk?: Disk
 }
@@ -28,7 +33,8 @@ const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
  *
  * @throws `ERR_ACP_WAL_LOCKED`, and errors of the file system
  */
-export async function openWal(directory: string, { segmentBytes = SEGMENT_BYTES, disk }: WalOptions = {}): Promise<Wal> {
+export async function openWal(directory: string, options: WalOptions = {}): Promise<Wal> {
+  const { segmentBytes = SEGMENT_BYTES, shortRecords = false, disk } = options
   if (!(segmentBytes >= LEAST_SEGMENT_BYTES && segmentBytes <= MOST_SEGMENT_BYTES)) {
     throw new RangeError(`segmentBytes is ${segmentBytes}: give ${LEAST_SEGMENT_BYTES} to ${MOST_SEGMENT_BYTES}`)
   }
@@ -49,7 +55,7 @@ export async function openWal(directory: string, { segmentBytes = SEGMENT_BYTES,
     const writer = new SegmentWriter({ thread, aside }, directory, Math.ceil(segmentBytes), former)
     const { lastLog, logs, mayLackLogs } = replay
     const snapshots = new SnapshotFiles(aside, directory, Math.max(0, ...files, ...used))
-    const found = { directory, logs, lastLog, mayLackLogs, firstSegment: segments[0] ?? 1 }
+    const found = { directory, logs, lastLog, mayLackLogs, firstSegment: segments[0] ?? 1, shortRecords }
     const wal = new FileWal({ thread, aside }, writer, snapshots, found, lock)
     await wal.begin()
     return wal

@@ -18,6 +18,10 @@ const IS_REMOVAL = 16
 const LACKS_BALLOT = 32
 const LACKS_TAIL = 64
 const IS_REPAIRED = 128
+const IS_SHORT = 256
+/** A short record has the term of its one entry in the bits above the flags. */
+const SHORT_TERM_FACTOR = 512
+const SHORT_TERM_END = WORD / SHORT_TERM_FACTOR
 
 /** A snapshot of a log. Its state is in a file of its own, with this number. */
 export interface SnapshotFile {
@@ -42,6 +46,8 @@ export interface RecordContent {
   readonly isAnew?: boolean
   readonly isRemoval?: boolean
   readonly isRepaired?: boolean
+  /** Whether a single entry may be written without a header of its own. */
+  readonly mayBeShort?: boolean
   readonly entries: readonly LogEntry[]
 }
 
@@ -65,13 +71,18 @@ const aligned = (bytes: number): number => Math.ceil(bytes / ALIGN_BYTES) * ALIG
 
 export const CONFIRMATION: RecordContent = { entries: [] }
 
-export function recordBytes({ head, ballot, snapshot, entries }: RecordContent): number {
+function shortEntryOf({ mayBeShort, entries }: RecordContent): LogEntry | undefined {
+  return mayBeShort && entries.length === 1 ? entries.find(({ term }) => term < SHORT_TERM_END) : undefined
+}
+
+export function recordBytes(content: RecordContent): number {
+  const { head, ballot, snapshot, entries } = content
   let bytes = RECORD_HEADER_BYTES
   if (head) bytes += 12 + Buffer.byteLength(head.id.cluster) + Buffer.byteLength(head.id.group)
   if (ballot) bytes += 4 + ballot.length
   if (snapshot) bytes += 24
   for (const { data } of entries) bytes += ENTRY_HEADER_BYTES + data.length
-  return aligned(bytes)
+  return aligned(shortEntryOf(content) ? bytes - ENTRY_HEADER_BYTES : bytes)
 }
 
 type RecordPlace = Pick<RecordHeader, 'log' | 'sequence' | 'batchBytes'> & {
@@ -112,9 +123,14 @@ export function putRecord(target: Buffer, at: number, content: RecordContent, pl
     put64(snapshot.term)
     put64(snapshot.file)
   }
-  for (const { term, data } of entries) {
+  const short = shortEntryOf(content)
+  for (const { term, data } of short ? [] : entries) {
     put64(term)
     putBytes(data)
+  }
+  if (short) {
+    target.set(short.data, end)
+    end += short.data.length
   }
   const bodyBytes = end - at - RECORD_HEADER_BYTES
   end = at + 4
@@ -122,7 +138,7 @@ export function putRecord(target: Buffer, at: number, content: RecordContent, pl
   put32(bodyBytes)
   put32(startBytes + at)
   put32(batchBytes)
-  put32(flagsOf(content))
+  put32(flagsOf(content) + (short ? IS_SHORT + short.term * SHORT_TERM_FACTOR : 0))
   put32(log)
   put32(sequence)
   put64(head?.lastIndex ?? entries[0]?.index ?? 0)
@@ -195,6 +211,7 @@ export function contentOf(segment: Buffer, header: RecordHeader, seed: number): 
   const ballot = has(HAS_BALLOT) ? takeCounted() : undefined
   const snapshot = has(HAS_SNAPSHOT) ? { index: take64(), term: take64(), file: take64() } : undefined
   const entries: LogEntry[] = []
+  if (has(IS_SHORT)) entries.push({ index: header.index, term: Math.floor(header.flags / SHORT_TERM_FACTOR), data: takeBytes(end - at) })
   while (at < end) entries.push({ index: header.index + entries.length, term: take64(), data: takeCounted() })
   return {
     head,

@@ -29,8 +29,15 @@ interface Shape {
 /** Runs the same steps on a log in files with small segments, and on one in memory, which is simple enough to be correct. */
 async function play(directory: string, steps: readonly Step[], isChecked: boolean): Promise<MemoryWalDisk> {
   const memory: MemoryWalDisk = new Map()
-  const open = (): Promise<Wal[]> =>
-    Promise.all([openWal(directory, { segmentBytes: 4096, disk: new DirectDisk() }), Promise.resolve(createMemoryWal(memory))])
+  let shortRecords = false
+  const open = (): Promise<Wal[]> => {
+    // One log gets records of both forms.
+    shortRecords = !shortRecords
+    return Promise.all([
+      openWal(directory, { segmentBytes: 4096, shortRecords, disk: new DirectDisk() }),
+      Promise.resolve(createMemoryWal(memory)),
+    ])
+  }
   let wals = await open()
   const shapes = new Map<number, Shape>()
   const check = async (): Promise<void> => {

@@ -6,7 +6,7 @@ import { openLmdbWal } from '../../src/wal/lmdb-wal.ts'
 import { createMemoryWal } from '../../src/wal/memory-wal.ts'
 import { openWal } from '../../src/wal/open-wal.ts'
 import type { Wal } from '../../src/wal/wal.ts'
-import { contentOf, entry, ORDERS, snapshotOf } from './entries.ts'
+import { contentOf, entry, ORDERS, snapshotOf, texts } from './entries.ts'
 import { testWal } from './wal-suite.ts'
 
 const opened: Wal[] = []
@@ -24,16 +24,27 @@ describe('in memory', () => {
   })
 })
 
-describe('in files', () => {
+describe.each([false, true])('in files, with short records: %s', (shortRecords) => {
   testWal(async () => {
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-wal-'))
     directories.push(directory)
     return async () => {
-      const wal = await openWal(directory, { segmentBytes: 4096 })
+      const wal = await openWal(directory, { segmentBytes: 4096, shortRecords })
       opened.push(wal)
       return wal
     }
   })
+})
+
+test('short records keep every term, also one that does not fit beside the flags', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'dwcp-wal-'))
+  directories.push(directory)
+  const entries = [0, 1, 2 ** 23 - 1, 2 ** 23, 2 ** 53 - 1].map((term, at) => entry(at + 1, term, at === 1 ? '' : 'data'))
+  const wal = await openWal(directory, { segmentBytes: 4096, shortRecords: true })
+  for (const one of entries) await wal.log(ORDERS).write({ entries: [one] })
+  await wal.close()
+  await using again = await openWal(directory, { segmentBytes: 4096 })
+  expect(texts((await again.log(ORDERS).recover()).entries)).toEqual(texts(entries))
 })
 
 describe('in LMDB', () => {

@@ -9,7 +9,7 @@ import { storeCluster } from './stored-cluster.js'
 export async function openDurable(parts: DurableParts): Promise<DurableWorkloads> {
   const { dataDirectory, logger, wasm } = parts
   const directory = join(dataDirectory, 'durable')
-  const store = await openDurableStore(directory, { logger, ...wasm, wal: await openWal(join(directory, 'wal')) })
+  const store = await openDurableStore(directory, { logger, ...wasm, wal: await openWal(join(directory, 'wal'), { shortRecords: true }) })
   try {
     await storeCluster(dataDirectory, parts.groupNames)
     const workloads = new DurableWorkloads(parts, store)

@@ -59,7 +59,7 @@ function plainDisk(): Disk {
 export async function openStore(directory: string = newDirectory(), options: WasmDriverOptions = {}): Promise<DurableStore> {
   return openDurableStore(directory, {
     ...options,
-    wal: await openWal(join(directory, 'wal'), { segmentBytes: 16_384, disk: plainDisk() }),
+    wal: await openWal(join(directory, 'wal'), { segmentBytes: 16_384, shortRecords: true, disk: plainDisk() }),
   })
 }
 

@@ -71,12 +71,13 @@ export class DiskFeed {
     this.#isWriting = true
     try {
       while (this.#waiting !== undefined && this.#waiting.length > 0) {
+        // The records that the worker has sent meanwhile are read in this turn of the event loop, and join the batch.
+        await setImmediate()
+        if (this.signal.aborted) return
         const batch = firstBatch(this.#waiting)
         this.#waiting.splice(0, batch.length)
         await this.#options.append(batch)
         this.advance(batch.at(-1)?.index ?? -1)
-        // Records that the worker has sent meanwhile join the next batch.
-        if (this.#waiting?.length) await setImmediate()
       }
     } catch (error) {
       this.fail(error)

@@ -2,7 +2,8 @@ import { ByteReader, ByteWriter } from '@dwcp/base'
 import { wasmError } from '../errors.js'
 import type { RequestName, SliceInput } from './slice-input.js'
 
-type RecordedInput = Pick<SliceInput, 'nowMs' | 'budget' | 'requests'>
+/** `ticks` is how far the clock has advanced since the slice before. */
+type RecordedInput = Pick<SliceInput, 'budget' | 'requests'> & { readonly ticks: number }
 
 /** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
 export type RecordContent =
@@ -10,14 +11,16 @@ export type RecordContent =
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
   | { readonly kind: 'revival' | 'start' }
 
-export const RECORD_KINDS = { slices: 1, failure: 2, revival: 3, start: 4 } as const
+export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5 } as const
 export const CHECK_BYTES = 8
+/** The clock of a durable workload advances in whole ticks of about a microsecond, which take fewer bytes than a time. */
+export const TICKS_PER_MS = 1024
 const MAX_MESSAGE_LENGTH = 1024
 
 /** Adds a slice to a record of slices. */
-export function writeInput(record: ByteWriter, { nowMs, budget, requests }: RecordedInput): void {
-  record.float64(nowMs).varint(budget).varint(requests.length)
-  for (const { client, sequence, payload } of requests) record.text16(client).varint(sequence).varint(payload.length).raw(payload)
+export function writeInput(record: ByteWriter, { ticks, budget, requests }: RecordedInput): void {
+  record.varint(ticks).varint(budget).varint(requests.length)
+  for (const { client, sequence, payload } of requests) record.text(client).varint(sequence).varint(payload.length).raw(payload)
 }
 
 export function failureRecord(message: string, shown: Iterable<RequestName>): Uint8Array {
@@ -52,11 +55,11 @@ export function decodeRecord(data: Uint8Array): RecordContent {
 }
 
 function readInput(reader: ByteReader): RecordedInput {
-  const nowMs = reader.float64()
+  const ticks = reader.varint()
   const budget = reader.varint()
   const requests = []
   for (let left = reader.varint(); left > 0; left--) {
-    requests.push({ client: reader.text16(), sequence: reader.varint(), payload: reader.take(reader.varint()) })
+    requests.push({ client: reader.utf8(reader.varint()), sequence: reader.varint(), payload: reader.take(reader.varint()) })
   }
-  return { nowMs, budget, requests }
+  return { ticks, budget, requests }
 }

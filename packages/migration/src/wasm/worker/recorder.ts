@@ -6,7 +6,7 @@ import type { Answer, WorkloadRequest } from './client-requests.js'
 import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import type { Program } from './program.js'
-import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, writeInput } from './record-format.js'
+import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, TICKS_PER_MS, writeInput } from './record-format.js'
 import type { RequestName, SliceInput } from './slice-input.js'
 import { BATCH_PAGES, PAGE_BYTES } from './state-digest.js'
 
@@ -100,9 +100,13 @@ export class Recorder {
     for (const call of calls) this.#replies.push([call, answer.payload])
   }
 
-  slice(input: SliceInput): void {
+  /** Runs a slice at the last tick before `nowMs`, and records it. */
+  slice(nowMs: number, budget: number, onInput: (input: SliceInput) => void): void {
+    const ticks = Math.floor((nowMs - this.#program.nowMs) * TICKS_PER_MS)
+    const input = this.#program.slice(this.#clockAfter(ticks), budget)
+    onInput(input)
     this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
-    writeInput(this.#record, input)
+    writeInput(this.#record, { ticks, budget, requests: input.requests })
     this.#noteSlice()
     if (this.#answers.length > 0 || this.#program.finished || this.#record.length >= RECORD_BYTES) this.flush()
     else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
@@ -152,7 +156,7 @@ export class Recorder {
     }
     if (record.kind !== 'slices') return
     try {
-      for (const { nowMs, budget, requests } of record.inputs) this.#program.slice(nowMs, budget, requests)
+      for (const { ticks, budget, requests } of record.inputs) this.#program.slice(this.#clockAfter(ticks), budget, requests)
     } catch (error) {
       throw this.#diverged(messageOf(error))
     }
@@ -182,6 +186,10 @@ export class Recorder {
     const end = { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: memory.buffer.byteLength }
     yield { pages: left, end }
     return undefined
+  }
+
+  #clockAfter(ticks: number): number {
+    return this.#program.nowMs + ticks / TICKS_PER_MS
   }
 
   #noteSlice(): void {

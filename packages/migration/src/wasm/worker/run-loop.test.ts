@@ -47,8 +47,8 @@ function watch(module: Uint8Array, options: { readonly tickMs?: number; readonly
     tickMs: options.tickMs ?? 10,
     budget: 1,
     sinceMs: options.sinceMs ?? 0,
-    onSlice(input) {
-      inputs.push(input)
+    slice(nowMs, budget) {
+      inputs.push(program.slice(nowMs, budget))
       if (inputs.length >= wanted) reached(inputs.length)
     },
     onFinished: () => reached('finished'),

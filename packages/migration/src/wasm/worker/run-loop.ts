@@ -1,5 +1,4 @@
 import type { Program } from './program.js'
-import type { SliceInput } from './slice-input.js'
 
 export interface RunLoopOptions {
   readonly sliceMs: number
@@ -7,7 +6,8 @@ export interface RunLoopOptions {
   readonly budget: number
   /** How much time had passed on the program's clock since its last slice, on the node that it came from. */
   readonly sinceMs: number
-  onSlice(input: SliceInput): void
+  /** Runs one slice of the program. */
+  slice(nowMs: number, budget: number): void
   onFinished(): void
   onTrapped(error: unknown): void
 }
@@ -102,7 +102,7 @@ export class RunLoop {
     const startedMs = performance.now()
     try {
       const nowMs = Math.max(this.#program.nowMs, startedMs + this.#offsetMs)
-      this.#options.onSlice(this.#program.slice(nowMs, this.#budget))
+      this.#options.slice(nowMs, this.#budget)
     } catch (error) {
       this.#trapped = true
       this.stop()

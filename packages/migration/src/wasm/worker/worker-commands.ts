@@ -216,18 +216,17 @@ export class WorkerWorkload {
 
   #newLoop(program: Program, budget: number, sinceMs: number): RunLoop {
     const { limits, recording } = this.#require(this.#setup)
+    const onInput = (input: SliceInput): void => {
+      if (!recording) return
+      this.#events.recorded(input)
+      this.#releaseHeld()
+    }
     return new RunLoop(program, {
       sliceMs: limits.sliceMs,
       tickMs: limits.tickMs,
       budget,
       sinceMs,
-      onSlice: (input) => {
-        if (recording) {
-          this.#events.recorded(input)
-          this.#releaseHeld()
-        }
-        this.#recorder?.slice(input)
-      },
+      slice: (nowMs, units) => (this.#recorder ? this.#recorder.slice(nowMs, units, onInput) : onInput(program.slice(nowMs, units))),
       onFinished: () => this.#events.finished(),
       onTrapped: (error) => {
         this.#releaseHeld()

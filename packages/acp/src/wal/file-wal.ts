@@ -186,7 +186,6 @@ export class FileWal implements Wal {
   }
 
   async #work(): Promise<void> {
-    clearTimeout(this.#confirming)
     // Waiting for the end of this turn lets the writes of several groups share the first batch.
     await new Promise<void>((resolve) => process.nextTick(resolve))
     while (this.#jobs.length > 0 && !this.#stopped) {
@@ -196,7 +195,11 @@ export class FileWal implements Wal {
     }
     this.#working = undefined
     if (this.#isConfirmed || this.#stopped || this.#closing) return
-    this.#confirming = setTimeout(() => void this.commit(undefined, CONFIRMATION).catch(() => undefined), CONFIRM_MS).unref()
+    this.#confirming = this.#confirming?.refresh() ?? setTimeout(() => this.#confirm(), CONFIRM_MS).unref()
+  }
+
+  #confirm(): void {
+    if (!this.#isConfirmed) this.commit(undefined, CONFIRMATION).catch(() => undefined)
   }
 
   #take(): readonly Job[] {

@@ -16,6 +16,8 @@ export class DiskFeed {
   readonly #progress = new Notifier()
   #waiting: LogRecord[] | undefined
   #isWriting = false
+  /** Whether the last write had several records, or others came during it. */
+  #isBusy = false
   #synced = -1
 
   constructor(options: DiskFeedOptions) {
@@ -71,12 +73,13 @@ export class DiskFeed {
     this.#isWriting = true
     try {
       while (this.#waiting !== undefined && this.#waiting.length > 0) {
-        // The records that the worker has sent meanwhile are read in this turn of the event loop, and join the batch.
-        await setImmediate()
+        // More records are likely to be read in this turn of the event loop, and join the batch.
+        if (this.#isBusy) await setImmediate()
         if (this.signal.aborted) return
         const batch = firstBatch(this.#waiting)
         this.#waiting.splice(0, batch.length)
         await this.#options.append(batch)
+        this.#isBusy = batch.length > 1 || Boolean(this.#waiting?.length)
         this.advance(batch.at(-1)?.index ?? -1)
       }
     } catch (error) {

@@ -1,52 +1,16 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { connectClient, kv, simulation, workloadPath } from '@dwcp/core'
+import { simulation, workloadPath } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
-import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { run } from './command-line.ts'
-
-const MAIN = join(import.meta.dirname, '..', 'dist', 'main.js')
-const WAIT = { timeout: 60_000 }
-const LONG = { timeout: 180_000 }
+import { counterAt, LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
 let home: string
 beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'dwcp-durable-'))
-  onTestFinished(() => rm(home, { recursive: true }))
+  home = await openHome()
 })
-
-async function start(...words: readonly string[]) {
-  const env = { ...process.env, XDG_STATE_HOME: home }
-  const child = spawn(process.execPath, [MAIN, ...words], { env, stdio: ['ignore', 'pipe', 'inherit'] })
-  const closed = once(child, 'close')
-  const stop = (signal: NodeJS.Signals): Promise<unknown[]> => {
-    child.kill(signal)
-    return closed
-  }
-  onTestFinished(async () => void (await stop('SIGKILL')))
-  let printed = ''
-  child.stdout.on('data', (text) => (printed += text))
-  const prints = (text: string | RegExp): Promise<void> => expect.poll(() => printed, WAIT).toMatch(text)
-  await prints('state in')
-  const [, address = '', directory = ''] = /listens on (\S+), state in (.+)/.exec(printed) ?? []
-  return { child, address, prints, stop, dwcp: (...command: readonly string[]) => run(...command, '--dir', directory) }
-}
-
-/** Returns a function that raises a number in the workload `kv`, and names the node that has answered. */
-async function counterAt(address: string): Promise<() => Promise<string>> {
-  const client = await connectClient({ nodes: [address], plaintext: true })
-  onTestFinished(() => client.close())
-  let count = 0
-  return async () => {
-    const request = kv.cas('count', count === 0 ? undefined : Uint8Array.of(count), Uint8Array.of(++count))
-    const { payload, node } = await client.request('kv', request, { timeoutMs: WAIT.timeout })
-    expect(kv.decode(payload).status).toBe('done')
-    return node
-  }
-}
+const start = (...words: readonly string[]) => startIn(home, ...words)
 
 test.each([
   ['--replicas', '1'],

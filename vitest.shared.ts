@@ -20,6 +20,8 @@ export function project(name: string): ViteUserConfig {
       testTimeout: 30_000,
       // Test files share a process, which saves a quarter of their time. A file that mocks modules or loads them anew resets them.
       isolate: false,
+      // The release is built below node_modules. Node itself would load it with the conditions above, and fail at its TypeScript.
+      server: { deps: { inline: [/dwcp-released-\w+\/packages\//] } },
       setupFiles: [fileURLToPath(new URL('vitest.setup.ts', import.meta.url))],
       env: coverageDirectory === undefined || !RUN_ELSEWHERE.includes(name) ? {} : { NODE_V8_COVERAGE: coverageDirectory },
     },

@@ -149,6 +149,11 @@ export class PendingRequest {
         this.#parts.knownLocations.set(this.#workload, { node, epoch: this.#parts.knownLocations.get(this.#workload)?.epoch ?? 0 })
         return new Uint8Array(reply.payload)
       case 'refused':
+        // An earlier send may have been carried out, perhaps by a former owner. Then the caller must not be told to try again.
+        if (reply.code === 'ERR_WORKLOAD_DISK_FULL' && this.#sends > 1) {
+          this.#askAll()
+          return undefined
+        }
         throw new DwcpError(reply.code, reply.message, {
           retryable: reply.code === 'ERR_WORKLOAD_DISK_FULL',
           details: { node: node.name, workload: this.#workload },

@@ -1,4 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises'
+import { isDwcpError } from '@dwcp/interface'
 import { expect, onTestFinished } from 'vitest'
 import { connectClient, type WorkloadClient } from '../../src/index.ts'
 import { kv } from '../../src/samples.ts'
@@ -9,25 +10,42 @@ export class Counter {
   readonly #workload: string
   readonly #key = crypto.randomUUID()
   #count = 0
+  /** Bytes that are added to the number, to make the log grow faster. */
+  readonly #padBytes: number
 
-  private constructor(client: WorkloadClient, workload: string) {
+  private constructor(client: WorkloadClient, workload: string, padBytes: number) {
+    this.#padBytes = padBytes
     this.#client = client
     this.#workload = workload
   }
 
-  static async connect(nodes: readonly string[], workload = 'store'): Promise<Counter> {
+  static async connect(nodes: readonly string[], workload = 'store', padBytes = 0): Promise<Counter> {
     const client = await connectClient({ nodes, plaintext: true })
     onTestFinished(() => client.close())
-    const counter = new Counter(client, workload)
+    const counter = new Counter(client, workload, padBytes)
     await counter.raise()
     return counter
   }
 
   async raise(): Promise<void> {
-    const swap = kv.cas(this.#key, this.#count === 0 ? undefined : Buffer.from(`${this.#count}`), Buffer.from(`${this.#count + 1}`))
-    const { status, value } = kv.decode((await this.#client.request(this.#workload, swap, { timeoutMs: 50_000 })).payload)
-    expect(status, `it was told ${this.#count}, and the workload has "${Buffer.from(value).toString()}"`).toBe('done')
+    const bytesOf = (count: number) => Buffer.from(`${count}${' '.repeat(this.#padBytes)}`)
+    const swap = kv.cas(this.#key, this.#count === 0 ? undefined : bytesOf(this.#count), bytesOf(this.#count + 1))
+    const { status, value } = kv.decode(await this.#ask(swap))
+    expect(status, `it was told ${this.#count}, and the workload has "${Buffer.from(value).toString().trim()}"`).toBe('done')
     this.#count++
+  }
+
+  /** Asks again while the disk is full, as that error tells a client to. */
+  async #ask(request: Uint8Array): Promise<Uint8Array> {
+    // Repeats until the test's own time is up.
+    for (;;) {
+      try {
+        return (await this.#client.request(this.#workload, request, { timeoutMs: 50_000 })).payload
+      } catch (error) {
+        if (!isDwcpError(error, 'ERR_WORKLOAD_DISK_FULL')) throw error
+      }
+      await wait(10)
+    }
   }
 
   /** Raises the number all through `work`, and once more after it. */

@@ -134,8 +134,9 @@ test.each(shareOf('full disks', ['log', 'checkpoint'], 1))(
     const large = putLarge(workload, 'a', 70_000)
     await reached(workload, 'disk full')
     await expect(counter.raise(workload)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DISK_FULL', retryable: true })
+    const repeated = what === 'log' ? putLarge(workload, 'a', 70_000) : undefined
     watchers.delete(directory)
-    await Promise.all([large, reached(workload, 'running')])
+    await Promise.all([large, repeated, reached(workload, 'running')])
     await counter.raise(workload)
     await workload.close()
     const next = await started(store.recover('w', 1))

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 
-const DISK_MIB = 48
 const CHUNK = Buffer.alloc(65_536)
 
 /** Gives each member a small disk in memory, which a test can fill completely. This needs the right to mount. */
@@ -15,13 +14,13 @@ export class SmallDisks implements Disposable {
   }
 
   /** Mounts the disks. Returns undefined, and prints a warning, if this process may not mount. */
-  static open(directory: string, ids: readonly string[]): SmallDisks | undefined {
+  static open(directory: string, ids: readonly string[], diskMiB = 48): SmallDisks | undefined {
     const disks = new SmallDisks(directory)
     try {
       for (const id of ids) {
         const path = join(directory, id)
         mkdirSync(path)
-        execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_MIB}m`, 'tmpfs', path], { stdio: 'pipe' })
+        execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskMiB}m`, 'tmpfs', path], { stdio: 'pipe' })
         disks.#mounted.push(path)
       }
       return disks

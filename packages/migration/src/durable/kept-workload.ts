@@ -55,6 +55,7 @@ export class KeptWorkload implements DurableWorkload {
   readonly #listeners = new Set<() => void>()
   /** The requests that the worker has. They are refused if it never ends its slice. */
   readonly #open = new Map<string, number>()
+  readonly #unanswered = new Set<string>()
   readonly #replayedRecords: number
   #instance: Instance
   #closing: Promise<void> | undefined
@@ -108,8 +109,14 @@ export class KeptWorkload implements DurableWorkload {
     signal?.throwIfAborted()
     this.#ending.signal.throwIfAborted()
     if (LONE_SURROGATE.test(request.client)) throw new RangeError('client must be well-formed Unicode')
-    if (this.#full !== undefined) throw this.#full
-    return unlessAborted(signal, this.#answer(request))
+    // A request that is repeated while it waits for the disk will be carried out, so it must not be refused.
+    const key = `${request.sequence} ${request.client}`
+    if (this.#full !== undefined && !this.#unanswered.has(key)) throw this.#full
+    this.#unanswered.add(key)
+    return unlessAborted(
+      signal,
+      this.#answer(request).finally(() => this.#unanswered.delete(key)),
+    )
   }
 
   stats(): Promise<WasmStats> {

@@ -11,6 +11,9 @@ export interface Checkpoint {
   readonly pausedMs: number
 }
 
+/** The pause of a migration, and the pages of its last round. */
+export type Pause = Checkpoint
+
 let node: DwcpNode
 const checkpoints: Checkpoint[] = []
 
@@ -35,8 +38,10 @@ answerParent({
   },
   run: async ({ program, ...options }: RunOptions & { readonly program: Program }) => node.run(await loadWorkload(program), options),
   end: (id: string) => node.end(id),
-  migrate: async ({ id, to }: { readonly id: string; readonly to: string }) =>
-    (await node.migrate(id, to, { exceedDowntime: true })).pausedMs,
+  async migrate({ id, to }: { readonly id: string; readonly to: string }): Promise<Pause> {
+    const { pausedMs, rounds } = await node.migrate(id, to, { exceedDowntime: true })
+    return { pausedMs, pages: (rounds.at(-1)?.rawBytes ?? 0) / 4096 }
+  },
   workloads: async () => node.workloads(),
   checkpoints: async () => checkpoints.splice(0),
 })

@@ -1,7 +1,12 @@
 // How long a workload does not answer when it changes its process.
+import { randomBytes, randomInt } from 'node:crypto'
+import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { quantileOf } from '../../harness/statistics.js'
 import type { Case, DataNote } from '../../harness/suite.js'
-import { alone, besidePlain, lower, opened, syncMs } from './cases.js'
+import { alone, besidePlain, lower, opened } from './cases.js'
+import type { Pause } from './node-process.js'
 import { GROUP, LONE, type Memory, Nodes } from './nodes.js'
 import { ownCounter } from './oracle.js'
 
@@ -49,10 +54,28 @@ const takeOver = (after: string, strike: (nodes: Nodes) => unknown, hasWires = f
   },
 })
 
+/** The median time that it takes to overwrite so many random ones of the changing pages in a synced file, and to sync them. */
+function roundSyncMs(directory: string, { changingPages }: Memory, pages: number): number {
+  const path = join(directory, 'round')
+  const file = openSync(path, 'w')
+  const bytes = randomBytes(4096)
+  for (let page = 0; page < changingPages; page++) writeSync(file, bytes)
+  fdatasyncSync(file)
+  const times = Array.from({ length: 9 }, () => {
+    const beganMs = performance.now()
+    for (let count = 0; count < pages; count++) writeSync(file, bytes, 0, bytes.length, randomInt(changingPages) * bytes.length)
+    fdatasyncSync(file)
+    return performance.now() - beganMs
+  })
+  closeSync(file)
+  rmSync(path)
+  return quantileOf(times, 0.5)
+}
+
 const migration = (name: string, names: readonly string[]): Case => ({
   name,
-  metrics: [lower('pause', 'ms'), lower('one sync', 'ms')],
-  runs: 5,
+  metrics: [lower('pause', 'ms'), lower('last round', 'pages'), lower('sync of the last round', 'ms')],
+  runs: 11,
   async open({ short }) {
     const memory = memoryOf(short ? 4 : 64)
     const nodes = await Nodes.open(names)
@@ -61,10 +84,11 @@ const migration = (name: string, names: readonly string[]): Case => ({
       const id = `memory-${count++}`
       const check = await nodes.simulate(id, isDurable, memory)
       const [, to = 'b'] = isDurable ? await nodes.keepers(id) : []
-      const pause = await nodes.ask<number>('a', 'migrate', { id, to })
+      const { pausedMs, pages } = await nodes.ask<Pause>('a', 'migrate', { id, to })
       await check()
       await nodes.ask(to, 'end', id)
-      return isDurable ? { pause, 'one sync': syncMs(nodes.root) } : { pause }
+      const measured = { pause: pausedMs, 'last round': pages }
+      return isDurable ? { ...measured, 'sync of the last round': roundSyncMs(nodes.root, memory, pages) } : measured
     })
     return opened(noteOf(memory), contenders, nodes)
   },

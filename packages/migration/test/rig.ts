@@ -18,6 +18,7 @@ export interface RigOptions {
   readonly limits?: Partial<MigrationLimits>
   readonly advisor?: MigratorOptions['advisor']
   readonly driver?: (plain: WorkloadDriver) => WorkloadDriver
+  readonly durableTarget?: MigratorOptions['durableTarget']
   readonly onArrived?: () => Promise<void>
   readonly admit?: () => Promise<void>
   readonly onPhase?: MigratorOptions['onPhase']
@@ -65,6 +66,7 @@ export function openRig(): Rig {
           await options.onArrived?.()
           if (isMemory(workload)) workloads.set(workload.id, workload)
         },
+        ...(options.durableTarget ? { durableTarget: options.durableTarget } : {}),
         ...(options.admit ? { admit: options.admit } : {}),
         ...(options.onPhase ? { onPhase: options.onPhase } : {}),
         ...(options.advisor ? { advisor: options.advisor } : {}),

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import type { StateChunk } from '@dwcp/interface'
 import { createWasmDriver, kv } from '@dwcp/migration'
-import { type DurableStore, type DurableWorkload, type StateDisk, settingsOf } from '@dwcp/migration/durable'
+import { type DurableStore, type DurableTarget, type DurableWorkload, type StateDisk, settingsOf } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { Counter, KV, MOVED, NEXT_KV, openStore, putLarge, run, started } from './store-lab.ts'
@@ -104,12 +104,13 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     const manifest = await source.describe()
     expect(settingsOf(manifest)).toEqual(source.settings)
     await expect(createWasmDriver().target().prepare(manifest)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED' })
-    const exported = async function* (name: string): AsyncGenerator<StateChunk> {
+    const exported = async function* (name: string, to: DurableTarget): AsyncGenerator<StateChunk> {
       const stop = new AbortController()
       const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
       for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
         yield chunk
         if (chunk.kind !== 'round') continue
+        await to.sync()
         await putLarge(source, name, 600_000)
         await source.checkpoint()
         await counter.raise(source)
@@ -119,12 +120,12 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     }
     const abandoned = b.target()
     await abandoned.prepare(manifest)
-    await abandoned.import(exported('first'))
+    await abandoned.import(exported('first', abandoned))
     await abandoned.discard()
     await source.resume()
     const target = b.target()
     await target.prepare(await source.describe())
-    await target.import(exported('second'))
+    await target.import(exported('second', target))
     const digest = await source.digest()
     await source.close()
     const copy = await a.recover('w', 1)

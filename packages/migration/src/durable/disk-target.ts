@@ -2,7 +2,9 @@ import type { Digest, Grant, StateChunk, WorkloadManifest } from '@dwcp/interfac
 import { maxHostStateBytes, WasmTarget } from '../wasm/driver/wasm-target.js'
 import type { WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState, unsupported, wasmError } from '../wasm/errors.js'
+import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import { isOpaquePart, PartJoiner } from '../wasm/state-parts.js'
+import { decodeHostState } from '../wasm/worker/host-state.js'
 import { type CheckpointState, decodeLogEnd } from './checkpoint-format.js'
 import { type Profile, profileOf } from './durable-settings.js'
 import type { DurableTarget, DurableWorkload } from './durable-types.js'
@@ -26,10 +28,14 @@ interface Prepared {
 /** What has arrived so far. */
 interface Received {
   instance?: Instance
-  image?: NewImage
+  image?: NewImage | undefined
   host?: Uint8Array | undefined
   logEnd?: Uint8Array | undefined
   digest?: Digest
+  isStopped?: boolean
+  /** The write of the latest pages. */
+  writing?: Promise<void> | undefined
+  tracking?: Promise<unknown> | undefined
 }
 
 /**
@@ -43,6 +49,7 @@ export class DiskTarget implements DurableTarget {
   #prepared: Prepared | undefined
   #thread: WorkerThread | undefined
   #arrived: { readonly instance: Instance; readonly state: CheckpointState } | undefined
+  readonly #received: Received = {}
 
   constructor(runtime: Runtime, options: DiskTargetOptions) {
     this.#runtime = runtime
@@ -77,7 +84,7 @@ export class DiskTarget implements DurableTarget {
     if (prepared === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'import needs a target that was prepared')
     const { id, profile, maxMemoryBytes, target } = prepared
     const { disk, signal } = this.#options.borrow(id)
-    const received: Received = {}
+    const received = this.#received
     try {
       const digest = await target.import(this.#store(chunks, { ...prepared, disk }, received))
       // The migration reports the difference. Nothing of such a state is kept.
@@ -85,7 +92,7 @@ export class DiskTarget implements DurableTarget {
       const { instance, image, host, logEnd } = received
       if (!instance || !image || !host || !logEnd) throw invalidState('it does not say where its log ends')
       const end = decodeLogEnd(logEnd)
-      const { memoryBytes } = await instance.workload.stats()
+      const memoryBytes = decodeHostState(host, this.#runtime.limits).memoryPages * WASM_PAGE_BYTES
       const state = {
         ...end,
         profile,
@@ -95,8 +102,9 @@ export class DiskTarget implements DurableTarget {
         program: instance.program,
         memoryDigest: this.#digest.of(memoryBytes),
       }
-      const recording = instance.thread.call('record', end)
+      const recording = Promise.all([instance.thread.call('record', end), instance.thread.call('untrack', undefined)])
       recording.catch(() => undefined)
+      await received.writing
       await image.commit(state, () => {
         signal.throwIfAborted()
         if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
@@ -106,11 +114,21 @@ export class DiskTarget implements DurableTarget {
       })
       await recording
       instance.failure = end.failure
+      if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
       this.#arrived = { instance, state }
       return digest
     } finally {
-      await received.image?.[Symbol.asyncDispose]()
+      await received.writing?.catch(() => undefined)
+      if (this.#arrived === undefined) await this.#closeImage()
     }
+  }
+
+  async sync(): Promise<void> {
+    const received = this.#received
+    if (received.isStopped) return
+    // Protecting a whole memory takes long, so the tracker that checkpoints will use is started before the pause.
+    received.tracking ??= received.instance?.thread.call('track', undefined)
+    await Promise.all([received.tracking, received.image?.sync()])
   }
 
   async start(grant: Grant): Promise<DurableWorkload> {
@@ -119,14 +137,21 @@ export class DiskTarget implements DurableTarget {
     }
     const workload = await this.#options.adopt(this.#arrived.instance, this.#arrived.state, grant.epoch)
     this.#prepared = undefined
-    await workload.start()
+    // Deleting the copy that the image has replaced takes time, so it begins after the pause.
+    await workload.start().finally(() => void this.#closeImage().catch(() => undefined))
     return workload
   }
 
   async discard(): Promise<void> {
     const prepared = this.#prepared
     this.#prepared = undefined
-    await prepared?.target.discard()
+    await Promise.all([prepared?.target.discard(), this.#arrived && this.#closeImage()])
+  }
+
+  async #closeImage(): Promise<void> {
+    const { image } = this.#received
+    this.#received.image = undefined
+    await image?.[Symbol.asyncDispose]()
   }
 
   /** Passes each chunk to the worker's target, which checks it, and then writes it to the disk. */
@@ -146,6 +171,14 @@ export class DiskTarget implements DurableTarget {
       received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest: this.#digest })
       received.image = await prepared.disk.newImage(module)
     }
+    const takePages = async (pages: Uint32Array, bytes: Uint8Array): Promise<void> => {
+      this.#digest.update(pages, bytes)
+      await received.writing
+      if (!received.isStopped) return received.image?.write(pages, bytes)
+      // In the pause the next chunk does not wait for the disk, so these bytes must be copied.
+      received.writing = received.image?.write(pages.slice(), new Uint8Array(bytes))
+      received.writing?.catch(() => undefined)
+    }
     for await (const chunk of chunks) {
       if (chunk.kind === 'opaque' && isOpaquePart('log', chunk.bytes)) {
         received.logEnd = logParts.add(chunk.bytes)
@@ -153,12 +186,9 @@ export class DiskTarget implements DurableTarget {
       }
       yield chunk
       if (chunk.kind === 'opaque') await takeOpaque(chunk.bytes)
-      else if (chunk.kind === 'round') received.image?.beginSync()
+      else if (chunk.kind === 'stopped') received.isStopped = true
       else if (chunk.kind === 'final') received.digest = chunk.digest
-      else if (chunk.kind === 'pages') {
-        this.#digest.update(chunk.pages, chunk.bytes)
-        await received.image?.write(chunk.pages, chunk.bytes)
-      }
+      else if (chunk.kind === 'pages') await takePages(chunk.pages, chunk.bytes)
     }
   }
 }

@@ -46,7 +46,7 @@ export class Image implements AsyncDisposable {
     this.#unsyncedBytes += bytes.length
     if (this.#unsyncedBytes < SYNC_BYTES) return
     await this.#syncing
-    this.beginSync()
+    this.#beginSync()
   }
 
   writeState(state: CheckpointState): Promise<void> {
@@ -58,15 +58,8 @@ export class Image implements AsyncDisposable {
     return this.#file.truncate(this.#startBytes + memoryBytes)
   }
 
-  /** Syncs in the background. {@link Image.sync} reports a failure. */
-  beginSync(): void {
-    this.#unsyncedBytes = 0
-    this.#syncing = Promise.all([this.#syncing, this.#file.datasync()])
-    this.#syncing.catch(() => undefined)
-  }
-
   async sync(): Promise<void> {
-    this.beginSync()
+    this.#beginSync()
     await this.#syncing
   }
 
@@ -90,6 +83,13 @@ export class Image implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#file.close()
+  }
+
+  /** Syncs in the background. {@link Image.sync} reports a failure. */
+  #beginSync(): void {
+    this.#unsyncedBytes = 0
+    this.#syncing = Promise.all([this.#syncing, this.#file.datasync()])
+    this.#syncing.catch(() => undefined)
   }
 
   async #read(atBytes: number, lengthBytes: number, into?: ArrayBuffer): Promise<Uint8Array> {

@@ -35,6 +35,8 @@ interface KeptWorkloadOptions {
 }
 
 const CHECKPOINT_RETRY_MS = 500
+/** Freeing a memory holds up the whole process. After a migration it waits this long, so that it does not lengthen the pause. */
+const FREE_DELAY_MS = 50
 /** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
 const LONE_SURROGATE = /\p{Surrogate}/u
 
@@ -98,9 +100,10 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   async start(): Promise<void> {
+    this.#ending.signal.throwIfAborted()
+    if (this.#isStarted) return
     this.#isStarted = true
-    const { finished } = await this.stats()
-    await this.#use(({ workload }) => workload.start())
+    const [{ finished }] = await this.#use(({ workload }) => Promise.all([workload.stats(), workload.start()]))
     if (finished) this.#finish()
     this.#review()
   }
@@ -214,17 +217,24 @@ export class KeptWorkload implements DurableWorkload {
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
     const { workload, thread, startIndex } = this.#instance
+    const safeEnd = async (): Promise<string> => {
+      const { records, ...failures } = await thread.call('flush', undefined, { signal: control.signal })
+      // The target continues this log, so the keepers must have all of it.
+      await unlessAborted(control.signal, this.#disks.safe())
+      return JSON.stringify({ ...failures, index: startIndex + records, term: this.#options.epoch })
+    }
+    let end: Promise<string> | undefined
     this.#move = 'copying'
     try {
       for await (const chunk of workload.export(control)) {
-        if (chunk.kind === 'stopped') this.#move = 'stopped'
-        if (chunk.kind === 'final') {
-          // The target continues this log, so the keepers must have all of it.
-          const { records, ...failures } = await thread.call('flush', undefined, { signal: control.signal })
-          await unlessAborted(control.signal, this.#disks.safe())
-          const end = JSON.stringify({ ...failures, index: startIndex + records, term: this.#options.epoch })
-          for (const bytes of opaqueParts('log', Buffer.from(end))) yield { kind: 'opaque', bytes }
+        if (chunk.kind === 'stopped') {
+          this.#move = 'stopped'
+          // The log is synced while the last round is sent.
+          end = safeEnd()
+          end.catch(() => undefined)
         }
+        if (chunk.kind === 'final' && end !== undefined)
+          for (const bytes of opaqueParts('log', Buffer.from(await end))) yield { kind: 'opaque', bytes }
         yield chunk
       }
     } finally {
@@ -276,9 +286,14 @@ export class KeptWorkload implements DurableWorkload {
       this.#disks.detach(reason)
       if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#warn(error))
       this.#disks.stop(reason)
-      await this.#instance.close()
-      // A task in progress may still bring another instance.
-      await this.#tasks.run(() => this.#instance.close())
+      if (end.kind === 'moved' && this.#move === 'stopped') {
+        await this.#tasks.idle()
+        setTimeout(() => void this.#instance.close(), FREE_DELAY_MS)
+      } else {
+        await this.#instance.close()
+        // A task in progress may still bring another instance.
+        await this.#tasks.run(() => this.#instance.close())
+      }
       await this.#options.disk.idle()
       this.#options.onClosed()
       this.#finished.resolve(end)

@@ -23,10 +23,10 @@ interface LocalDiskOptions {
   onCheckpoint(): void
 }
 
-/** A whole checkpoint that is being written. Disposing of it deletes it, unless it was committed. */
+/** A whole checkpoint that is being written. Disposing of it deletes it or, if it was committed, the one that it has replaced. */
 export interface NewImage extends AsyncDisposable {
   write(pages: Uint32Array, bytes: Uint8Array): Promise<void>
-  beginSync(): void
+  sync(): Promise<void>
   /** @param check - Called right before the commit, which it can prevent by throwing. */
   commit(state: CheckpointState, check: () => void): Promise<void>
 }
@@ -143,7 +143,9 @@ export class LocalDisk {
     const image = { name: `${randomUUID()}.image`, moduleBytes: module.length, memoryBytes: 0 }
     const snapshot = await health.guard(() => log.store(encodeParts([{ kind: 'image', image }])))
     let opened: Image | undefined
+    let replaced: Stored | undefined
     const dispose = async (): Promise<void> => {
+      this.#collectLater(replaced)
       await opened?.[Symbol.asyncDispose]()
       await this.#collect({ image, snapshot })
     }
@@ -153,10 +155,10 @@ export class LocalDisk {
       await health.guard(() => file.writeModule(module).then(() => syncDirectory(directory)))
       return {
         write: (pages, bytes) => health.guard(() => file.writePages(pages, bytes)),
-        beginSync: () => file.beginSync(),
+        sync: () => health.guard(() => file.sync()),
         commit: async (state, check) => {
           await health.guard(() => file.writeState(state).then(() => file.sync()))
-          await this.#commit({ state, image: { ...image, memoryBytes: state.memoryBytes }, snapshot, base: undefined }, check)
+          replaced = await this.#commit({ state, image: { ...image, memoryBytes: state.memoryBytes }, snapshot, base: undefined }, check)
         },
         [Symbol.asyncDispose]: dispose,
       }
@@ -180,7 +182,7 @@ export class LocalDisk {
   async remove(): Promise<void> {
     await this.#logWrites.run(async () => {
       await this.#options.health.guard(() => this.#options.log.remove())
-      this.#replace(undefined, 0, [])
+      this.#collectLater(this.#replace(undefined, 0, []))
     })
     await this.idle()
   }
@@ -238,10 +240,11 @@ export class LocalDisk {
     const snapshot = await health.guard(() => log.store(encodeParts(stored())))
     try {
       const { state } = body
-      await this.#commit({ state, image, snapshot, base }, () => {
+      const replaced = await this.#commit({ state, image, snapshot, base }, () => {
         check()
         if (this.#stored !== former || !this.#has(state)) throw invalidState(`the checkpoint at ${state.index} is not part of this log`)
       })
+      this.#collectLater(replaced)
     } finally {
       await this.#collect({ image, snapshot })
     }
@@ -258,29 +261,35 @@ export class LocalDisk {
     await file.sync()
   }
 
-  #commit(next: Stored, check: () => void): Promise<void> {
+  /** @returns the checkpoint that was replaced. */
+  #commit(next: Stored, check: () => void): Promise<Stored | undefined> {
     return this.#logWrites.run(async () => {
       check()
       const { state } = next
       const former = this.#sameLife(state)
       // The checkpoint that a migration brings can overtake one that the owner has sent.
       if (former !== undefined && former.term > state.term) throw invalidState('this disk has a checkpoint of a later owner')
-      if (former?.term === state.term && former.index > state.index) return
+      if (former?.term === state.term && former.index > state.index) return undefined
       // A snapshot behind the end of the log replaces all of it.
       const covered = former !== undefined && this.#has(state) ? state.index - former.index : this.#records.length + 1
       const snapshot = { index: this.#walIndex + covered, term: state.term, state: next.snapshot }
       await this.#options.health.guard(() => this.#options.log.write({ snapshot, isRepaired: true }))
-      this.#replace(next, snapshot.index, this.#records.slice(covered))
+      const replaced = this.#replace(next, snapshot.index, this.#records.slice(covered))
       this.#options.onCheckpoint()
+      return replaced
     })
   }
 
-  #replace(next: Stored | undefined, walIndex: number, records: LogRecord[]): void {
+  #replace(next: Stored | undefined, walIndex: number, records: LogRecord[]): Stored | undefined {
     const former = this.#stored
     this.#stored = next
     this.#walIndex = walIndex
     this.#records = records
     this.damage = undefined
+    return former
+  }
+
+  #collectLater(former: Stored | undefined): void {
     if (former !== undefined) void this.#fileWrites.run(() => this.#collect(former))
   }
 

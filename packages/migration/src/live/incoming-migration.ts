@@ -1,4 +1,4 @@
-import { messageOf, sleep, unlessAborted, untilAborted } from '@dwcp/base'
+import { messageOf, Notifier, sleep, unlessAborted, untilAborted } from '@dwcp/base'
 import {
   type Decoder,
   type Digest,
@@ -16,6 +16,8 @@ import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import { formerStateEntry, isDurable, MAX_BASELINES, type Outcome, parseStreamHeader } from './migration-messages.js'
 import { readFrames } from './state-framing.js'
+
+type Target = WorkloadTarget & { sync?(): Promise<void> }
 
 /** A workload that has begun to run on this node. */
 export interface IncomingWorkload {
@@ -38,10 +40,13 @@ export class IncomingMigration {
   readonly finished: Promise<void>
   readonly #context: MigrationContext
   readonly #manifest: WorkloadManifest
-  readonly #target: WorkloadTarget
+  readonly #target: Target
   readonly #abort = new AbortController()
   readonly #verified: Promise<boolean>
   #resolveVerified: (verified: boolean) => void = () => undefined
+  readonly #progress = new Notifier()
+  #takenFrames = 0
+  #isOver = false
   #receiving = false
   #granted = false
   #lastHeardMs: number
@@ -54,7 +59,7 @@ export class IncomingMigration {
       readonly from: NodeId
       readonly epoch: number
       readonly manifest: WorkloadManifest
-      readonly target: WorkloadTarget
+      readonly target: Target
     },
     onIncoming: (incoming: IncomingWorkload) => Promise<void>,
   ) {
@@ -107,6 +112,12 @@ export class IncomingMigration {
     }
   }
 
+  /** Resolves when the target has taken so many frames and has synced them, or when no more will come. */
+  async sync(frames: number): Promise<void> {
+    while (this.#takenFrames < frames && !this.#isOver) await this.#progress.wait()
+    if (!this.#isOver) await this.#target.sync?.()
+  }
+
   /** Cancels the migration. This has no effect once this node owns the workload. */
   cancel(reason: unknown): void {
     if (!this.#granted) this.#abort.abort(reason)
@@ -125,6 +136,8 @@ export class IncomingMigration {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk
       }
+      this.#takenFrames++
+      this.#progress.notify()
     }
   }
 
@@ -143,6 +156,8 @@ export class IncomingMigration {
       return await this.#discard(error)
     } finally {
       this.#resolveVerified(false)
+      this.#isOver = true
+      this.#progress.notify()
       this.#idleTimer[Symbol.dispose]()
     }
     return this.#run(active, onIncoming)

@@ -17,6 +17,8 @@ import { tellWhereabouts } from './workload-location.js'
 export interface DurableArrivalTarget extends WorkloadTarget {
   /** Cancels the migration, unless this node owns the workload already. */
   readonly abandoned?: AbortSignal
+  /** Syncs what has arrived so far. The source waits for this after each round. */
+  sync?(): Promise<void>
 }
 
 export interface IncomingMigrationsOptions {
@@ -69,6 +71,9 @@ export class IncomingMigrations {
       case 'prepare':
         this.#context.closing.throwIfAborted()
         return this.#prepare(from, question)
+      case 'sync':
+        await this.find(from, question.migration).sync(question.frames)
+        return {}
       case 'outcome':
         return this.#outcome(from, question)
       case 'heard':

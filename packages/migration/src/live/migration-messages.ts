@@ -5,6 +5,8 @@ import { Count, Name, type Parser, parserOf, Reason } from '../parser.js'
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
   | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
+  /** The target of a durable workload answers when so many frames of the state are on its disk. */
+  | { readonly question: 'sync'; readonly migration: string; readonly frames: number }
   /** The target answers when it runs the workload, or when it is certain that it will not. */
   | { readonly question: 'outcome'; readonly workload: WorkloadId; readonly epoch: number }
   /** The source confirms that it knows of the takeover: a closing target need not wait for it. The answer is a {@link Whereabouts}. */
@@ -110,6 +112,7 @@ const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
 export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
   v.variant('question', [
     v.strictObject({ question: v.literal('prepare'), migration: Name, epoch: Count, manifest: Manifest }),
+    v.strictObject({ question: v.literal('sync'), migration: Name, frames: Count }),
     v.strictObject({ question: v.literal('outcome'), workload: Name, epoch: Count }),
     v.strictObject({ question: v.literal('heard'), workload: Name }),
     v.strictObject({ question: v.literal('cancel'), migration: Name }),

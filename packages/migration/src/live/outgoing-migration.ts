@@ -148,6 +148,7 @@ export class OutgoingMigration {
       migration: target.migration,
       since,
       mayReturn,
+      sync: target.isDurable ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
     })
     this.#sender = sender
     const receipt = transport.sendObject(
@@ -218,6 +219,13 @@ export class OutgoingMigration {
     }
     look()
     return { [Symbol.dispose]: () => timer[Symbol.dispose]() }
+  }
+
+  /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
+  async #sync(migration: string, frames: number, signal: AbortSignal): Promise<void> {
+    const { limits, requestClient } = this.#context
+    const question = { question: 'sync', migration, frames }
+    await requestClient.request(this.to, question, { timeoutMs: limits.stallTimeoutMs, signal }).catch(() => undefined)
   }
 
   #cancel(migration: string): void {

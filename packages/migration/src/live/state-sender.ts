@@ -40,7 +40,13 @@ export interface StateSenderOptions {
   /** `since` and `mayReturn` have the meaning that they have in `ExportControl`. */
   readonly since?: Digest | undefined
   readonly mayReturn: boolean
+  /** Waits until the target has so many frames on its disk. Only a durable workload has this. */
+  readonly sync?: ((frames: number) => Promise<void>) | undefined
 }
+
+/** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
+const MAX_REPEATED_ROUNDS = 8
+const SMALL_ROUND_BYTES = 256 << 10
 
 /**
  * Sends the state of one workload. It takes chunks from the driver, encodes them, and queues the frames for the transport; after each
@@ -66,6 +72,8 @@ export class StateSender {
   #rawBytes = 0
   #wireBytes = 0
   #ackedBytes = 0
+  #frames = 0
+  #repeatedRounds = 0
   /**
    * Copies of pages whose buffers also hold the frames, in the order in which they were sent. They are released when the transport no
    * longer reads them.
@@ -151,6 +159,7 @@ export class StateSender {
     if (copy !== undefined && !frames.some((frame) => frame.buffer === copy.buffer.buffer)) copy.release()
     for (const frame of frames) {
       const pushed = this.#push(frame)
+      this.#frames++
       if (frame.buffer === copy?.buffer.buffer) this.#lentCopies.push({ endBytes: this.#wireBytes, copy })
       await pushed
     }
@@ -176,8 +185,9 @@ export class StateSender {
 
   async #endRound(chunk: Extract<StateChunk, { kind: 'round' }>, decide: ReturnType<typeof createPrecopyPolicy>): Promise<void> {
     const scannedMs = this.#parts.context.clock.monotonicMs()
-    // Bytes that are still on their way would delay the last round: the path must be empty before a stop.
-    await this.#waitUntilAcked()
+    // Bytes that are still on their way would delay the last round: the path must be empty before a stop. So would
+    // pages that the target has yet to write to its disk.
+    await Promise.all([this.#waitUntilAcked(), this.#parts.sync?.(this.#frames)])
     const drainedMs = this.#parts.context.clock.monotonicMs()
     const grownBytes = (chunk.dirtyBytesPerSecond * (drainedMs - scannedMs)) / 1000
     const remainingBytes = chunk.remainingBytes + grownBytes
@@ -193,9 +203,12 @@ export class StateSender {
     this.#startRound()
     if (decision.action === 'give-up')
       throw new DwcpError('ERR_MIGRATION_NOT_CONVERGING', decision.reason, { details: { workload: this.#parts.workload.id } })
-    const hasWaited = await this.#parts.link.waitToStop(decision.action === 'stop', this.#parts.signal)
+    const isRepeated = decision.action === 'stop' && this.#isWorthRepeating(round, remainingBytes)
+    if (isRepeated) this.#repeatedRounds++
+    const isLast = decision.action === 'stop' && !isRepeated
+    const hasWaited = await this.#parts.link.waitToStop(isLast, this.#parts.signal)
     // If the workload has changed while it waited for its turn, another round sends the changes before the stop.
-    if (decision.action === 'stop' && !(hasWaited && chunk.dirtyBytesPerSecond > 0)) {
+    if (isLast && !(hasWaited && chunk.dirtyBytesPerSecond > 0)) {
       this.#parts.signal.throwIfAborted()
       this.stopped = true
       this.#parts.link.requestDeadline((remainingBytes * round.wireBytes) / Math.max(1, round.rawBytes), decision.downtimeMsPredicted)
@@ -208,6 +221,14 @@ export class StateSender {
       downtimeMs: this.#parts.options.downtimeMs,
       throttleRatio: decision.action === 'stop' ? 0 : decision.throttleRatio,
     }
+  }
+
+  /** Syncs take very different times, so the next round of a durable workload may leave less although the last ones did not. */
+  #isWorthRepeating({ downtimeMsPredicted }: MigrationRound, remainingBytes: number): boolean {
+    const { options, sync } = this.#parts
+    if (sync === undefined || this.#repeatedRounds >= MAX_REPEATED_ROUNDS || this.#rounds.length >= options.maxRounds) return false
+    // A downtime that only just fits may not fit again.
+    return remainingBytes > SMALL_ROUND_BYTES && 2 * downtimeMsPredicted < options.downtimeMs
   }
 
   #measureRound(

@@ -22,6 +22,7 @@ export async function openCoreNode(
     listen: { host, port: 0 },
     flags,
     encodingChoice: style === 'v3 profile' ? 'profile' : 'learned',
+    ...(style === 'v3 tcp' && { carriers: [] }),
     plaintext: 'trusted-network',
     // Nodes store no baselines, because writing them after a migration would slow down the next contender.
     baselineStoreBytes: 0,
@@ -53,7 +54,7 @@ export async function openCoreNode(
         durationMs,
         leftBytes: rawBytes > 0 ? (remainingBytes * wireBytes) / rawBytes : remainingBytes,
       }))
-      return { ...report, rounds: rounds.length, copying: { rounds: copied, stoppedAtMs } }
+      return { ...report, carrier: node.links(report.to)[0]?.carrier, rounds: rounds.length, copying: { rounds: copied, stoppedAtMs } }
     },
     end: (workload) => node.end(workload),
   }

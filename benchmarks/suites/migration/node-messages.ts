@@ -2,10 +2,10 @@ import type { Address } from '@dwcp/interface'
 import type { SimulationOptions } from '@dwcp/migration'
 
 /**
- * How a node moves workloads, in the order of the names: by @dwcp/core as it is, by @dwcp/core with one encoding for the link's class, with
+ * How a node moves workloads, in the order of the names: by @dwcp/core as it is, by @dwcp/core over TCP alone, with one encoding for the link's class, with
  * the link's last rate as its forecast, or under `forceV1Mode`, or in the plainest way.
  */
-export type MoveStyle = 'v3' | 'v3 profile' | 'v3 last value' | 'v1' | 'stop-and-copy'
+export type MoveStyle = 'v3' | 'v3 tcp' | 'v3 profile' | 'v3 last value' | 'v1' | 'stop-and-copy'
 
 /** `simulation` writes all the time; `kv` does nothing until it is asked. */
 export type SuiteProgram = 'simulation' | 'kv'
@@ -43,6 +43,7 @@ export interface MoveReport {
   readonly rawBytes: number
   readonly wireBytes: number
   readonly rounds: number
+  readonly carrier?: string | undefined
   /** The rounds before the workload stopped, and the clock time when it did. Only nodes that copy while the workload runs have this. */
   readonly copying?: { readonly rounds: readonly CopyRound[]; readonly stoppedAtMs: number }
 }

@@ -1,3 +1,4 @@
+export { type CarriedStream, type OpenCarriedPair, testCarrier } from './carrier.js'
 export { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from './memory-network.js'
 export type { MemoryTransport } from './memory-transport.js'
 export { createMemoryDriver, type MemoryDriverOptions, type MemoryWorkload } from './memory-workload.js'

@@ -1,3 +1,4 @@
+export type { CarrierKind, DirectCarrierKind } from '@dwcp/amst'
 export type {
   Consistency,
   DocumentPath,

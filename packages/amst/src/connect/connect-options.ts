@@ -1,12 +1,13 @@
 import type { Socket } from 'node:net'
 import type { Clock, Logger, NodeId } from '@dwcp/interface'
+import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
 import type { AmstLimits } from '../limits.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import type { RateOptions } from '../scheduling/rate-limit.js'
 import type { SessionMode } from '../streams/path-mode.js'
 
 /** Options of `connect`. */
-export interface ConnectOptions extends SecurityOptions, RateOptions {
+export interface ConnectOptions extends SecurityOptions, RateOptions, CarrierOptions {
   /** The only node that is accepted at the address. @defaultValue any node whose certificate the configured authorities signed */
   readonly expect?: NodeId
   /**

@@ -14,6 +14,7 @@ import {
 } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { isLiteral } from '../address.js'
+import { CarrierNegotiation } from '../carriers/carrier-negotiation.js'
 import { DatagramSocket } from '../datagram/udp-socket.js'
 import { type AmstError, amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
@@ -155,6 +156,9 @@ export class Listener implements Server {
       unhandled: this.#hooks.unhandled?.(peer),
     })
     const key = exportedKey(socket, secret)
+    const { clock, logger } = this.#common
+    const carriers = new CarrierNegotiation(session, { carriers: this.#options.carriers, socket, key, isCaller: false, clock, logger })
+    carriers.listen()
     this.#sessions.add(secret, tag, { session, fingerprint: fingerprint(socket), streams, key, serials: new ReplayWindow() })
     socket.write(
       encodeHello({
@@ -168,6 +172,7 @@ export class Listener implements Server {
         version: wireVersion,
         ...this.#datagramPort(),
         ...this.#otherAddresses(),
+        ...(carriers.kinds.length > 0 && { carriers: carriers.kinds }),
       }),
     )
     if (this.#datagrams)

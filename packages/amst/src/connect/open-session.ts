@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { type Address, checkRate, isDwcpError, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { parseAddress } from '../address.js'
+import { CarrierNegotiation } from '../carriers/carrier-negotiation.js'
 import { amstError } from '../errors.js'
 import { resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, identify, securityFor } from '../protocol/credentials.js'
@@ -128,7 +129,9 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     if (receiveBytesPerSecond !== Number.POSITIVE_INFINITY) session.setRate(receiveBytesPerSecond, 'receive')
     if (options.datagrams && answer.datagramPort !== undefined)
       await dialDatagrams(session, socket, answer.datagramPort, { clock, secret: { shared: key ?? secret, tag, isCaller: true } })
+    const carriers = new CarrierNegotiation(session, { carriers: options.carriers, socket, key, isCaller: true, clock, logger })
     session.streams.add(0, { socket, rest })
+    void carriers.call(answer.carriers ?? [])
     session.setMode(options.mode ?? 'auto')
     wanted.follow(session, clock, () => pool.adjust())
     closeUnused(dialled)

@@ -1,4 +1,5 @@
 import type { Address, Clock, Logger, NodeId, Principal } from '@dwcp/interface'
+import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
 import type { AmstLimits } from '../limits.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import type { RateOptions } from '../scheduling/rate-limit.js'
@@ -6,7 +7,7 @@ import type { Session } from '../session/session-types.js'
 import type { Enroll } from './enrollment.js'
 
 /** Options of `listen`. */
-export interface ListenOptions extends SecurityOptions, RateOptions {
+export interface ListenOptions extends SecurityOptions, RateOptions, CarrierOptions {
   /** The address to listen on. @defaultValue 127.0.0.1 */
   readonly host?: string
   /** The port to listen on. @defaultValue 0: any free one */

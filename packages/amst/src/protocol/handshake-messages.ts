@@ -60,6 +60,8 @@ export type Hello =
       readonly datagramPort?: number
       /** The listener's further addresses, each an IP literal with a port. */
       readonly addresses?: readonly string[]
+      /** The direct carriers that the caller may ask for. */
+      readonly carriers?: readonly string[]
     }
   | { readonly kind: 'join'; readonly secret: Uint8Array; readonly index: number }
   | { readonly kind: 'joined' }
@@ -137,6 +139,7 @@ export function decodeHello(bytes: Buffer): Hello {
         version: fields.has('version') ? fields.integer('version', 1) : 1,
         ...fields.datagrams(),
         ...fields.addresses(),
+        ...fields.carriers(),
       }
     case 'join':
       return { kind, secret: fields.bytes('secret', 16), index: fields.integer('index', 0) }
@@ -235,6 +238,13 @@ class Fields {
         throw wrong('addresses')
       }),
     }
+  }
+
+  carriers(): { carriers?: readonly string[] } {
+    const value = this.#values.get('carriers')
+    if (value === undefined) return {}
+    if (!Array.isArray(value)) throw wrong('carriers')
+    return { carriers: value.filter((name: unknown) => typeof name === 'string') }
   }
 
   has(name: string): boolean {

@@ -1,9 +1,11 @@
 import type { TcpInfo } from '@dwcp/native-rdma/socket'
+import type { Carrier, CarrierKind, DirectCarrierKind } from '../carriers/carrier.js'
+import { type Connection, tcpCarrier } from '../carriers/tcp-carrier.js'
 import { amstError } from '../errors.js'
 import type { ReceivedFrame } from '../protocol/frame.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { StreamStats } from '../streams/stats.js'
-import { type Connection, Stream } from '../streams/stream.js'
+import { Stream } from '../streams/stream.js'
 import type { ControlQueue } from './control-queue.js'
 import type { SessionEnvironment } from './session-environment.js'
 
@@ -15,11 +17,19 @@ export interface SessionStreamsEvents {
   readonly ready: () => void
   /** A stream has ended before the session. */
   readonly ended: (stream: Stream, reason: Error) => void
+  /** The direct stream has ended before the session. */
+  readonly directEnded: (stream: Stream, reason: Error) => void
   /** Whether an object or a request is open, so that no stream may rest. */
   readonly isBusy: () => boolean
 }
 
-/** The streams of a session. One carries the control frames; the others, if there are any, carry chunks. */
+/** A direct stream is not counted among those of TCP, whose indexes begin at 0. */
+const DIRECT_INDEX = -1
+
+/**
+ * The streams of a session. One TCP stream carries the control frames; the others, if there are any, carry chunks. While there is a direct
+ * stream, it carries all chunks.
+ */
 export class SessionStreams {
   readonly #environment: SessionEnvironment
   readonly #controlQueue: ControlQueue
@@ -27,6 +37,8 @@ export class SessionStreams {
   readonly #streams = new Map<number, Stream>()
   /** Streams whose callers have not yet proven that they have this session's keys. They carry nothing. */
   readonly #unproven = new Set<Stream>()
+  #direct: { readonly kind: DirectCarrierKind; readonly stream: Stream; isUsable: () => boolean } | undefined
+  #pastDirectBytes = 0
   #control: Stream | undefined
   #mode: SessionMode = 'auto'
   #lastSerial = 0
@@ -61,16 +73,29 @@ export class SessionStreams {
     return this.#control
   }
 
-  /** The streams that carry chunks: all but the control stream, unless that is the only one. */
+  get carrier(): CarrierKind {
+    return this.#direct?.isUsable() ? this.#direct.kind : 'tcp'
+  }
+
+  /** The streams that carry chunks: the direct one, or else all but the control stream, unless that is the only one. */
   data(): readonly Stream[] {
+    if (this.#direct?.isUsable()) return [this.#direct.stream]
     const streams = [...this.#streams.values()].filter((stream) => !stream.isRetiring)
     return streams.length > 1 ? streams.filter((stream) => stream !== this.#control) : streams
   }
 
-  get pastBytes(): { readonly sent: number; readonly received: number } {
-    return this.#pastBytes
+  /** The traffic of the streams that `stats` does not list. */
+  get otherBytes(): { readonly sent: number; readonly received: number } {
+    const { receivedBytes = 0, sentBytes = 0 } = this.#direct?.stream.stats() ?? {}
+    return { sent: this.#pastBytes.sent + sentBytes, received: this.#pastBytes.received + receivedBytes }
   }
 
+  /** How much all direct streams have sent. */
+  get directBytes(): number {
+    return this.#pastDirectBytes + (this.#direct?.stream.stats().sentBytes ?? 0)
+  }
+
+  /** The measurements of the TCP streams. */
   stats(): readonly StreamStats[] {
     return [...this.#streams.values()].map((stream) => stream.stats())
   }
@@ -95,14 +120,36 @@ export class SessionStreams {
       connection.socket.destroy()
       return undefined
     }
+    const stream = this.#create(index, tcpCarrier(connection))
+    if (connection.prove) this.#unproven.add(stream)
+    else this.#attach(stream)
+    void stream.start()
+    return stream
+  }
+
+  /** Adds the direct stream, in the place of a former one. It carries chunks once a frame has come through, while `isAllowed` says so. */
+  addDirect(kind: DirectCarrierKind, carrier: Carrier, isAllowed: () => boolean): Stream {
+    this.#direct?.stream.fail(amstError('ERR_AMST_PEER_LOST', 'the peer replaced the stream', { retryable: true }))
+    const direct = { kind, stream: this.#create(DIRECT_INDEX, carrier), isUsable: (): boolean => false }
+    this.#direct = direct
+    void direct.stream.start()
+    void direct.stream.settled.then((isHeard) => {
+      if (!isHeard || this.#isOver) return
+      direct.isUsable = isAllowed
+      this.#events.ready()
+    })
+    return direct.stream
+  }
+
+  #create(index: number, carrier: Carrier): Stream {
     const { clock, limits } = this.#environment
     const { chunkBytes, messageBytes, metadataBytes } = limits
     const bounds = { chunkBytes, controlBytes: Math.max(messageBytes, metadataBytes) + 2048 }
     this.#lastSerial += 1
-    const stream = new Stream(
+    return new Stream(
       { index, serial: this.#lastSerial },
-      connection,
-      { clock, bounds, mode: this.#mode, restMs: limits.restMs },
+      carrier,
+      { clock, bounds, mode: index === DIRECT_INDEX ? 'datacenter' : this.#mode, restMs: limits.restMs },
       {
         proven: (proven) => this.#attach(proven),
         frame: this.#events.frame,
@@ -111,10 +158,6 @@ export class SessionStreams {
         ack: () => this.#controlQueue.acknowledgement(),
       },
     )
-    if (connection.prove) this.#unproven.add(stream)
-    else this.#attach(stream)
-    void stream.start()
-    return stream
   }
 
   /** Closes a stream that is no longer needed, after everything on it has arrived at both ends. */
@@ -134,6 +177,7 @@ export class SessionStreams {
     this.#keepAliveTimer?.[Symbol.dispose]()
     if (tellsPeer) this.#control?.abort(reason)
     for (const stream of this.#all()) stream.fail(reason)
+    this.#direct?.stream.fail(reason)
   }
 
   #all(): readonly Stream[] {
@@ -158,7 +202,12 @@ export class SessionStreams {
     const { receivedBytes, sentBytes } = stream.stats()
     this.#pastBytes = { sent: this.#pastBytes.sent + sentBytes, received: this.#pastBytes.received + receivedBytes }
     if (this.#streams.get(stream.index) === stream) this.#streams.delete(stream.index)
+    if (stream === this.#direct?.stream) {
+      this.#direct = undefined
+      this.#pastDirectBytes += sentBytes
+    }
     if (this.#isOver) return
+    if (stream.index === DIRECT_INDEX) return this.#events.directEnded(stream, reason)
     if (this.#control === stream) this.#moveControl()
     this.#events.ended(stream, reason)
   }
@@ -178,7 +227,7 @@ export class SessionStreams {
     this.#keepAliveTimer = clock.after(limits.keepAliveMs, () => {
       // A late timer means that this process was stalled, not the peer: the peer's data still waits in the kernel.
       const isLate = clock.monotonicMs() - dueMs > limits.keepAliveMs / 2
-      for (const stream of [...this.#streams.values()]) {
+      for (const stream of [...this.#streams.values(), ...(this.#direct ? [this.#direct.stream] : [])]) {
         if (!this.#events.isBusy() && stream.rest(extraMs)) continue
         const silentMs = stream.probe()
         if (silentMs > limits.idleTimeoutMs && !isLate)

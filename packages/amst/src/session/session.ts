@@ -1,4 +1,4 @@
-import { asError, Deferred } from '@dwcp/base'
+import { asError, Deferred, Notifier } from '@dwcp/base'
 import { type Address, checkRate, type ObjectReceipt, type Principal, type TrafficClass } from '@dwcp/interface'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'
@@ -36,6 +36,8 @@ export class TcpSession implements Session {
   readonly #requests: Requests
   readonly #mode = new AgreedMode()
   readonly #startedMs: number
+  readonly #objectBegan = new Notifier()
+  carrierProblems: SessionStats['carrierProblems'] = {}
   #datagrams: DatagramPath | undefined
   #state: 'open' | 'closing' | 'over' = 'open'
   #closing: Promise<void> | undefined
@@ -58,6 +60,7 @@ export class TcpSession implements Session {
         this.#sender.streamAdded()
       },
       ended: (stream, reason) => this.#streamEnded(stream, reason),
+      directEnded: (stream, reason) => this.#directEnded(stream, reason),
       isBusy: () => this.#outgoing.open + this.#incoming.open + this.#requests.pending > 0,
     })
     this.#sender = new SendLoop(environment, this.streams, this.#controlQueue, {
@@ -81,7 +84,13 @@ export class TcpSession implements Session {
 
   send(source: SendSource, options: SendOptions = {}): Promise<ObjectReceipt> {
     if (this.#state !== 'open') return Promise.reject(this.#refusal())
+    this.#objectBegan.notify()
     return this.#outgoing.send(source, options).finally(() => this.#checkIdle())
+  }
+
+  /** Resolves when an object is under way, or the session is over. */
+  async hasObjects(): Promise<void> {
+    if (!this.isOver && this.#outgoing.open + this.#incoming.open === 0) await this.#objectBegan.wait()
   }
 
   receiveObject(name: string, on: ObjectReceiver): Disposable {
@@ -179,8 +188,11 @@ export class TcpSession implements Session {
       security: this.#environment.security,
       wireVersion: this.#environment.wireVersion,
       mode: this.mode,
+      carrier: this.streams.carrier,
+      carrierProblems: this.carrierProblems,
+      directBytes: this.streams.directBytes,
       ageMs: this.#environment.clock.monotonicMs() - this.#startedMs,
-      ...sumStreams(streams, this.streams.pastBytes),
+      ...sumStreams(streams, this.streams.otherBytes),
       objectsSent: this.#outgoing.sent,
       objectsReceived: this.#incoming.received,
       objectsOpen: this.#outgoing.open + this.#incoming.open,
@@ -245,6 +257,7 @@ export class TcpSession implements Session {
     this.#sender.stop()
     this.streams.close(reason, tellsPeer)
     this.#closed.resolve(result)
+    this.#objectBegan.notify()
     this.#outgoing.failAll(reason)
     this.#incoming.failAll(reason)
     this.#requests.failAll(reason)
@@ -295,6 +308,7 @@ export class TcpSession implements Session {
       case FRAME.close:
         return this.#finish(amstError('ERR_AMST_CLOSED', 'the peer closed the session', { retryable: true }), undefined)
       default:
+        if (frame.type === FRAME.open) this.#objectBegan.notify()
         this.#incoming.take(frame)
     }
   }
@@ -305,6 +319,16 @@ export class TcpSession implements Session {
     logger.debug({ peer: this.peer.nodeId }, 'the round trip has grown: asking for fresh streams')
     if (freshStreams) freshStreams(index)
     else this.#sender.sendControl(FRAME.renewStreams, index, EMPTY)
+  }
+
+  #directEnded(stream: Stream, reason: Error): void {
+    this.#sender.streamLost(stream)
+    // A peer that closes the session may end this stream before its close frame is read.
+    if (this.#outgoing.open + this.#incoming.open > 0 && stream.stats().receivedBytes > 0) {
+      this.#streamsLost += 1
+      this.#environment.logger.warn({ peer: this.peer.nodeId, reason: reason.message }, 'a direct stream was lost; objects go on over TCP')
+    }
+    this.#sender.streamAdded()
   }
 
   #streamEnded(stream: Stream, reason: Error): void {

@@ -1,4 +1,5 @@
 import type { NodeId } from '@dwcp/interface'
+import type { CarrierKind, DirectCarrierKind } from '../carriers/carrier.js'
 import type { DatagramStats } from '../datagram/datagram-path.js'
 import type { Security } from '../protocol/credentials.js'
 import type { SessionMode } from './path-mode.js'
@@ -33,6 +34,12 @@ export interface SessionStats {
   readonly wireVersion: number
   /** The mode that both ends have agreed on. */
   readonly mode: SessionMode
+  /** What carries objects now. Messages always travel over TCP. */
+  readonly carrier: CarrierKind
+  /** Why each allowed carrier was not used when it was last tried, as far as this end knows. */
+  readonly carrierProblems: Readonly<Partial<Record<DirectCarrierKind, string>>>
+  /** How many of `sentBytes` went by another carrier than TCP. */
+  readonly directBytes: number
   readonly ageMs: number
   readonly sentBytes: number
   readonly receivedBytes: number
@@ -58,6 +65,7 @@ export interface SessionStats {
   readonly rateHeldMs: number
   /** Undefined if the session has no datagrams. */
   readonly datagrams: DatagramStats | undefined
+  /** The TCP connections. */
   readonly streams: readonly StreamStats[]
 }
 
@@ -66,7 +74,7 @@ type Sum = Pick<
   'sentBytes' | 'receivedBytes' | 'rttMs' | 'minRttMs' | 'cwndBytes' | 'deliveryRateBytesPerSecond' | 'retransmittedRatio'
 >
 
-/** Adds up the streams' measurements for the session. `past` has the traffic of streams that have ended. */
+/** Adds up the streams' measurements for the session. `past` has the traffic of all others. */
 export function sumStreams(streams: readonly StreamStats[], past: { readonly sent: number; readonly received: number }): Sum {
   const known = (of: (stream: StreamStats) => number | undefined): number[] => streams.flatMap((stream) => of(stream) ?? [])
   const total = (values: readonly number[]): number | undefined =>

@@ -1,13 +1,13 @@
-import type { Socket } from 'node:net'
 import { asError, Deferred, messageOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { getCongestionControl, type TcpInfo, tcpInfo } from '@dwcp/native-rdma/socket'
-import { type FrameStream, openFrameStream, type ReceivedStreamFrame, type StreamSecrets } from '@dwcp/native-rdma/stream'
+import type { FrameStream, ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
+import type { Carrier } from '../carriers/carrier.js'
 import { amstError } from '../errors.js'
 import { EMPTY, FRAME, type Frame, frameTypeOf, type ReceivedFrame } from '../protocol/frame.js'
 import { CongestionControl, SEND_QUEUE_BYTES } from './congestion-control.js'
 import { Liveness } from './liveness.js'
-import { isFar, type SessionMode } from './path-mode.js'
+import type { SessionMode } from './path-mode.js'
 import type { PathSample } from './path-rate.js'
 import type { StreamStats } from './stats.js'
 
@@ -29,20 +29,6 @@ export interface FrameBounds {
   readonly controlBytes: number
 }
 
-/** A connection after its handshake. */
-export interface Connection {
-  readonly socket: Socket
-  /** Bytes that were read together with the hello: the first frames. */
-  readonly rest: Buffer
-  /** The keys that encrypt every frame. Set for the additional streams of a TLS session, which do not speak TLS themselves. */
-  readonly secrets?: StreamSecrets
-  /**
-   * Set if the caller has yet to prove that it has the session's keys. Called when its first frame could be decrypted; returns false if
-   * another stream has used the same keys.
-   */
-  readonly prove?: () => boolean
-}
-
 export interface StreamEvents {
   /** The caller has proven that it has the session's keys. */
   readonly proven: (stream: Stream) => void
@@ -58,17 +44,22 @@ export class Stream {
   readonly index: number
   /** Unique in the session. The index is not: a stream that replaces another takes over its index. */
   readonly serial: number
-  /** The addresses of both ends. Streams with the same pair are taken to share one network path. */
+  /** Streams with the same path are taken to share one bottleneck. */
   readonly path: string
   readonly congestion: CongestionControl
-  readonly #remote: string
-  readonly #connection: Connection
+  readonly #carrier: Carrier
   readonly #clock: Clock
   readonly #bounds: FrameBounds
   readonly #events: StreamEvents
-  /** Undefined until the frame stream has taken the socket over. */
+  /** Undefined until the frame stream has taken the carrier over. */
   #frames: FrameStream | undefined
   readonly #liveness: Liveness
+  readonly #opened = new Deferred<boolean>()
+  /** Resolves to true when the carrier takes frames, or to false if the stream dies before. */
+  readonly opened: Promise<boolean> = this.#opened.promise
+  readonly #ended = new Deferred<Error>()
+  /** Resolves to the reason when the stream dies. */
+  readonly ended: Promise<Error> = this.#ended.promise
   readonly #settled = new Deferred<boolean>()
   /** Resolves to true when the first frame arrives, or to false if the stream dies before. */
   readonly settled: Promise<boolean> = this.#settled.promise
@@ -88,46 +79,42 @@ export class Stream {
 
   constructor(
     name: { readonly index: number; readonly serial: number },
-    connection: Connection,
+    carrier: Carrier,
     environment: { readonly clock: Clock; readonly bounds: FrameBounds; readonly mode: SessionMode; readonly restMs: number },
     events: StreamEvents,
   ) {
     this.index = name.index
     this.serial = name.serial
-    const { localAddress = '', remoteAddress = '' } = connection.socket
-    this.path = `${localAddress} ${remoteAddress}`
-    this.#remote = remoteAddress
-    this.#connection = connection
+    this.path = carrier.path
+    this.#carrier = carrier
     const { bounds, clock, mode, restMs } = environment
     this.#offeredRestMs = restMs
     this.#clock = clock
     this.#bounds = bounds
-    this.congestion = new CongestionControl({ clock, mode, isFar: isFar(connection.socket), isControl: name.index === 0 })
+    this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: name.index === 0 })
     this.#liveness = new Liveness(clock)
     this.#events = events
-    this.#isProven = connection.prove === undefined
+    this.#isProven = carrier.prove === undefined
   }
 
   /** Reads frames until the stream dies. */
   async start(): Promise<void> {
-    const { socket, rest, secrets, prove } = this.#connection
     try {
-      const frames = await openFrameStream(socket, {
+      const frames = await this.#carrier.open({
         bodyBytesMax: roomsOf(this.#bounds),
         sendQueueBytes: this.index === 0 ? SEND_QUEUE_BYTES.control : SEND_QUEUE_BYTES.data,
         receiveQueueBytes: RECEIVE_QUEUE_BYTES,
-        received: rest,
-        ...(secrets === undefined ? {} : { secrets }),
       })
       if (this.#dead) return frames.destroy()
       this.#frames = frames
+      this.#opened.resolve(true)
       this.congestion.begin(frames)
       this.probe()
       this.#events.drained()
       for await (const batch of frames.frames) {
         this.#liveness.heard()
         if (!this.#isProven) {
-          if (prove?.() === false) return this.fail(amstError('ERR_AMST_PROTOCOL', 'another stream has used the same keys'))
+          if (this.#carrier.prove?.() === false) return this.fail(amstError('ERR_AMST_PROTOCOL', 'another stream has used the same keys'))
           this.#isProven = true
           this.probe()
           this.#events.proven(this)
@@ -219,7 +206,7 @@ export class Stream {
 
   fail(reason: Error): void {
     if (this.#dead) return
-    this.#connection.socket.destroy()
+    this.#carrier.destroy()
     this.#frames?.destroy()
     this.#die(reason)
   }
@@ -228,7 +215,9 @@ export class Stream {
     this.#dead = true
     this.congestion.end()
     this.#retiring?.[Symbol.dispose]()
+    this.#opened.resolve(false)
     this.#settled.resolve(false)
+    this.#ended.resolve(reason)
     this.#events.dead(this, reason)
   }
 
@@ -241,13 +230,13 @@ export class Stream {
     if (this.#dead || !frames) return this.fail(reason)
     this.write({ type: FRAME.abort, id: 0, sequence: 0, body: EMPTY })
     this.#closeWithin(frames, LEAVE_MS)
-    this.#connection.socket.unref()
+    this.#carrier.unref?.()
     this.#die(reason)
   }
 
   #closeWithin(frames: FrameStream, timeoutMs: number): void {
     const cut = (): void => {
-      this.#connection.socket.destroy()
+      this.#carrier.destroy()
       frames.destroy()
     }
     const timer = this.#clock.after(timeoutMs, cut)
@@ -267,7 +256,7 @@ export class Stream {
     const descriptor = this.#descriptor
     return {
       index: this.index,
-      remoteHost: this.#remote,
+      remoteHost: this.#carrier.remoteHost,
       sentBytes: this.#frames?.sentBytes ?? 0,
       receivedBytes: this.#frames?.receivedBytes ?? 0,
       rttMs: info?.rttMs ?? this.#liveness.rttMs,

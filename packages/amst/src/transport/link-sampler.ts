@@ -20,6 +20,7 @@ export class LinkSampler {
   #lastMs: number
   #last: ReadonlyMap<number, TcpInfo>
   #lastHeldMs = 0
+  #lastDirectBytes = 0
 
   constructor(link: NodeId, session: TcpSession, clock: Clock, advisor: Pick<RateAdvisor, 'observe'>) {
     this.#link = link
@@ -38,11 +39,13 @@ export class LinkSampler {
     const before = this.#last
     this.#last = now
     this.#lastMs = timeMs
-    const { rateHeldMs, streams } = this.#session.stats()
+    const { directBytes, rateHeldMs, streams } = this.#session.stats()
     const heldMs = rateHeldMs - this.#lastHeldMs
     this.#lastHeldMs = rateHeldMs
+    const direct = directBytes - this.#lastDirectBytes
+    this.#lastDirectBytes = directBytes
     if (now.size === 0) return
-    let [acked, sent, resent, cwndBytes, rttMs, minRttMs] = [0, 0, 0, 0, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
+    let [acked, sent, resent, cwndBytes, rttMs, minRttMs] = [direct, 0, 0, 0, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
     const limits = { busyMs: 0, receiverMs: 0, senderMs: 0 }
     for (const [stream, info] of now) {
       const past = before.get(stream)

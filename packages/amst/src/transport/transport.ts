@@ -17,6 +17,8 @@ import {
   systemClock,
   type TrafficClass,
 } from '@dwcp/interface'
+import type { CarrierKind } from '../carriers/carrier.js'
+import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
 import type { StreamCount } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { openSession } from '../connect/open-session.js'
@@ -36,7 +38,7 @@ import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
 
 /** Options of {@link createTransport}. */
-export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateOptions {
+export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateOptions, CarrierOptions {
   /** This node's name. */
   readonly self: NodeId
   readonly directory: PeerDirectory
@@ -68,6 +70,8 @@ export interface AmstTransport extends MessageTransport, AsyncDisposable {
   readonly address: Address | undefined
   /** Measurements of the session with a peer; undefined while there is none. */
   sessionStats(peer: NodeId): SessionStats | undefined
+  /** What carries objects to a peer now, which costs less to ask than `sessionStats`; undefined while there is no session. */
+  carrier(peer: NodeId): CarrierKind | undefined
   /** Calls `Session.setMode` on the session with a peer, if there is one. @throws RangeError for an unknown mode. */
   setMode(peer: NodeId, mode: SessionMode): void
   /** Limits what all sessions together send from now on, in bytes per second. `Infinity`: no limit. @throws RangeError below 1. */
@@ -139,9 +143,9 @@ class SessionTransport implements AmstTransport {
     return this.#options.datagrams ?? true
   }
 
-  get #shared(): Pick<TransportOptions, 'classes' | 'datagrams'> {
-    const { classes } = this.#options
-    return { datagrams: this.#offersDatagrams, ...(classes ? { classes } : {}) }
+  get #shared(): Pick<TransportOptions, 'carriers' | 'classes' | 'datagrams'> {
+    const { carriers, classes } = this.#options
+    return { datagrams: this.#offersDatagrams, ...(carriers && { carriers }), ...(classes && { classes }) }
   }
 
   async start(): Promise<void> {
@@ -216,6 +220,10 @@ class SessionTransport implements AmstTransport {
 
   sessionStats(peer: NodeId): SessionStats | undefined {
     return this.#links.get(peer)?.session?.stats()
+  }
+
+  carrier(peer: NodeId): CarrierKind | undefined {
+    return this.#links.get(peer)?.session?.streams.carrier
   }
 
   setMode(peer: NodeId, mode: SessionMode): void {

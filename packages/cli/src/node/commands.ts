@@ -19,10 +19,11 @@ import { type ForegroundOptions, runForeground } from './foreground.js'
 import { addPeer } from './node-flags.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
+const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
 const NODE_PORT = 7400
 const MAX_SEED = Number.MAX_SAFE_INTEGER
 
-interface NodeFlags extends SecurityFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels'> {
+interface NodeFlags extends SecurityFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers'> {
   readonly nodeId?: string
   readonly listen?: string
   readonly dir?: string
@@ -106,13 +107,18 @@ function nodeFlags(command: Command): Command {
     )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
     .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
+    .option(
+      '--carriers <names>',
+      'what may carry memory beside TCP, best first; tcp allows nothing else (default: shared-memory,rdma)',
+      parseCarriers,
+    )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
     .option('--json', 'print one JSON object on each line')
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
 
 async function start(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
-  const { join, advertise, capacity, labels } = flags
+  const { join, advertise, capacity, labels, carriers } = flags
   using interruption = listenForInterruption()
   const security = await readSecurity(flags)
   const id = checkNodeId(flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(program))
@@ -124,7 +130,14 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
     preferredPort,
     peers: flags.peer,
-    fleet: withoutUndefined({ join, advertise, capacity, labels, cluster: flags.group === undefined ? flags.cluster : undefined }),
+    fleet: withoutUndefined({
+      join,
+      advertise,
+      capacity,
+      labels,
+      carriers,
+      cluster: flags.group === undefined ? flags.cluster : undefined,
+    }),
     mode: MODES.find((mode) => mode === flags.mode) ?? 'auto',
     security,
     output,
@@ -151,6 +164,16 @@ const groupOf = (members: readonly string[], { cluster, successorOf }: NodeFlags
 })
 
 const parseMembers = (text: string): readonly string[] => (text === '-' ? [] : text.split(',').map(checkNodeId))
+
+function parseCarriers(text: string): typeof CARRIERS {
+  const names = text
+    .toLowerCase()
+    .split(',')
+    .map((name) => name.trim())
+  if (names.some((name) => !['tcp', ...CARRIERS].includes(name)))
+    throw usageError(`--carriers ${text}: write ${CARRIERS.join(', ')} or tcp, with commas between them`)
+  return names.flatMap((name) => CARRIERS.filter((kind) => kind === name))
+}
 
 function parseSeed(text: string): number {
   const seed = Number(text)

@@ -24,7 +24,7 @@ export interface ForegroundOptions {
   readonly listen?: Address
   readonly preferredPort: number
   readonly peers: Readonly<Record<string, string>>
-  readonly fleet?: Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'cluster'>
+  readonly fleet?: Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers'>
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
   readonly security: Security

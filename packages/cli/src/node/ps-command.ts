@@ -50,7 +50,7 @@ function print({ id, pid, address, workloads, links, flags }: NodeStatus, direct
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {
-    const rows = known.map(({ peer, up, mode, forced, rttMs, bytesPerSecond, forecast, security, streams }) => [
+    const rows = known.map(({ peer, up, mode, forced, rttMs, bytesPerSecond, forecast, security, streams, carrier }) => [
       peer,
       up ? `${mode}${forced ? ' (forced)' : ''}` : 'down',
       rttMs === undefined ? '—' : formatDuration(rttMs),
@@ -58,8 +58,9 @@ function print({ id, pid, address, workloads, links, flags }: NodeStatus, direct
       forecastText(forecast),
       security ?? '—',
       String(streams ?? '—'),
+      carrier ?? '—',
     ])
-    const columns = ['link to', 'class', 'rtt', 'rate', 'next 10 s', 'security', 'streams']
+    const columns = ['link to', 'class', 'rtt', 'rate', 'next 10 s', 'security', 'streams', 'carrier']
     for (const line of formatTable(columns, rows)) output.line(`  ${line}`)
   }
   if (flags.error !== undefined) output.line(yellow(`  flags: ${flags.error}`))

@@ -19,12 +19,18 @@ export interface LinkStatus {
   readonly samples: number
   readonly security?: SessionStats['security']
   readonly streams?: number
+  /** What carries objects, while the link is up. */
+  readonly carrier?: SessionStats['carrier']
+  /** Why a carrier that this node allows for the peer is not used. */
+  readonly carrierProblems?: SessionStats['carrierProblems']
 }
 
 /** The links of one node, with their measured classes. */
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
   mode(peer: NodeId): NetworkMode
+  /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
+  isInMemory(peer: NodeId): boolean
   /** Measures the link to a node from now on. The others carry only gossip or requests, which are not worth probes and parallel streams. */
   use(peer: NodeId): void
   isUsed(peer: NodeId): boolean
@@ -61,6 +67,7 @@ export function createLinks(parts: {
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
   const used = new Map<NodeId, true>()
+  const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
   const closing = new AbortController()
   /** Notified when the class of a link has become certain. */
@@ -72,11 +79,16 @@ export function createLinks(parts: {
     return classifier
   }
   const isUncertain = (peer: NodeId): boolean => !classifierOf(peer).isDecided || classifierOf(peer).isDoubtful
-  const mode = (peer: NodeId): NetworkMode => forced ?? classifiers.get(peer)?.mode ?? 'hybrid'
-  const applyMode = (peer: NodeId): void => watched?.setMode(peer, isV1() ? 'datacenter' : mode(peer))
+  const isInMemory = (peer: NodeId): boolean => watched?.carrier(peer) === 'shared-memory'
+  // A slow probe through shared memory shows a busy host, and no slow link.
+  const mode = (peer: NodeId): NetworkMode => forced ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
+  const applyMode = (peer: NodeId): void => {
+    setBounded(applied, peer, mode(peer))
+    watched?.setMode(peer, isV1() ? 'datacenter' : mode(peer))
+  }
 
   const observe = (sample: LinkSample): void => {
-    const before = mode(sample.link)
+    const before = applied.get(sample.link) ?? mode(sample.link)
     classifierOf(sample.link).observe(sample)
     if (!isUncertain(sample.link)) certainty.notify()
     else if (watched !== undefined) void measure(watched, sample.link)
@@ -153,7 +165,7 @@ export function createLinks(parts: {
   }
 
   const classified = async (peer: NodeId, withinMs: number): Promise<void> => {
-    if (forced !== undefined || !isUncertain(peer)) return
+    if (forced !== undefined || isInMemory(peer) || !isUncertain(peer)) return
     // Other traffic may have stopped the last probes early.
     if (watched !== undefined) void measure(watched, peer)
     using late = new LinkedAbort().abortAfter(clock, withinMs, () => undefined)
@@ -163,6 +175,7 @@ export function createLinks(parts: {
   return {
     observe,
     mode,
+    isInMemory,
     use(peer) {
       if (used.has(peer)) return
       setBounded(used, peer, true)
@@ -191,6 +204,7 @@ export function createLinks(parts: {
             forced: forced !== undefined,
             samples,
             ...withoutUndefined({ rttMs, bytesPerSecond, security: stats?.security, streams: stats?.streams.length }),
+            ...(stats && { carrier: stats.carrier, carrierProblems: stats.carrierProblems }),
           }
         },
       ),

@@ -1,4 +1,4 @@
-import { type AmstTransport, connect, createTransport, type TransportOptions } from '@dwcp/amst'
+import { type AmstTransport, connect, createTransport, DIRECT_CARRIERS, type DirectCarrierKind, type TransportOptions } from '@dwcp/amst'
 import { sleep } from '@dwcp/base'
 import {
   type Address,
@@ -42,6 +42,7 @@ interface NetworkOptions extends Pick<TransportOptions, 'listen'> {
   readonly join?: readonly (Address | string)[]
   readonly advertise?: Address | string
   readonly mode?: NetworkMode | 'auto'
+  readonly carriers?: readonly DirectCarrierKind[]
 }
 
 interface NetworkParts {
@@ -73,6 +74,9 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const seeds = (options.join ?? []).map((seed) => (typeof seed === 'string' ? parseAddress(seed) : seed))
   const given = options.advertise === undefined ? undefined : parseAdvertised(options.advertise)
   const forced = options.mode === 'auto' ? undefined : options.mode
+  const { carriers = DIRECT_CARRIERS } = options
+  const unknown = carriers.find((kind) => !DIRECT_CARRIERS.includes(kind))
+  if (unknown !== undefined) throw new RangeError(`carriers has "${unknown}": give ${DIRECT_CARRIERS.join(' or ')}, or none for TCP alone`)
   const links = own(createLinks({ forced, isV1: () => isV1('transport'), clock, logger, onChange: parts.onLinkChange }))
   const advisor = createAdvisor({
     isV1: () => isV1('prediction'),
@@ -89,6 +93,8 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         directory: peers,
         listen: { host, ...options.listen, ...port },
         streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
+        // Without TLS, everyone who can connect is trusted.
+        carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,

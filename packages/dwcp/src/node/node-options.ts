@@ -1,5 +1,5 @@
 import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
-import type { ListenOptions } from '@dwcp/amst'
+import type { DirectCarrierKind, ListenOptions } from '@dwcp/amst'
 import type { State } from '@dwcp/ass'
 import type {
   Address,
@@ -54,6 +54,11 @@ export interface NodeOptions {
   readonly cluster?: string
   /** Forces the class of every link instead of measuring it. @defaultValue 'auto' */
   readonly mode?: NetworkMode | 'auto'
+  /**
+   * What may carry memory and other objects to peers of the trusted domain, best first (docs/guides/rdma.md). TCP does where none of these
+   * works, and `[]` leaves everything to it. @defaultValue ['shared-memory', 'rdma']
+   */
+  readonly carriers?: readonly DirectCarrierKind[]
   /** The path of the flags file (JSON), which is read again when it changes. */
   readonly flags?: string
   /** The credentials for mutual TLS 1.3. An identity (`openIdentity`) of this node's name also provides each new certificate. */

@@ -169,8 +169,11 @@ export async function openRuntime(
 }
 
 async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<StateCodec> {
+  // Without a rate, nothing is encoded on a datacenter link. A rate that was measured in shared memory is only that of the nodes' own work.
   const shareBytesPerSecond = (link: LinkId | undefined): number | undefined =>
-    link === undefined ? undefined : advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
+    link === undefined || (links.isInMemory(link) && links.mode(link) === 'datacenter')
+      ? undefined
+      : advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
   const store = await openBaselines(options, logger)
   if (store !== undefined) own(store)
   return own(

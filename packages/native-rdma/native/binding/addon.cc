@@ -12,6 +12,8 @@
 #include "../compression/dictionary.h"
 #include "../hash/blake3.h"
 #include "../hash/chunk.h"
+#include "../carrier/shared_carrier.h"
+#include "addon_carrier.h"
 #include "addon_lent.h"
 #include "addon_pages.h"
 #include "addon_stream.h"
@@ -39,7 +41,7 @@ using dwcp::Hold;
 using dwcp::Outcome;
 
 // src/addon/addon.ts refuses an addon that was built for another signature of these functions.
-constexpr uint32_t kBindingVersion = 18;
+constexpr uint32_t kBindingVersion = 19;
 
 Bytes BytesOf(const Napi::Value& value) {
   const auto array = value.As<Napi::Uint8Array>();
@@ -282,6 +284,9 @@ Napi::Value Library(const Napi::CallbackInfo& info) {
   } else if (name == "stream") {
     problem = dwcp::StreamProblem();
     if (problem.empty()) reason = "a thread of its own, libxxhash.so.0 " + dwcp::HashVersion();
+  } else if (name == "shared") {
+    problem = dwcp::StreamProblem().empty() ? dwcp::SharedCarrierProblem() : dwcp::StreamProblem();
+    if (problem.empty()) reason = "rings in sealed anonymous memory";
   } else if (name == "seal") {
     problem = dwcp::AesGcmProblem();
     if (problem.empty()) reason = dwcp::AesGcmVersion();
@@ -331,6 +336,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   exports.Set("dirtyPagesStart", Napi::Function::New(env, DirtyPagesStart, "dirtyPagesStart"));
   exports.Set("dirtyPagesCollect", Napi::Function::New(env, DirtyPagesCollect, "dirtyPagesCollect"));
   exports.Set("dirtyPagesStop", Napi::Function::New(env, DirtyPagesStop, "dirtyPagesStop"));
+  dwcp::ExportCarriers(env, exports);
   dwcp::ExportLentMemories(env, exports);
   dwcp::ExportPages(env, exports);
   dwcp::ExportStreams(env, exports);

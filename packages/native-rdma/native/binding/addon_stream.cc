@@ -12,7 +12,9 @@
 #include <memory>
 #include <utility>
 
+#include "addon_carrier.h"
 #include "arguments.h"
+#include "../carrier/socket_carrier.h"
 #include "../stream/stream_link.h"
 #include "../stream/stream_thread.h"
 
@@ -170,6 +172,12 @@ std::unique_ptr<Seal> SealOf(const Napi::Value& value, AesGcm::Direction directi
   return Seal::Create(secret, direction, rekey_bytes);
 }
 
+std::unique_ptr<Carrier> TakeCarrier(const Napi::Value& value) {
+  if (!value.IsNumber()) return std::move(*HeldBy<HeldCarrier>(value));
+  const int fd = fcntl(value.As<Napi::Number>().Int32Value(), F_DUPFD_CLOEXEC, 3);
+  return fd < 0 ? nullptr : std::make_unique<SocketCarrier>(fd);
+}
+
 Napi::Value Open(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   const auto problem = [&](const char* what) { return Napi::String::New(env, std::string(what) + ": " + std::strerror(errno)); };
@@ -193,9 +201,10 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
       napi_create_reference(env, info[8], 1, &held->hear) != napi_ok) {
     return Napi::String::New(env, "the environment is closing");
   }
-  const int fd = fcntl(info[0].As<Napi::Number>().Int32Value(), F_DUPFD_CLOEXEC, 3);
-  if (fd < 0) return problem("the descriptor cannot be taken over");
-  held->link = std::make_shared<StreamLink>(fd, std::move(options), [held = held.get()] { held->Tell(); });
+  std::unique_ptr<Carrier> carrier = TakeCarrier(info[0]);
+  if (carrier == nullptr) return problem("the descriptor cannot be taken over");
+  const int fd = carrier->Await(false, false).fd;
+  held->link = std::make_shared<StreamLink>(std::move(carrier), std::move(options), [held = held.get()] { held->Tell(); });
   auto reader = std::make_unique<LoopReader>();
   if (uv_poll_init(loop, &reader->poll, fd) != 0) return Napi::String::New(env, "the loop does not take the descriptor");
   reader->poll.data = reader.get();
@@ -225,7 +234,11 @@ Napi::Value Flush(const Napi::CallbackInfo& info) {
   auto* held = HeldBy<HeldLink>(info[0]);
   held->is_flush_due = false;
   uint64_t sent_frames = 0;
-  if (held->link->Flush(sent_frames)) held->Wake();
+  if (held->link->Flush(sent_frames)) {
+    held->Wake();
+  } else {
+    held->Follow();
+  }
   return Napi::Number::New(info.Env(), static_cast<double>(sent_frames));
 }
 
@@ -289,7 +302,7 @@ void Close(const Napi::CallbackInfo& info) { HeldBy<HeldLink>(info[0])->Release(
 // Returns the descriptor (-1 once it is closed), and how many bytes were sent and received.
 Napi::Value Counts(const Napi::CallbackInfo& info) {
   const StreamLink& link = *HeldBy<HeldLink>(info[0])->link;
-  return ArrayOf<Napi::Float64Array>(info.Env(), std::array<double, 3>{static_cast<double>(link.fd()), static_cast<double>(link.sent_bytes()),
+  return ArrayOf<Napi::Float64Array>(info.Env(), std::array<double, 3>{static_cast<double>(link.socket()), static_cast<double>(link.sent_bytes()),
                                                                        static_cast<double>(link.received_bytes())});
 }
 

@@ -1,9 +1,5 @@
 #include "stream_link.h"
 
-#include <sys/socket.h>
-#include <sys/uio.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -29,22 +25,18 @@ constexpr size_t kLittleBytes = 64 << 10;
 // What a frame counts in a queue in addition to its body, in bytes.
 constexpr size_t kFrameCost = 256;
 
-#ifdef MSG_NOSIGNAL
-constexpr int kSendFlags = MSG_NOSIGNAL;
-#else
-constexpr int kSendFlags = 0;  // Node ignores SIGPIPE.
-#endif
-
 bool IsTryAgain(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
 }  // namespace
 
-StreamLink::StreamLink(int fd, LinkOptions options, std::function<void()> notify)
-    : options_(std::move(options)), notify_(std::move(notify)), fd_(fd), staging_(std::make_unique_for_overwrite<uint8_t[]>(kStagingBytes)) {
+StreamLink::StreamLink(std::unique_ptr<Carrier> carrier, LinkOptions options, std::function<void()> notify)
+    : options_(std::move(options)),
+      notify_(std::move(notify)),
+      carrier_(std::move(carrier)),
+      socket_(carrier_->socket()),
+      staging_(std::make_unique_for_overwrite<uint8_t[]>(kStagingBytes)) {
   if (IsSealed()) scratch_.resize(kScratchBytes + kSealedHeadBytes + kTagBytes);
 }
-
-StreamLink::~StreamLink() { CloseDescriptor(); }
 
 void StreamLink::Begin(Bytes received) {
   const std::lock_guard lock(io_);
@@ -96,7 +88,8 @@ void StreamLink::Close() {
   const std::lock_guard lock(io_);
   notify_ = nullptr;
   Finish(LinkEnd::kClosed);
-  CloseDescriptor();
+  socket_ = -1;
+  carrier_.reset();
 }
 
 StreamLink::Interest StreamLink::Wants() {
@@ -104,14 +97,16 @@ StreamLink::Interest StreamLink::Wants() {
   if (end_ != LinkEnd::kOpen) return {};
   const std::lock_guard queues(queues_);
   const bool is_sending = !sending_.empty() || scratch_from_ < scratch_to_ || !outgoing_.empty() || (is_ending_ && !is_shut_);
-  return {fd_, !is_full_ && !has_peer_ended_, is_sending};
+  return carrier_->Await(!is_full_ && !has_peer_ended_, is_sending);
 }
 
 bool StreamLink::OnReady(bool readable, bool writable) {
   const std::lock_guard lock(io_);
+  if (end_ != LinkEnd::kOpen) return false;
   const uint64_t before = sent_bytes_ + received_bytes_;
-  if (readable && end_ == LinkEnd::kOpen) Receive();
-  if (writable && end_ == LinkEnd::kOpen) Send();
+  const Interest ready = carrier_->OnPolled({-1, readable, writable});
+  if (ready.reads) Receive();
+  if (ready.writes && end_ == LinkEnd::kOpen) Send();
   TellNews();
   const bool is_in_bulk = (in_body_ && arriving_.head.length > kLittleBytes) ||
                           (!sending_.empty() && sending_.front().frame.head.length > kLittleBytes);
@@ -128,7 +123,7 @@ void StreamLink::Finish(LinkEnd end, int system_error) {
   if (end_ != LinkEnd::kOpen) return;
   end_ = end;
   // The descriptor stays open until Close(), so that the system can't reuse its number for another file while somebody still uses it.
-  shutdown(fd_, SHUT_RDWR);
+  carrier_->Shut();
   sending_.clear();
   arriving_.body.Reset();
   {
@@ -156,11 +151,6 @@ void StreamLink::TellNews() {
   Tell();
 }
 
-void StreamLink::CloseDescriptor() {
-  if (fd_ >= 0) close(fd_);
-  fd_ = -1;
-}
-
 void StreamLink::Send() {
   size_t budget = kTurnBytes;
   // Each turn sends some of the budget, or ends the loop.
@@ -171,7 +161,7 @@ void StreamLink::Send() {
     if (!is_ending_ || !outgoing_.empty()) return;
   }
   if (has_peer_ended_) return Finish(LinkEnd::kEnded);
-  if (!std::exchange(is_shut_, true)) shutdown(fd_, SHUT_WR);
+  if (!std::exchange(is_shut_, true)) carrier_->EndSending();
 }
 
 bool StreamLink::NextToSend(Sending& sending) {
@@ -192,10 +182,7 @@ void StreamLink::CountSent(uint64_t frames, size_t cost) {
 }
 
 size_t StreamLink::Push(iovec* parts, size_t count) {
-  msghdr message = {};
-  message.msg_iov = parts;
-  message.msg_iovlen = count;
-  const ssize_t sent = sendmsg(fd_, &message, kSendFlags);
+  const ssize_t sent = carrier_->Send(parts, count);
   if (sent >= 0) {
     sent_bytes_ += static_cast<uint64_t>(sent);
     return static_cast<size_t>(sent);
@@ -315,7 +302,7 @@ void StreamLink::Receive() {
     const size_t beyond = wanted > kLittleBytes ? kBulkStagingBytes : kStagingBytes;
     iovec parts[2] = {{in_body_ ? arriving_.body.data() + body_filled_ : nullptr, wanted}, {staging_.get(), beyond}};
     const bool is_direct = wanted > 0;
-    const ssize_t got = readv(fd_, is_direct ? parts : parts + 1, is_direct ? 2 : 1);
+    const ssize_t got = carrier_->Receive(is_direct ? parts : parts + 1, is_direct ? 2 : 1);
     if (got < 0) {
       if (!IsTryAgain(errno)) Finish(LinkEnd::kSystem, errno);
       return;

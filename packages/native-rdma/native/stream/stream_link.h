@@ -8,11 +8,10 @@
 #include <mutex>
 #include <vector>
 
+#include "../carrier/carrier.h"
 #include "stream_frame.h"
 #include "stream_pool.h"
 #include "stream_seal.h"
-
-struct iovec;
 
 namespace dwcp {
 
@@ -66,14 +65,13 @@ struct LinkNews {
   int system_error = 0;
 };
 
-// One connection that carries frames (docs/wire/amst.md). It owns the descriptor, which must be non-blocking. Only one thread at a time may
-// call OnReady and Wants. The other functions may be called from another thread.
+// One connection that carries frames (docs/wire/amst.md). Only one thread at a time may call OnReady and Wants.
+// The other functions may be called from another thread.
 class StreamLink {
  public:
   // `notify` is called when there is news, and then not again before Take. Any thread that works on the link may call it, but none does
   // after Close has returned.
-  StreamLink(int fd, LinkOptions options, std::function<void()> notify);
-  ~StreamLink();
+  StreamLink(std::unique_ptr<Carrier> carrier, LinkOptions options, std::function<void()> notify);
 
   // Takes the bytes that were read from the descriptor earlier. Call it before StreamThread gets the link.
   void Begin(Bytes received);
@@ -89,14 +87,10 @@ class StreamLink {
   bool Take(LinkNews& news, bool wants_frames);
   // Shuts down the sending direction once all queued frames are sent.
   bool End();
-  // Waits until no thread works on the link, then closes the descriptor. After that the link reads no frame's body any more.
+  // Waits until no thread works on the link, then closes the carrier. After that the link reads no frame's body any more.
   void Close();
 
-  struct Interest {
-    int fd = -1;
-    bool reads = false;
-    bool writes = false;
-  };
+  using Interest = Carrier::Interest;
   // `fd` is -1 once the link has ended.
   Interest Wants();
   // Returns whether the link carries bulk data, which StreamThread should handle.
@@ -107,8 +101,8 @@ class StreamLink {
   // StreamThread calls this when it stops serving the link. It notifies the owner, who calls Take and then serves the link itself.
   void Release();
 
-  // Returns -1 once the descriptor is closed.
-  int fd() const { return fd_; }
+  // Returns -1 once the link is closed, and if its carrier is no socket.
+  int socket() const { return socket_; }
   uint64_t sent_bytes() const { return sent_bytes_.load(std::memory_order_relaxed); }
   uint64_t received_bytes() const { return received_bytes_.load(std::memory_order_relaxed); }
 
@@ -121,7 +115,6 @@ class StreamLink {
   bool IsSealed() const { return options_.sealing != nullptr; }
   void Finish(LinkEnd end, int system_error = 0);
   void Tell();
-  void CloseDescriptor();
 
   void Send();
   bool SendOpen(size_t& budget);
@@ -144,7 +137,8 @@ class StreamLink {
   std::mutex io_;
   LinkOptions options_;
   std::function<void()> notify_;
-  std::atomic<int> fd_;
+  std::unique_ptr<Carrier> carrier_;
+  std::atomic<int> socket_;
   LinkEnd end_ = LinkEnd::kOpen;
   bool is_shut_ = false;
   bool has_peer_ended_ = false;

@@ -18,6 +18,8 @@
 
 #include "../stream/aes_gcm.h"
 #include "../delta/delta.h"
+#include "../carrier/shared_carrier.h"
+#include "../carrier/socket_carrier.h"
 #include "../compression/dictionary.h"
 #include "../hash/blake3.h"
 #include "../hash/chunk.h"
@@ -617,7 +619,7 @@ Exact RandomBody(uint32_t length) {
 // Returns the bytes that a link sends for these bodies.
 std::vector<uint8_t> WireOf(bool is_sealed, const std::vector<Exact>& bodies, uint8_t type = 4) {
   const SocketPair pair;
-  dwcp::StreamLink link(pair.ends[0], StreamOptions(is_sealed, true), [] {});
+  dwcp::StreamLink link(std::make_unique<dwcp::SocketCarrier>(pair.ends[0]), StreamOptions(is_sealed, true), [] {});
   uint32_t sequence = 0;
   for (const Exact& body : bodies) link.Write(FrameOf(sequence++, body, type));
   link.End();
@@ -635,7 +637,7 @@ std::vector<uint8_t> WireOf(bool is_sealed, const std::vector<Exact>& bodies, ui
 // Returns how many of `bodies` come out of `wire` whole and in order, and how the link ends.
 std::pair<size_t, dwcp::LinkEnd> Received(bool is_sealed, const std::vector<uint8_t>& wire, const std::vector<Exact>& bodies) {
   const SocketPair pair;
-  dwcp::StreamLink link(pair.ends[0], StreamOptions(is_sealed, false), [] {});
+  dwcp::StreamLink link(std::make_unique<dwcp::SocketCarrier>(pair.ends[0]), StreamOptions(is_sealed, false), [] {});
   const Exact exact(wire.data(), wire.size());
   link.Begin(exact);
   close(pair.ends[1]);
@@ -693,10 +695,64 @@ void TestStreamLimits(bool is_sealed) {
   CHECK(Received(is_sealed, WireOf(is_sealed, little, 5), little).second == LinkEnd::kRefusedLength);
 }
 
-void TestStreamFlow(bool is_sealed) {
-  const SocketPair pair;
-  dwcp::StreamLink from(pair.ends[0], StreamOptions(is_sealed, true), [] {});
-  dwcp::StreamLink to(pair.ends[1], StreamOptions(is_sealed, false, 100'000), [] {});
+using CarrierPair = std::array<std::unique_ptr<dwcp::Carrier>, 2>;
+
+CarrierPair Carriers(bool is_shared) {
+  if (!is_shared) {
+    const SocketPair pair;
+    return {std::make_unique<dwcp::SocketCarrier>(pair.ends[0]), std::make_unique<dwcp::SocketCarrier>(pair.ends[1])};
+  }
+  std::string problem;
+  auto caller = dwcp::PrepareSharedCarrier(true, problem);
+  auto called = dwcp::PrepareSharedCarrier(false, problem);
+  CHECK(called->Join(caller->Invitation()).empty() && caller->Join(called->Invitation()).empty());
+  return {std::move(caller), std::move(called)};
+}
+
+// The peer of this ring is the test, which writes whatever it likes into it.
+class OpenRing final : public dwcp::RingCarrier {
+ public:
+  OpenRing() {
+    inbox_ = inbox.get();
+    outgoing_ = outgoing.get();
+  }
+  std::vector<uint8_t> Invitation() const override { return {}; }
+  std::string Join(std::span<const uint8_t>) override { return ""; }
+  void Shut() override {}
+
+  const std::unique_ptr<dwcp::Inbox> inbox = std::make_unique<dwcp::Inbox>();
+  const std::unique_ptr<uint8_t[]> outgoing = std::make_unique<uint8_t[]>(dwcp::Inbox::kRingBytes);
+
+ private:
+  void Deliver(size_t offset, size_t length, uint64_t) override { CHECK(offset + length <= dwcp::Inbox::kRingBytes); }
+  void Acknowledge(uint64_t) override {}
+  bool Silence() override { return true; }
+};
+
+void TestRingCounters() {
+  constexpr uint64_t kRing = dwcp::Inbox::kRingBytes;
+  OpenRing ring;
+  const Exact bytes(kRing + 100);
+  uint64_t sent = 0, received = 0;
+  for (int turn = 0; turn < 200; ++turn) {
+    const iovec part = {bytes.data.get(), 1 + Next(kRing + 100)};
+    const uint64_t choices[] = {1, kRing - 1, kRing, kRing + 1, uint64_t{1} << 62, ~uint64_t{0}, 1 + Next(kRing)};
+    const uint64_t unread = choices[Next(std::size(choices))];
+    ring.inbox->delivered = (received + unread) & ~dwcp::Inbox::kEnded;
+    ring.inbox->consumed = sent - unread;
+    const ssize_t got = ring.Receive(&part, 1);
+    CHECK(unread > kRing ? got == -1 && errno == EPROTO : got == static_cast<ssize_t>(std::min(unread, part.iov_len)));
+    const ssize_t put = ring.Send(&part, 1);
+    CHECK(unread >= kRing ? put == -1 : put == static_cast<ssize_t>(std::min(kRing - unread, part.iov_len)));
+    received += std::max<ssize_t>(got, 0);
+    sent += std::max<ssize_t>(put, 0);
+  }
+}
+
+void TestStreamFlow(bool is_sealed, bool is_shared) {
+  CarrierPair pair = Carriers(is_shared);
+  dwcp::StreamLink from(std::move(pair[0]), StreamOptions(is_sealed, true), [] {});
+  dwcp::StreamLink to(std::move(pair[1]), StreamOptions(is_sealed, false, 100'000), [] {});
   std::vector<Exact> bodies;
   for (int at = 0; at < 60; ++at) bodies.push_back(RandomBody(Next(3) == 0 ? Next(kTestBodyMax) : Next(300)));
   uint32_t sequence = 0;
@@ -732,11 +788,11 @@ void TestStreamFlow(bool is_sealed) {
 }
 
 // Bodies are freed as soon as Close returns, while the thread is in the middle of them.
-void TestStreamThread(bool is_sealed) {
+void TestStreamThread(bool is_sealed, bool is_shared) {
   for (int round = 0; round < 20; ++round) {
-    const SocketPair pair;
-    auto from = std::make_shared<dwcp::StreamLink>(pair.ends[0], StreamOptions(is_sealed, true), [] {});
-    auto to = std::make_shared<dwcp::StreamLink>(pair.ends[1], StreamOptions(is_sealed, false), [] {});
+    CarrierPair pair = Carriers(is_shared);
+    auto from = std::make_shared<dwcp::StreamLink>(std::move(pair[0]), StreamOptions(is_sealed, true), [] {});
+    auto to = std::make_shared<dwcp::StreamLink>(std::move(pair[1]), StreamOptions(is_sealed, false), [] {});
     dwcp::StreamThread& thread = *dwcp::StreamThread::Get();
     {
       std::vector<Exact> bodies;
@@ -771,9 +827,13 @@ void TestStream() {
     if (is_sealed && !can_seal) continue;
     TestStreamAttacks(is_sealed);
     TestStreamLimits(is_sealed);
-    TestStreamFlow(is_sealed);
-    TestStreamThread(is_sealed);
+    for (const bool is_shared : {false, true}) {
+      if (is_shared && !dwcp::SharedCarrierProblem().empty()) continue;
+      TestStreamFlow(is_sealed, is_shared);
+      TestStreamThread(is_sealed, is_shared);
+    }
   }
+  TestRingCounters();
   std::printf("stream: tested\nseal: %s\n", can_seal ? "tested" : ("NOT TESTED: " + dwcp::AesGcmProblem()).c_str());
 }
 

@@ -17,7 +17,7 @@ export interface NativeHandle<Kind extends string> {
 }
 
 /** The parts of the addon. Each may be unavailable on a host. */
-export type Capability = 'zstd' | 'dictionary' | 'lz4' | 'pages' | 'hash' | 'blake3' | 'chunk' | 'socket' | 'stream' | 'seal'
+export type Capability = 'zstd' | 'dictionary' | 'lz4' | 'pages' | 'hash' | 'blake3' | 'chunk' | 'socket' | 'stream' | 'seal' | 'shared'
 
 /** The exports of native/binding/addon.cc. They do not check their arguments: callers must. For `stop` see native-job.ts. */
 export interface Addon {
@@ -155,12 +155,19 @@ export interface Addon {
     count: number,
     stop?: Int32Array,
   ): Promise<Uint8Array>
+  /** A returned string is the reason why there is no carrier. */
+  carrierPrepareShared(isCaller: boolean): NativeHandle<'carrier'> | string
+  carrierInvitation(carrier: NativeHandle<'carrier'>): Uint8Array
+  /** @returns why it failed, or an empty string. */
+  carrierJoin(carrier: NativeHandle<'carrier'>, invitation: Uint8Array): string
+  carrierClose(carrier: NativeHandle<'carrier'>): void
   /**
+   * `carrier` is a socket's descriptor, which is duplicated, or a joined carrier, which is taken.
    * `rooms` has an entry for each type of frame: 0, or the longest body plus 1. The bytes of `received` are copied. A returned string is
    * the reason why the stream could not be opened.
    */
   streamOpen(
-    fd: number,
+    carrier: number | NativeHandle<'carrier'>,
     rooms: Uint32Array,
     receiveQueueBytes: number,
     sendQueueBytes: number,
@@ -200,7 +207,7 @@ export interface Addon {
 }
 
 /** The version in native/binding/addon.cc. An addon with another value was built from other sources. */
-const BINDING_VERSION = 18
+const BINDING_VERSION = 19
 const PACKAGE_NAME = '@dwcp/native-rdma'
 
 type Loaded = { readonly addon: Addon } | { readonly problem: string }

@@ -39,7 +39,7 @@ export interface FrameStream extends AsyncDisposable {
    * stream has ended. All frames that arrived whole before are delivered first.
    */
   readonly frames: AsyncIterable<readonly ReceivedStreamFrame[]>
-  /** The connection's descriptor for the functions of `/socket`; undefined once the stream has ended. Read it again before each use. */
+  /** The connection's descriptor for the functions of `/socket`; undefined once the stream has ended, and on other carriers than TCP. */
   readonly descriptor: number | undefined
   readonly sentBytes: number
   readonly receivedBytes: number

@@ -35,15 +35,15 @@ export class NativeFrameStream implements FrameStream {
   readonly #framesArrived: Notifier = new Notifier()
   readonly #queueShrank: Notifier = new Notifier()
 
-  /** @throws `ERR_NATIVE_UNAVAILABLE` if the addon cannot take the descriptor over. */
-  constructor(addon: Addon, backend: Backend, fd: number, received: Uint8Array, settings: StreamSettings) {
+  /** @throws `ERR_NATIVE_UNAVAILABLE` if the addon cannot take the descriptor or the carrier over. */
+  constructor(addon: Addon, backend: Backend, carrier: number | NativeHandle<'carrier'>, received: Uint8Array, settings: StreamSettings) {
     this.backend = backend
     this.#addon = addon
     this.sendQueueBytes = settings.sendQueueBytes
     const rooms = new Uint32Array(256)
     for (const [type, bytes] of settings.bodyBytesMax) rooms[type] = bytes + 1
     const link = addon.streamOpen(
-      fd,
+      carrier,
       rooms,
       settings.receiveQueueBytes,
       settings.sendQueueBytes,

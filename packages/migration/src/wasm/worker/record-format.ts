@@ -12,14 +12,18 @@ export type RecordContent =
   | { readonly kind: 'revival' | 'start' }
 
 export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5 } as const
-export const CHECK_BYTES = 8
+/** A replay that differs passes one check in 2^32. Damage to a record is found by the checksums of the log. */
+export const CHECK_BYTES = 4
 /** The clock of a durable workload advances in whole ticks of about a microsecond, which take fewer bytes than a time. */
 export const TICKS_PER_MS = 1024
+/** Most slices have fewer requests than this. Their number then shares a varint with the budget. */
+const MANY = 3
 const MAX_MESSAGE_LENGTH = 1024
 
 /** Adds a slice to a record of slices. */
 export function writeInput(record: ByteWriter, { ticks, budget, requests }: RecordedInput): void {
-  record.varint(ticks).varint(budget).varint(requests.length)
+  record.varint(ticks).varint(budget * (MANY + 1) + Math.min(requests.length, MANY))
+  if (requests.length >= MANY) record.varint(requests.length)
   for (const { client, sequence, payload } of requests) record.text(client).varint(sequence).varint(payload.length).raw(payload)
 }
 
@@ -56,9 +60,10 @@ export function decodeRecord(data: Uint8Array): RecordContent {
 
 function readInput(reader: ByteReader): RecordedInput {
   const ticks = reader.varint()
-  const budget = reader.varint()
+  const packed = reader.varint()
+  const [budget, few] = [Math.floor(packed / (MANY + 1)), packed % (MANY + 1)]
   const requests = []
-  for (let left = reader.varint(); left > 0; left--) {
+  for (let left = few < MANY ? few : reader.varint(); left > 0; left--) {
     requests.push({ client: reader.utf8(reader.varint()), sequence: reader.varint(), payload: reader.take(reader.varint()) })
   }
   return { ticks, budget, requests }

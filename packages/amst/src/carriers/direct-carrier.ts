@@ -21,8 +21,8 @@ export const DIRECT: Readonly<Record<DirectCarrierKind, DirectCarrier>> = {
   rdma: {
     leavesHost: true,
     isCostly: true,
-    problem: () => 'TODO',
-    prepare: () => Promise.reject(new Error('TODO')),
+    problem: () => 'this version has no carrier over RDMA',
+    prepare: () => Promise.reject(new Error('this version has no carrier over RDMA')),
   },
 }
 

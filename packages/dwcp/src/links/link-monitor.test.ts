@@ -9,6 +9,7 @@ function near(
   tookMs: (probe: number) => number,
   isUsed = true,
   streams: readonly object[] = [],
+  carrier = 'tcp',
 ): {
   readonly links: Links
   readonly steered: NetworkMode[]
@@ -28,6 +29,7 @@ function near(
       nowMs += tookMs(probes++)
     },
     sessionStats: () => ({ rttMs: 0.1, minRttMs: 0.1, retransmittedRatio: 0, objectsOpen: 0, streams }),
+    carrier: () => carrier,
     setMode: (_peer: string, mode: NetworkMode) => steered.push(mode),
   }
   const links = createLinks({
@@ -73,4 +75,10 @@ test('a link is not probed until it is used', async () => {
   expect([probes(), steered]).toEqual([0, []])
   links.use('b')
   await expect.poll(() => links.mode('b')).toBe('datacenter')
+})
+
+test('a link through shared memory is fast however slow its probes are', async () => {
+  const { links, probes, steered } = near(() => 500, true, [], 'shared-memory')
+  await expect.poll(probes).toBe(10)
+  expect([links.mode('b'), steered]).toEqual(['datacenter', ['datacenter']])
 })

@@ -31,6 +31,7 @@ const PACKAGES = [
     present: () => process.arch !== 'x64' || existsSync('/usr/lib/x86_64-linux-gnu/libIPSec_MB.so.1'),
     without: 'AES-GCM by AVX-512',
   },
+  { name: 'libfabric-dev', for: ALWAYS, present: () => existsSync('/usr/include/rdma/fabric.h'), without: 'RDMA' },
   { name: 'iproute2', for: LABS, present: () => onPath('ip'), without: 'the WAN lab' },
   ...['clang', 'lld', 'rustc', 'libstd-rust-dev-wasm32'].map((name) => ({
     name,

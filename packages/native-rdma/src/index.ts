@@ -34,6 +34,20 @@ export { type Blake3, type Blake3Stream, type Hash, type HashStream, type LoadHa
 export { lockDirectory } from './lock.js'
 export { type DirtyTracker, type TrackDirtyPagesOptions, trackDirtyPages } from './memory.js'
 export {
+  openRdma,
+  probeRdma,
+  type RdmaBatchOptions,
+  type RdmaEndpoint,
+  type RdmaOptions,
+  type RdmaPeer,
+  type RdmaPiece,
+  type RdmaProvider,
+  type RdmaRegion,
+  type RdmaRegionOptions,
+  type RdmaReport,
+  type RdmaWaitOptions,
+} from './rdma.js'
+export {
   descriptorOf,
   getCongestionControl,
   setCongestionControl,

@@ -6,6 +6,7 @@ import { isTurnOf } from '@dwcp/sim'
 import { afterAll, expect, test } from 'vitest'
 import { loadAddon } from '../src/addon/addon.ts'
 import { say } from './implementations.ts'
+import { providers } from './rdma-remote.ts'
 import { sanitizedCore } from './sanitized.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-core-'))
@@ -47,6 +48,12 @@ test.runIf(isRun)('the native core holds under AddressSanitizer and UndefinedBeh
     if (output.includes(`${part}: NOT TESTED`)) say(output)
     expect(output).toContain(`${part}: `)
   }
+})
+
+test.runIf(isRun)('the core of RDMA holds under the sanitizers, between two processes', { timeout: 120_000 }, () => {
+  const output = run('fabric_test')
+  if (output.includes('NOT TESTED') && !isCi) say(output)
+  else if (output !== '') expect(output).toBe(providers.map((name) => `fabric: ${name}\n`).join(''))
 })
 
 /** The number of mutations for all native decoders together. */

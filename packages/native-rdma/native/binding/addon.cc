@@ -14,6 +14,7 @@
 #include "../hash/chunk.h"
 #include "../carrier/shared_carrier.h"
 #include "addon_carrier.h"
+#include "addon_fabric.h"
 #include "addon_lent.h"
 #include "addon_pages.h"
 #include "addon_stream.h"
@@ -278,6 +279,9 @@ Napi::Value Library(const Napi::CallbackInfo& info) {
   } else if (name == "chunk") {
     problem = "";
     reason = dwcp::ChunkScanChosen().name;
+  } else if (name == "fabric") {
+    problem = dwcp::FabricBuildProblem();
+    reason = "libfabric.so.1, which is opened at its first use";
   } else if (name == "socket") {
     problem = dwcp::SocketProblem();
     if (problem.empty()) reason = "socket options by descriptor";
@@ -337,6 +341,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   exports.Set("dirtyPagesCollect", Napi::Function::New(env, DirtyPagesCollect, "dirtyPagesCollect"));
   exports.Set("dirtyPagesStop", Napi::Function::New(env, DirtyPagesStop, "dirtyPagesStop"));
   dwcp::ExportCarriers(env, exports);
+  dwcp::ExportFabric(env, exports);
   dwcp::ExportLentMemories(env, exports);
   dwcp::ExportPages(env, exports);
   dwcp::ExportStreams(env, exports);

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { packageFolder } from '@dwcp/base'
+import type { FabricAddon } from './fabric-addon.js'
 
 /** Which implementation a capability uses, and why. @public */
 export interface Backend {
@@ -17,10 +18,22 @@ export interface NativeHandle<Kind extends string> {
 }
 
 /** The parts of the addon. Each may be unavailable on a host. */
-export type Capability = 'zstd' | 'dictionary' | 'lz4' | 'pages' | 'hash' | 'blake3' | 'chunk' | 'socket' | 'stream' | 'seal' | 'shared'
+export type Capability =
+  | 'zstd'
+  | 'dictionary'
+  | 'lz4'
+  | 'pages'
+  | 'hash'
+  | 'blake3'
+  | 'chunk'
+  | 'socket'
+  | 'stream'
+  | 'seal'
+  | 'shared'
+  | 'fabric'
 
 /** The exports of native/binding/addon.cc. They do not check their arguments: callers must. For `stop` see native-job.ts. */
-export interface Addon {
+export interface Addon extends FabricAddon {
   readonly version: number
   library(name: Capability): {
     readonly usable: boolean

@@ -9,6 +9,7 @@ export type NativeErrorCode =
   | 'ERR_NATIVE_CLOSED'
   | 'ERR_NATIVE_FORGED'
   | 'ERR_NATIVE_PEER_LOST'
+  | 'ERR_NATIVE_TIMEOUT'
 
 export function unavailable(what: string, reason: string): DwcpError<NativeErrorCode> {
   return new DwcpError('ERR_NATIVE_UNAVAILABLE', `${what} is not possible here: ${reason}`, { details: { reason } })
@@ -30,4 +31,12 @@ export const closed = (what: string): DwcpError<NativeErrorCode> => new DwcpErro
 
 export function streamError(code: NativeErrorCode, what: string): DwcpError<NativeErrorCode> {
   return new DwcpError(code, `${what}: open another stream`, { retryable: code !== 'ERR_NATIVE_TOO_LARGE' })
+}
+
+export function rdmaError(code: NativeErrorCode, what: string): DwcpError<NativeErrorCode> {
+  return new DwcpError(code, `RDMA: ${what}`, { retryable: true })
+}
+
+export function tooManyNotifications(dropped: number): DwcpError<NativeErrorCode> {
+  return new DwcpError('ERR_NATIVE_TOO_LARGE', `${dropped} notifications were dropped: call receive more often`, { details: { dropped } })
 }

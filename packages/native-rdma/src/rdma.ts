@@ -1,0 +1,5 @@
+export { openRdma, type RdmaEndpoint, type RdmaOptions } from './rdma/rdma-endpoint.js'
+export type { RdmaWaitOptions } from './rdma/rdma-jobs.js'
+export type { RdmaBatchOptions, RdmaPeer, RdmaPiece } from './rdma/rdma-peer.js'
+export { probeRdma, type RdmaProvider, type RdmaReport } from './rdma/rdma-providers.js'
+export type { RdmaRegion, RdmaRegionOptions } from './rdma/rdma-region.js'

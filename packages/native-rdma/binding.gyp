@@ -11,6 +11,7 @@
         "native/binding/addon_stream.cc",
         "native/binding/addon_writer.cc",
         "native/binding/job.cc",
+        "native/carrier/fabric_carrier.cc",
         "native/carrier/ring_carrier.cc",
         "native/carrier/shared_carrier.cc",
         "native/compression/dictionary.cc",

@@ -142,6 +142,6 @@ describe.each(USABLE)('a session over %s', (kind) => {
   })
 })
 
-test.runIf(process.env['CI'] === 'true')('in CI shared memory is tested', () => {
-  expect(USABLE).toContain('shared-memory')
+test.runIf(process.env['CI'] === 'true')('in CI every carrier is tested', () => {
+  expect(USABLE).toEqual(['shared-memory', 'rdma'])
 })

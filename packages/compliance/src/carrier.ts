@@ -37,9 +37,13 @@ const LIMITS: { readonly bodyBytesMax: ReadonlyMap<number, number>; readonly sen
 
 const frameOf = (body: Uint8Array, sequence = 0): Frame => ({ type: TYPE, id: 0xfffffffe, sequence, ack: 11, body })
 
-async function send(stream: CarriedStream, bodies: readonly Uint8Array[]): Promise<void> {
-  for (const [sequence, body] of bodies.entries()) if (!stream.write(frameOf(body, sequence))) await stream.drained()
-  await stream.close()
+/** No stream is closed before all have their frames, because the end of the peer ends a stream's writing too. */
+async function send(streams: readonly CarriedStream[], bodies: readonly Uint8Array[]): Promise<void> {
+  const write = async (stream: CarriedStream): Promise<void> => {
+    for (const [sequence, body] of bodies.entries()) if (!stream.write(frameOf(body, sequence))) await stream.drained()
+  }
+  await Promise.all(streams.map(write))
+  await Promise.all(streams.map((stream) => stream.close()))
 }
 
 /** Reads a stream to its end, and checks that its frames are the first of `bodies`. */
@@ -66,7 +70,7 @@ export function testCarrier(name: string, open: OpenCarriedPair): void {
       const bodies = [0, 1, 19, 65_535, 65_537, 0, BODY_BYTES_MAX, 3, 262_100, 262_144, 2 ** 21 - 44, 7].map((length) =>
         randomBytes(length),
       )
-      const [there, back] = await Promise.all([receive(other, bodies), receive(one, bodies), send(one, bodies), send(other, bodies)])
+      const [there, back] = await Promise.all([receive(other, bodies), receive(one, bodies), send([one, other], bodies)])
       expect([there, back]).toEqual([0, 1].map(() => ({ count: bodies.length, code: undefined })))
     })
 
@@ -90,7 +94,7 @@ export function testCarrier(name: string, open: OpenCarriedPair): void {
       const [one, other] = await open(LIMITS)
       const body = randomBytes(250_000)
       const bodies = Array.from({ length: 100 }, () => body)
-      const sending = Promise.all([receive(one, []), send(one, bodies)])
+      const sending = Promise.all([receive(one, []), send([one], bodies)])
       while (other.receivedBytes < LIMITS.receiveQueueBytes) await setImmediate()
       for (let turns = 0; turns < 300; turns += 1) await setImmediate()
       expect(other.receivedBytes).toBeLessThan(LIMITS.receiveQueueBytes + body.length + 2 * 65_536 + 1000)

@@ -1,4 +1,12 @@
-import { type PreparedCarrier, prepareSharedMemory, type StreamSecrets, sharedMemoryBackend } from '@dwcp/native-rdma/stream'
+import {
+  type Backend,
+  type PreparedCarrier,
+  prepareRdma,
+  prepareSharedMemory,
+  rdmaCarrierBackend,
+  type StreamSecrets,
+  sharedMemoryBackend,
+} from '@dwcp/native-rdma/stream'
 import type { Carrier, DirectCarrierKind } from './carrier.js'
 
 interface DirectCarrier {
@@ -15,14 +23,14 @@ export const DIRECT: Readonly<Record<DirectCarrierKind, DirectCarrier>> = {
   'shared-memory': {
     leavesHost: false,
     isCostly: false,
-    problem: () => (sharedMemoryBackend().kind === 'native' ? undefined : sharedMemoryBackend().reason),
+    problem: () => problemOf(sharedMemoryBackend()),
     prepare: async (end) => prepareSharedMemory(end),
   },
   rdma: {
     leavesHost: true,
     isCostly: true,
-    problem: () => 'this version has no carrier over RDMA',
-    prepare: () => Promise.reject(new Error('this version has no carrier over RDMA')),
+    problem: () => problemOf(rdmaCarrierBackend()),
+    prepare: prepareRdma,
   },
 }
 
@@ -39,4 +47,8 @@ export function directCarrier(
     open: async (limits) => prepared.open(invitation, { ...limits, ...(secrets && { secrets }) }),
     destroy: () => prepared[Symbol.dispose](),
   }
+}
+
+function problemOf({ kind, reason }: Backend): string | undefined {
+  return kind === 'native' ? undefined : reason
 }

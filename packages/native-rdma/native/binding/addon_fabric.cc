@@ -9,6 +9,8 @@
 #include <cstring>
 #include <utility>
 
+#include "../carrier/fabric_carrier.h"
+#include "addon_carrier.h"
 #include "arguments.h"
 
 namespace dwcp {
@@ -113,6 +115,16 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
     if (endpoint == nullptr) return [problem](Napi::Env env) { return Napi::String::New(env, problem); };
     auto held = std::make_shared<std::unique_ptr<HeldEndpoint>>(new HeldEndpoint{std::move(endpoint)});
     return [held](Napi::Env env) { return Hold(env, held->release()); };
+  });
+}
+
+Napi::Value PrepareCarrier(const Napi::CallbackInfo& info) {
+  const bool takes_any_device = info[2].As<Napi::Boolean>().Value();
+  return Opening::Start(info.Env(), [provider = TextOf(info[0]), host = TextOf(info[1]), takes_any_device]() -> Opening::Result {
+    std::string problem;
+    const auto carrier = std::make_shared<HeldCarrier>(PrepareFabricCarrier(provider, host, takes_any_device, problem));
+    if (*carrier == nullptr) return [problem](Napi::Env env) { return Napi::String::New(env, problem); };
+    return [carrier](Napi::Env env) { return Hold(env, new HeldCarrier(std::move(*carrier))); };
   });
 }
 
@@ -252,6 +264,7 @@ void ExportFabric(Napi::Env env, Napi::Object exports) {
   const auto add = [&](const char* name, auto function) { exports.Set(name, Napi::Function::New(env, function, name)); };
   add("fabricProbe", Probe);
   add("fabricOpen", Open);
+  add("fabricPrepareCarrier", PrepareCarrier);
   add("fabricStart", Start);
   add("fabricAllocate", Allocate);
   add("fabricRevoke", Revoke);

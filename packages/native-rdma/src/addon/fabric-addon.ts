@@ -8,6 +8,7 @@ type Region = NativeHandle<'region'>
 export interface FabricAddon {
   fabricProbe(provider: string): { readonly version: string; readonly memlockBytes: number; readonly hasDevice: boolean } | string
   fabricOpen(provider: string, host: string): Promise<Endpoint | string>
+  fabricPrepareCarrier(provider: string, host: string, takesAnyDevice: boolean): Promise<NativeHandle<'carrier'> | string>
   /** Accepts notifications with this token, and calls `announce` when there is something to take. @returns the endpoint's name. */
   fabricStart(endpoint: Endpoint, token: Uint8Array, announce: () => void): Uint8Array
   fabricAllocate(

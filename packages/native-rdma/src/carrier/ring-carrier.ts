@@ -34,7 +34,7 @@ export function prepareSharedMemory({ isCaller }: { readonly isCaller: boolean }
 }
 
 /** @param handle - A string is the reason why the addon has made no carrier. */
-function preparedCarrier(name: string, addon: Addon, backend: Backend, handle: NativeHandle<'carrier'> | string): PreparedCarrier {
+export function preparedCarrier(name: string, addon: Addon, backend: Backend, handle: NativeHandle<'carrier'> | string): PreparedCarrier {
   if (typeof handle === 'string') throw unavailable(name, handle)
   const close = (): void => addon.carrierClose(handle)
   return {

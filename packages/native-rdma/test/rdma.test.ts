@@ -185,6 +185,18 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     expect(filesOf(victim.child.pid)).toEqual([])
   })
 
+  test('a transfer ends when its peer is killed at full speed', async () => {
+    const victim = remoteOfTest()
+    await using other = await openRdma({ provider, host })
+    const peer = await other.connect(await openIn(victim, provider))
+    const [remote, source] = [await allocateIn(victim, 4 * MIB), other.allocate(4 * MIB)]
+    const first = peer.write(source, 0, remote, 0, 4 * MIB)
+    const transfer = codeOf(peer.batch(source, remote, Array(100_000).fill({ offset: 0, remoteOffset: 0, length: 4 * MIB })))
+    await first
+    await victim.stop('SIGKILL')
+    expect(await transfer).toBe('ERR_NATIVE_PEER_LOST')
+  })
+
   test('a worker has endpoints of its own, and may be terminated within a transfer', async () => {
     const remote = await allocateIn(target, MIB)
     const code = `
@@ -199,6 +211,16 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     await once(worker, 'message')
     await worker.terminate()
     expect((await targetBytes()).equals(Buffer.alloc(MIB, 9))).toBe(true)
+  })
+
+  test('an idle endpoint does not spin', async () => {
+    await using _peer = await endpoint.connect(address)
+    const { user, system } = await target.run(async () => {
+      const before = process.cpuUsage()
+      await new Promise((resolve) => setTimeout(resolve, 200))
+      return process.cpuUsage(before)
+    })
+    expect(user + system).toBeLessThan(50_000)
   })
 
   test('closing rejects what waits', async () => {

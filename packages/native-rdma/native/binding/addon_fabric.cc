@@ -37,6 +37,7 @@ struct Mailbox {
     const std::lock_guard lock(mutex);
     if (notifications.size() < kNotificationsMax) notifications.push_back(static_cast<double>(value));
     else ++dropped;
+    has_notifications = true;
     if (wants_notifications) Announce();
   }
 
@@ -51,6 +52,7 @@ struct Mailbox {
   std::vector<double> notifications;
   double dropped = 0;
   std::atomic<bool> has_finished = false;
+  std::atomic<bool> has_notifications = false;
   bool wants_notifications = false;
   bool is_announced = false;
   bool is_polled = false;
@@ -207,6 +209,10 @@ Napi::Value Notify(const Napi::CallbackInfo& info) {
   return Submit(info, std::move(job));
 }
 
+void Poll(const std::atomic<bool>& has_arrived, std::chrono::microseconds patience) {
+  for (const auto until = Clock::now() + patience; !has_arrived && Clock::now() < until;) sched_yield();
+}
+
 Napi::Value TakeFinished(const Napi::CallbackInfo& info) {
   Mailbox& mailbox = *HeldBy<HeldEndpoint>(info[0])->mailbox;
   std::unique_lock lock(mailbox.mutex);
@@ -214,7 +220,7 @@ Napi::Value TakeFinished(const Napi::CallbackInfo& info) {
   if (patience.count() > 0) {
     mailbox.is_polled = true;
     lock.unlock();
-    for (const auto until = Clock::now() + patience; !mailbox.has_finished && Clock::now() < until;) sched_yield();
+    Poll(mailbox.has_finished, patience);
     lock.lock();
     mailbox.is_polled = false;
     if (mailbox.wants_notifications && !mailbox.notifications.empty()) mailbox.Announce();
@@ -232,7 +238,9 @@ Napi::Value TakeFinished(const Napi::CallbackInfo& info) {
 
 Napi::Value TakeNotifications(const Napi::CallbackInfo& info) {
   Mailbox& mailbox = *HeldBy<HeldEndpoint>(info[0])->mailbox;
+  Poll(mailbox.has_notifications, std::chrono::microseconds(CountOf(info[1])));
   std::unique_lock lock(mailbox.mutex);
+  mailbox.has_notifications = false;
   mailbox.wants_notifications = mailbox.notifications.empty() && mailbox.dropped == 0;
   if (mailbox.wants_notifications) return info.Env().Undefined();
   if (mailbox.notifications.empty()) return Napi::Number::New(info.Env(), std::exchange(mailbox.dropped, 0));

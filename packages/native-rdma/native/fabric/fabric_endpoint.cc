@@ -23,8 +23,9 @@ constexpr int kTickMs = 250;
 // rxm handles connections only when its queue is read, at most every 10 ms, and its descriptor does not stay readable for that.
 constexpr int kConnectingMs = 5;
 constexpr auto kConnectingTime = 50ms;
-// shm must be polled. The thread does that for this long after a ring, and after the last progress of its own jobs.
-constexpr auto kPollAfterRing = 200us;
+// Waking a thread takes longer than a small operation, so it polls for this long before it sleeps again.
+constexpr auto kPollTime = 200us;
+// Nothing wakes the thread when an operation of shm has ended, so it polls for longer then.
 constexpr auto kPollForJobs = 2ms;
 
 // libfabric frees its providers when the process exits, so the threads must be out of it by then.
@@ -159,14 +160,13 @@ void Endpoint::Serve() {
       continue;
     }
     const bool has_jobs = std::ranges::any_of(links_, &Link::has_jobs);
-    if (!domain_->is_shm) {
-      fid* queue = &port_->queue->fid;
-      const bool may_connect = now - woken_at < kConnectingTime || std::ranges::any_of(links_, [](const auto& link) {
-                                 return link->has_jobs() && !link->is_broken();
-                               });
-      if (fi_trywait(domain_->fabric.get(), &queue, 1) == -FI_EAGAIN || Sleep(may_connect ? kConnectingMs : kTickMs)) woken_at = Clock::now();
-    } else if (now - woken_at < kPollAfterRing || now - progressed_at < (has_jobs ? kPollForJobs : kPollAfterRing)) {
+    if (now - woken_at < kPollTime || now - progressed_at < (domain_->is_shm && has_jobs ? kPollForJobs : kPollTime)) {
       sched_yield();
+    } else if (!domain_->is_shm) {
+      fid* queue = &port_->queue->fid;
+      const bool has_work = std::ranges::any_of(links_, [](const auto& link) { return link->has_jobs() && !link->is_broken(); });
+      const int sleep_ms = has_work || now - woken_at < kConnectingTime ? kConnectingMs : kTickMs;
+      if (fi_trywait(domain_->fabric.get(), &queue, 1) == -FI_EAGAIN || Sleep(sleep_ms)) woken_at = Clock::now();
     } else if (port_->Silence() || Sleep(has_jobs ? 1 : kTickMs)) {
       woken_at = Clock::now();
     }
@@ -217,6 +217,7 @@ bool Endpoint::Advance(Clock::time_point now) {
   for (const auto& link : links_) {
     if (link->own_port != nullptr && link->has_jobs()) has_progressed |= Drain(*link->own_port);
     link->Post(now);
+    link->Retire();
     if (!link->is_broken() || link->own_port == nullptr) continue;
     link->own_port.reset();
     link->Abandon();

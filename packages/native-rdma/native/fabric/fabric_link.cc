@@ -50,7 +50,6 @@ void Link::Add(Job job) {
   std::erase_if(job.pieces, [](const Piece& piece) { return piece.length == 0; });
   const bool is_empty = job.region != nullptr && job.pieces.empty();
   jobs_.push_back({.job = std::move(job), .is_posted = is_empty});
-  Retire();
 }
 
 // A note that waits for earlier transfers does not hold up later ones.
@@ -136,7 +135,6 @@ void Link::Complete(Operation& operation, int error) {
   --jobs_[operation.job - first_].under_way;
   has_connected_ = true;
   if (error != 0) Break(error);
-  Retire();
 }
 
 void Link::Break(int error) {

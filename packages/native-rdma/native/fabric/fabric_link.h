@@ -60,6 +60,8 @@ class Link {
   // Gives the provider as much as it takes.
   void Post(Clock::time_point now);
   void Complete(Operation& operation, int error);
+  // Reports the finished jobs. That may wake another thread, which takes this one's core, so call it after Post.
+  void Retire();
   void Break(int error);
   // Lets go of the operations that are under way. Their port must be closed.
   void Abandon();
@@ -80,7 +82,6 @@ class Link {
   ssize_t PostPieces(Entry& entry, Operation& operation);
   ssize_t PostNote(Entry& entry, Operation& operation);
   Entry* NextToPost(uint64_t& number);
-  void Retire();
 
   const Name name_;
   const std::shared_ptr<Region> notes_;

@@ -34,8 +34,8 @@ export interface FabricAddon {
   fabricNotify(endpoint: Endpoint, link: Link, job: number, token: Uint8Array, value: number): boolean
   /** Polls for up to `patienceUs`. @returns the number and the error of each finished job. Job 0 is the closing of the endpoint. */
   fabricTakeFinished(endpoint: Endpoint, patienceUs: number): readonly number[]
-  /** @returns the values, or else how many were dropped. If there is neither, the next one is announced. */
-  fabricTakeNotifications(endpoint: Endpoint): Float64Array | number | undefined
+  /** Polls likewise. @returns the values, or else how many were dropped. If there is neither, the next one is announced. */
+  fabricTakeNotifications(endpoint: Endpoint, patienceUs: number): Float64Array | number | undefined
   fabricDescribe(error: number): string
   fabricClose(endpoint: Endpoint): void
   /** Ends the announcements, which keep the event loop alive. */

@@ -130,7 +130,7 @@ class Endpoint implements RdmaEndpoint {
       const receiver: Receiver = { resolve: leaving(resolve), reject: leaving(reject) }
       const endWatch = watch('the wait for a notification', options, receiver.reject)
       this.#receivers.add(receiver)
-      this.#serveReceivers()
+      this.#serveReceivers(this.#context.isShm && this.#receivers.size === 1 ? this.#context.jobs.patienceUs() : 0)
     })
   }
 
@@ -174,9 +174,9 @@ class Endpoint implements RdmaEndpoint {
     if (this.#closing !== undefined) throw closed('the endpoint')
   }
 
-  #serveReceivers(): void {
+  #serveReceivers(patienceUs = 0): void {
     for (const receiver of this.#receivers) {
-      const taken = this.#context.addon.fabricTakeNotifications(this.#context.endpoint)
+      const taken = this.#context.addon.fabricTakeNotifications(this.#context.endpoint, patienceUs)
       if (taken === undefined) return
       if (typeof taken === 'number') receiver.reject(tooManyNotifications(taken))
       else receiver.resolve(Array.from(taken))

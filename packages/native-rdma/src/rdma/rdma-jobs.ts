@@ -13,7 +13,7 @@ export const TIMEOUT_MS = 30_000
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 /** A small operation on one host takes less time than waking the event loop, so its end is polled for. */
 const POLL_US = 50
-/** After so many polled operations, one goes through the event loop, which would starve otherwise. */
+/** After so many polled waits, one goes through the event loop, which would starve otherwise. */
 const POLLS_IN_A_ROW = 64
 
 export function checkWait({ signal, timeoutMs }: RdmaWaitOptions): void {
@@ -58,12 +58,21 @@ export class Jobs {
     this.#waiting.delete(job)
   }
 
-  /** Waits a moment for the only job. */
-  poll(): void {
-    if (this.#waiting.size === 1 && ++this.#polls % POLLS_IN_A_ROW !== 0) this.take(POLL_US)
+  /** How long the next wait may poll, in microseconds. */
+  patienceUs(): number {
+    this.#polls += 1
+    return this.#polls > POLLS_IN_A_ROW ? 0 : POLL_US
   }
 
+  /** Waits a moment for the only job. */
+  poll(): void {
+    const patienceUs = this.#waiting.size === 1 ? this.patienceUs() : 0
+    if (patienceUs > 0) this.take(patienceUs)
+  }
+
+  /** Without patience, the call must come from the event loop. */
   take(patienceUs = 0): void {
+    if (patienceUs === 0) this.#polls = 0
     const finished = this.#addon.fabricTakeFinished(this.#endpoint, patienceUs)
     for (let at = 0; at < finished.length; at += 2) {
       const job = finished[at] ?? 0

@@ -109,8 +109,8 @@ export class Peer implements RdmaPeer {
 
   notify(value: number, options: RdmaWaitOptions = {}): Promise<void> {
     checkInteger('value', value, 0, Number.MAX_SAFE_INTEGER)
-    const { addon, endpoint } = this.#context
-    return this.#run('notification', false, options, (job) => addon.fabricNotify(endpoint, this.#link, job, this.#token, value))
+    const { addon, endpoint, isShm } = this.#context
+    return this.#run('notification', isShm, options, (job) => addon.fabricNotify(endpoint, this.#link, job, this.#token, value))
   }
 
   close(): Promise<void> {

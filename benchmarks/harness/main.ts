@@ -21,6 +21,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   documents: () => import('../suites/documents.js'),
   promised: () => import('../suites/promised.js'),
   encoding: () => import('../suites/encoding.js'),
+  rdma: () => import('../suites/rdma.js'),
   fallback: () => import('../suites/fallback.js'),
   forecast: () => import('../suites/forecast.js'),
   placement: () => import('../suites/placement.js'),

@@ -1,11 +1,12 @@
-// Tests native/fabric without Node, between two processes. test/core.test.ts runs it under the sanitizers, and CONTRIBUTING.md says how to
-// run it under valgrind.
+// Tests native/fabric and its carrier without Node. test/core.test.ts runs it under the sanitizers, and CONTRIBUTING.md says how to run
+// it under valgrind.
 #include <cstdio>
 
-#include "../fabric/fabric_endpoint.h"
+#include "../carrier/fabric_carrier.h"
 
 #ifdef DWCP_HAS_FABRIC
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -107,6 +108,29 @@ void BeSource(const std::string& provider, int socket) {
   CHECK(Start(*endpoint, link, Transfer(copy, remote, {{0, 0, 1}})).get() == -1);
 }
 
+// The sender is destroyed while its last bytes are under way. They arrive all the same, and then the end.
+void TestCarrier(const std::string& provider) {
+  std::string problem;
+  const auto prepare = [&] { return dwcp::PrepareFabricCarrier(provider, Setting("DWCP_RDMA_HOST", "127.0.0.1"), false, problem); };
+  auto sender = prepare();
+  const auto receiver = prepare();
+  CHECK(sender != nullptr && receiver != nullptr && !prepare()->Join(std::vector<uint8_t>(30)).empty());
+  CHECK(sender->Join(receiver->Invitation()).empty() && receiver->Join(sender->Invitation()).empty());
+  std::vector<uint8_t> sent(kBytes), received(kBytes + 1);
+  for (size_t at = 0; at < kBytes; ++at) sent[at] = ByteAt(at);
+  size_t sent_bytes = 0, received_bytes = 0;
+  for (ssize_t got = -1; got != 0; received_bytes += std::max<ssize_t>(got, 0)) {
+    const iovec rest = {sent.data() + sent_bytes, kBytes - sent_bytes}, room = {&received[received_bytes], kBytes + 1 - received_bytes};
+    if (sender != nullptr) sent_bytes += std::max<ssize_t>(sender->Send(&rest, 1), 0);
+    if (sent_bytes == kBytes) sender.reset();
+    const auto interest = receiver->Await(true, false);
+    pollfd bell = {interest.fd, POLLIN, 0};
+    receiver->OnPolled({interest.fd, poll(&bell, 1, interest.writes ? 0 : 10) > 0, false});
+    got = receiver->Receive(&room, 1);
+  }
+  CHECK(received_bytes == kBytes && std::equal(sent.begin(), sent.end(), received.begin()));
+}
+
 // Each end has a process of its own, so that this one never forks with threads.
 void TestProvider(const std::string& provider) {
   int sockets[2];
@@ -116,6 +140,7 @@ void TestProvider(const std::string& provider) {
     close(sockets[1 - end]);
     alarm(100);
     (end == 0 ? BeTarget : BeSource)(provider, sockets[end]);
+    if (end == 1 && provider != "shm") close(sockets[end]), TestCarrier(provider);
     std::exit(0);
   }
   for (const int socket : sockets) close(socket);

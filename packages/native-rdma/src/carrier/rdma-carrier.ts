@@ -25,7 +25,7 @@ export function rdmaCarrierBackend(): Backend {
 /**
  * Prepares a stream over RDMA, which pins a little over 4 MiB. The first call opens libfabric, off the event loop.
  *
- * @param end - `host` is the local address of the session. Where no device has it, as with InfiniBand beside Ethernet, the first one serves.
+ * @param end - `host` is the local address of the session. Where no device has it, the first device serves.
  * @throws `ERR_NATIVE_UNAVAILABLE`
  * @public
  */

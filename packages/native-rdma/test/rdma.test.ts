@@ -9,6 +9,7 @@ import { openRdma, probeRdma, type RdmaEndpoint } from '../src/rdma.ts'
 import { allocateIn, host, openIn, providers, type Remote, remoteOfTest, startRemote } from './rdma-remote.ts'
 
 const MIB = 1 << 20
+const endless = Array.from({ length: 100_000 }, () => ({ offset: 0, remoteOffset: 0, length: 4 * MIB }))
 const probe = probeRdma()
 const filesOf = (pid: number | undefined): string[] => readdirSync('/dev/shm').filter((name) => name.startsWith(`dwcp-fabric-${pid}-`))
 const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
@@ -168,7 +169,6 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     using source = endpoint.allocate(4 * MIB)
     const connect = () => endpoint.connect(victimAddress)
     const [slow, aborted, killed] = await Promise.all([connect(), connect(), connect()])
-    const endless = Array.from({ length: 100_000 }, () => ({ offset: 0, remoteOffset: 0, length: 4 * MIB }))
     await killed.write(source, 0, remote, 0, 4 * MIB)
     victim.child.kill('SIGSTOP')
     await expect.poll(() => readFileSync(`/proc/${victim.child.pid}/stat`, 'utf8'), { interval: 5 }).toContain(') T ')
@@ -191,7 +191,7 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     const peer = await other.connect(await openIn(victim, provider))
     const [remote, source] = [await allocateIn(victim, 4 * MIB), other.allocate(4 * MIB)]
     const first = peer.write(source, 0, remote, 0, 4 * MIB)
-    const transfer = codeOf(peer.batch(source, remote, Array(100_000).fill({ offset: 0, remoteOffset: 0, length: 4 * MIB })))
+    const transfer = codeOf(peer.batch(source, remote, endless))
     await first
     await victim.stop('SIGKILL')
     expect(await transfer).toBe('ERR_NATIVE_PEER_LOST')

@@ -9,6 +9,7 @@ import { root, show, toolEnv } from './workspace.mjs'
 const ENGINE_TESTS = [
   // The addon, and zlib where it takes its place.
   'packages/native-rdma/src/',
+  'packages/native-rdma/test/rdma.test.ts',
   'packages/hde/test/round-trip',
   'packages/hde/test/twins',
   // Keys, certificates and TLS.

@@ -1,4 +1,3 @@
-import { markAsUntransferable } from 'node:worker_threads'
 import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
 import { closed, outOfMemory } from '../addon/errors.js'
@@ -43,7 +42,7 @@ export class Regions {
     if (typeof pin !== 'boolean') throw new TypeError('pin must be a boolean')
     const made = this.#addon.fabricAllocate(this.#endpoint, lengthBytes, remote.includes('read'), remote.includes('write'), pin)
     if (typeof made === 'string') throw outOfMemory(`${lengthBytes} bytes cannot be registered for RDMA`, made)
-    markAsUntransferable(made.buffer)
+    // Node does not transfer an addon's buffer. With markAsUntransferable, Node 24 would abort when the thread ends.
     const close = (): void => {
       this.#open.delete(region)
       this.#addon.fabricRevoke(made.handle)

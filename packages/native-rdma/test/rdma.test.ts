@@ -10,6 +10,7 @@ import { allocateIn, host, openIn, providers, type Remote, remoteOfTest, startRe
 
 const MIB = 1 << 20
 const endless = Array.from({ length: 100_000 }, () => ({ offset: 0, remoteOffset: 0, length: 4 * MIB }))
+const DEVICES = '/sys/class/infiniband'
 const probe = probeRdma()
 const filesOf = (pid: number | undefined): string[] => readdirSync('/dev/shm').filter((name) => name.startsWith(`dwcp-fabric-${pid}-`))
 const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
@@ -84,6 +85,17 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     expect(Buffer.compare(copy.bytes, source.bytes)).toBe(0)
   })
 
+  test('many writes and reads may be under way at once', async () => {
+    const remote = await allocateIn(target, MIB)
+    await using peer = await endpoint.connect(address)
+    using source = endpoint.allocate(MIB)
+    using copy = endpoint.allocate(4096)
+    randomFillSync(source.bytes)
+    const offsets = Array.from({ length: 256 }, (_, page) => page * 4096)
+    await Promise.all(offsets.flatMap((at) => [peer.read(copy, 0, remote, 0, 4096), peer.write(source, at, remote, at, 4096)]))
+    expect((await targetBytes()).equals(source.bytes)).toBe(true)
+  })
+
   test('notifications are kept in order until they are received', async () => {
     await target.run(async (state, to) => {
       const peer = await state.endpoint.connect(to)
@@ -132,7 +144,15 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     expect(() => peer.write(region, 0, remote, 0, 1)).toThrow(expect.objectContaining({ code: 'ERR_NATIVE_CLOSED' }))
   })
 
-  test.each(['wrong', 'expired', 'read-only', 'lengthened'])('a key that is %s changes nothing, and the endpoint goes on', async (kind) => {
+  const isIwarp =
+    provider.startsWith('verbs') &&
+    readdirSync(DEVICES).some((name) => readFileSync(join(DEVICES, name, 'node_type'), 'utf8').includes('RNIC'))
+  test.runIf(isIwarp)('a read-only region is refused, because iWARP cannot protect it', () => {
+    expect(() => endpoint.allocate(4096, { remote: 'read' })).toThrow(expect.objectContaining({ code: 'ERR_NATIVE_UNAVAILABLE' }))
+  })
+
+  const badKeys = ['wrong', 'expired', 'lengthened', ...(isIwarp ? [] : ['read-only'])]
+  test.each(badKeys)('a key that is %s changes nothing, and the endpoint goes on', async (kind) => {
     const key = Buffer.from(await allocateIn(target, 4096, kind === 'read-only' ? 'read' : 'write'), 'hex')
     if (kind === 'wrong') key.writeUInt8(key.readUInt8(0) ^ 1, 0)
     if (kind === 'lengthened') key.writeBigUInt64LE(8192n, 16)

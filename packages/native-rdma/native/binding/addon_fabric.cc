@@ -152,8 +152,11 @@ Napi::Value Allocate(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   const auto is_set = [&info](size_t at) { return info[at].As<Napi::Boolean>().Value(); };
   const uint64_t access = (is_set(2) ? FI_REMOTE_READ : 0) | (is_set(3) ? FI_REMOTE_WRITE : 0);
+  Domain& domain = HeldBy<HeldEndpoint>(info[0])->endpoint->domain();
+  // rxm registers each region as the destination of reads, and iWARP lets peers write into those.
+  if (domain.is_iwarp && access == FI_REMOTE_READ) return env.Undefined();
   std::string problem;
-  HeldRegion region = HeldBy<HeldEndpoint>(info[0])->endpoint->domain().Allocate(CountOf(info[1]), access, is_set(4), problem);
+  HeldRegion region = domain.Allocate(CountOf(info[1]), access, is_set(4), problem);
   if (region == nullptr) return Napi::String::New(env, problem);
   // The buffer holds the pages by itself, so they outlive the region for as long as JavaScript can reach them.
   const auto release = [](Napi::Env, void*, std::shared_ptr<Memory>* memory) { delete memory; };

@@ -178,6 +178,7 @@ class FabricCarrier final : public RingCarrier {
     const std::lock_guard lock(channel_->mutex);
     Job write;
     write.region = copy_;
+    write.is_followed_by_note = true;
     write.remote = {channel_->peer.key, channel_->peer.base, sizeof(Inbox)};
     write.pieces = {{offset, offsetof(Inbox, ring) + offset, length}};
     channel_->Submit(std::move(write));

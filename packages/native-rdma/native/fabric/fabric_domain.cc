@@ -57,6 +57,7 @@ std::shared_ptr<Domain> Domain::Open(const std::string& provider, const std::str
     problem = provider + " has no device" + (host.empty() ? "" : " with the address " + host);
     return nullptr;
   }
+  opened->is_iwarp = std::strstr(opened->info->fabric_attr->name, "iWARP") != nullptr;
   fid_fabric* fabric = nullptr;
   fid_domain* domain = nullptr;
   int error = OpenFabric(*opened->info, &fabric);

@@ -69,6 +69,7 @@ class Domain : public std::enable_shared_from_this<Domain> {
 
   std::string provider;
   bool is_shm = false;
+  bool is_iwarp = false;
   Info info;
   Owned<fid_fabric> fabric;
   Owned<fid_domain> domain;

@@ -75,6 +75,8 @@ void PrepareEnvironment() {
     setenv("FI_MR_CACHE_MONITOR", "disabled", 0);
     // The default asks for a longer completion queue than SoftRoCE has.
     setenv("FI_UNIVERSE_SIZE", "16", 0);
+    // Removing an address then closes its connection, which is the only way to replace one that a device has given up.
+    setenv("FI_AV_REMOVE_CLEANUP", "1", 0);
     // Node forks for each child process.
     setenv("RDMAV_FORK_SAFE", "1", 0);
   });

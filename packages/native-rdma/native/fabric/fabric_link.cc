@@ -76,6 +76,11 @@ void Link::Post(Clock::time_point now) {
     Operation& operation = *free_.back();
     Entry* entry = NextToPost(operation.job);
     if (entry == nullptr) return;
+    const bool is_iwarp = notes_->domain->is_iwarp;
+    const bool reads = entry->job.region != nullptr && (entry->job.reads || entry->next_piece == entry->job.pieces.size());
+    // SoftiWARP completes a write or a send before an earlier read, and libfabric 1.17 crashes when completions are out of order.
+    if (is_iwarp && !reads && port_->reads[address_] > 0) return;
+    operation.is_iwarp_read = is_iwarp && reads;
     const ssize_t result = entry->job.region != nullptr ? PostPieces(*entry, operation) : PostNote(*entry, operation);
     if (result == -FI_EAGAIN) {
       if (under_way_ > 0 || refused_since_ == Clock::time_point()) refused_since_ = now;
@@ -87,11 +92,13 @@ void Link::Post(Clock::time_point now) {
     free_.pop_back();
     ++entry->under_way;
     ++under_way_;
+    if (operation.is_iwarp_read) ++port_->reads[address_];
   }
 }
 
 ssize_t Link::PostPieces(Entry& entry, Operation& operation) {
   Job& job = entry.job;
+  if (entry.next_piece == job.pieces.size()) return PostConfirmation(entry, operation);
   const fi_info& info = *notes_->domain->info;
   const size_t most = std::min({kPiecesMax, info.tx_attr->iov_limit, info.tx_attr->rma_iov_limit, job.pieces.size() - entry.next_piece});
   uint64_t room = std::min<uint64_t>(kOperationBytesMax, info.ep_attr->max_msg_size);
@@ -116,8 +123,20 @@ ssize_t Link::PostPieces(Entry& entry, Operation& operation) {
   const size_t taken = local[count - 1].iov_len;
   last = {last.offset + taken, last.remote_offset + taken, last.length - taken};
   entry.next_piece += last.length == 0 ? count : count - 1;
-  entry.is_posted = entry.next_piece == job.pieces.size();
+  entry.is_posted = entry.next_piece == job.pieces.size() && (job.reads || job.is_followed_by_note || !notes_->domain->is_iwarp);
   return 0;
+}
+
+// iWARP completes a write when it has been sent, even if the peer then refuses it. A read of no bytes is answered only after the writes
+// before it have been placed, and needs no right to read.
+ssize_t Link::PostConfirmation(Entry& entry, Operation& operation) {
+  Job& job = entry.job;
+  const iovec local = {job.region->memory->bytes.data(), 0};
+  const fi_rma_iov remote = {job.remote.base, 0, job.remote.key};
+  const fi_msg_rma message = {&local, &job.region->descriptor, 1, address_, &remote, 1, &operation, 0};
+  const ssize_t result = fi_readmsg(port_->endpoint.get(), &message, FI_COMPLETION);
+  entry.is_posted = result == 0;
+  return result;
 }
 
 ssize_t Link::PostNote(Entry& entry, Operation& operation) {
@@ -132,8 +151,12 @@ ssize_t Link::PostNote(Entry& entry, Operation& operation) {
 void Link::Complete(Operation& operation, int error) {
   free_.push_back(&operation);
   --under_way_;
+  if (operation.is_iwarp_read) --port_->reads[address_];
   --jobs_[operation.job - first_].under_way;
   has_connected_ = true;
+  has_failed_ |= error != 0;
+  // After an error a device refuses all that is posted to the connection, and rxm would go on using it.
+  if (has_failed_ && under_way_ == 0 && notes_->domain->Needs(FI_MR_ALLOCATED)) fi_av_remove(port_->addresses.get(), &address_, 1, 0);
   if (error != 0) Break(error);
 }
 

@@ -33,6 +33,8 @@ struct Job {
   Remote remote;
   std::vector<Piece> pieces;
   bool reads = false;
+  // For a write of which only a later note tells the peer. It may be done before its bytes have arrived.
+  bool is_followed_by_note = false;
   Note note;
   // Is called once, on the progress thread, with 0 or an error number. After 0, written bytes are in the peer's memory.
   std::function<void(int)> done;
@@ -46,6 +48,7 @@ struct Operation {
   // Null if this receives a note.
   Link* link = nullptr;
   uint64_t job = 0;
+  bool is_iwarp_read = false;
 };
 
 // The jobs for one peer. The first failure ends all of them, and all later ones. Only the progress thread uses it.
@@ -80,6 +83,7 @@ class Link {
   };
 
   ssize_t PostPieces(Entry& entry, Operation& operation);
+  ssize_t PostConfirmation(Entry& entry, Operation& operation);
   ssize_t PostNote(Entry& entry, Operation& operation);
   Entry* NextToPost(uint64_t& number);
 
@@ -97,6 +101,7 @@ class Link {
   uint64_t next_transfer_ = 0;
   uint64_t next_note_ = 0;
   bool has_connected_ = false;
+  bool has_failed_ = false;
   Clock::time_point refused_since_{};
   Clock::time_point rung_at_{};
 };

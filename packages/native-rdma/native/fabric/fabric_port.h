@@ -4,6 +4,8 @@
 
 #ifdef DWCP_HAS_FABRIC
 
+#include <map>
+
 namespace dwcp::fabric {
 
 using Name = std::vector<uint8_t>;
@@ -25,6 +27,8 @@ class Port {
   Name name;
   // Becomes readable when there may be something to do.
   int descriptor = -1;
+  // With iWARP: how many reads are under way to each address.
+  std::map<fi_addr_t, size_t> reads;
   Owned<fid_cq> queue;
   Owned<fid_av> addresses;
   Owned<fid_ep> endpoint;

@@ -11,13 +11,14 @@ export interface FabricAddon {
   fabricPrepareCarrier(provider: string, host: string, takesAnyDevice: boolean): Promise<NativeHandle<'carrier'> | string>
   /** Accepts notifications with this token, and calls `announce` when there is something to take. @returns the endpoint's name. */
   fabricStart(endpoint: Endpoint, token: Uint8Array, announce: () => void): Uint8Array
+  /** @returns undefined if the device cannot keep peers from writing into a region that they may only read. */
   fabricAllocate(
     endpoint: Endpoint,
     lengthBytes: number,
     isReadable: boolean,
     isWritable: boolean,
     pins: boolean,
-  ): { readonly handle: Region; readonly buffer: ArrayBuffer; readonly remote: Uint8Array } | string
+  ): { readonly handle: Region; readonly buffer: ArrayBuffer; readonly remote: Uint8Array } | string | undefined
   fabricRevoke(region: Region): void
   fabricConnect(endpoint: Endpoint, name: Uint8Array): Link | string
   fabricDisconnect(endpoint: Endpoint, link: Link): void

@@ -76,7 +76,7 @@ class Endpoint implements RdmaEndpoint {
   readonly address: string
   readonly #context: PeerContext
   readonly #receivers = new Set<Receiver>()
-  /** A peer that connects reads the first byte of this, into the second byte of its own. */
+  /** A peer that connects reads the first byte of this, into the second byte of its own. The values mean nothing. */
   readonly #greeting: RdmaRegion
   #closing: Promise<void> | undefined
 
@@ -84,7 +84,7 @@ class Endpoint implements RdmaEndpoint {
     const [jobs, regions] = [new Jobs(addon, endpoint), new Regions(addon, endpoint)]
     this.provider = provider
     this.#context = { addon, endpoint, jobs, regions, peers: new Set(), isShm: provider === 'shm' }
-    this.#greeting = regions.allocate(2, { remote: 'read' })
+    this.#greeting = regions.allocate(2, { remote: 'read-write' })
     const token = randomBytes(TOKEN_BYTES)
     const name = addon.fabricStart(endpoint, token, () => {
       jobs.take()

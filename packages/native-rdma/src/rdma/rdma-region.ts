@@ -1,6 +1,6 @@
 import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
-import { closed, outOfMemory } from '../addon/errors.js'
+import { closed, outOfMemory, unavailable } from '../addon/errors.js'
 
 /** The options of `allocate`. @public */
 export interface RdmaRegionOptions {
@@ -41,6 +41,7 @@ export class Regions {
     if (!ACCESS.includes(remote)) throw new TypeError(`remote must be one of ${ACCESS.join(', ')}, not ${remote}`)
     if (typeof pin !== 'boolean') throw new TypeError('pin must be a boolean')
     const made = this.#addon.fabricAllocate(this.#endpoint, lengthBytes, remote.includes('read'), remote.includes('write'), pin)
+    if (made === undefined) throw unavailable('a read-only region', "iWARP would let peers write into it: use 'read-write'")
     if (typeof made === 'string') throw outOfMemory(`${lengthBytes} bytes cannot be registered for RDMA`, made)
     // Node does not transfer an addon's buffer. With markAsUntransferable, Node 24 would abort when the thread ends.
     const close = (): void => {

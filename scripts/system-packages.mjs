@@ -4,8 +4,19 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['start', 'test', 'bench']
+const ALWAYS = ['start', 'test', 'bench', 'verbs']
 const LABS = ['test', 'bench']
+/** The path by which each package for the guest kernel is recognised. */
+const GUEST_TOOLS = {
+  'qemu-system-x86': '/usr/bin/qemu-system-x86_64',
+  'busybox-static': '/usr/share/doc/busybox-static',
+  cpio: '/bin/cpio',
+  kmod: '/sbin/depmod',
+  'xz-utils': '/usr/bin/xz',
+  libelf1: '/usr/lib/x86_64-linux-gnu/libelf.so.1',
+  'ibverbs-providers': '/etc/libibverbs.d/rxe.driver',
+  iproute2: '/usr/bin/rdma',
+}
 /** The path by which each package for programs in C and Rust is recognised. */
 const WASM_TOOLS = {
   clang: '/usr/bin/clang',
@@ -72,6 +83,12 @@ const PACKAGES = [
     present: () => existsSync('/usr/share/gocode/src/github.com/hashicorp/memberlist'),
     without: 'the comparison with hashicorp/memberlist',
   },
+  ...Object.entries(GUEST_TOOLS).map(([name, path]) => ({
+    name,
+    for: ['verbs'],
+    present: () => existsSync(path),
+    without: 'the tests in a guest kernel',
+  })),
   { name: 'chromium', for: ['test'], present: () => onPath('chromium'), without: 'the tests of web pages in a browser' },
   { name: 'linux-perf', for: ['bench'], present: () => onPath('perf'), without: 'the count of fsyncs per commit' },
   { name: 'iperf3', for: ['bench'], present: () => onPath('iperf3'), without: 'the comparison with iperf3' },

@@ -45,6 +45,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/cli': [
     INTERFACE,
     NATIVE,
+    `${NATIVE}/stream`,
     '@dwcp/core',
     '@dwcp/core/consensus',
     '@dwcp/core/delta',

@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { checkRdma } from '../src/doctor/carrier-checks.ts'
 import { runCheck } from '../src/doctor/check.ts'
 import { hasEverythingNeeded } from '../src/doctor/doctor.ts'
 import { checkQemuVersion, storageCheck } from '../src/doctor/host-checks.ts'
@@ -15,9 +16,10 @@ const IDS = [
   'socket-options',
   'sealed-streams',
   'dirty-tracking',
+  'shared-memory',
+  'rdma',
   'bbr',
   'ktls',
-  'rdma',
   'mptcp',
   'namespaces',
   'tun',
@@ -71,4 +73,23 @@ test('QEMU before 9.0 is warned of, because it can corrupt memory', () => {
   })
   expect(checkQemuVersion('QEMU emulator version 10.0.2')).toEqual({ status: 'ok', detail: 'version 10.0.2' })
   expect(checkQemuVersion('what?').status).toBe('warning')
+})
+
+test('RDMA is ok only where sessions can use it, and each obstacle has its remedy', () => {
+  const verbs = { name: 'verbs;ofi_rxm', kind: 'rdma' } as const
+  const tcp = { name: 'tcp;ofi_rxm', kind: 'tcp' } as const
+  const found = { available: true, reason: '', version: '1.17', memlockBytes: 64 << 20, providers: [verbs, tcp] }
+  const lacks = (status: string, detail: string, remedy: string): unknown => ({
+    status,
+    detail: expect.stringContaining(detail),
+    remedy: expect.stringContaining(remedy),
+  })
+  expect(checkRdma(found)).toEqual({ status: 'ok', detail: 'libfabric 1.17 with verbs;ofi_rxm' })
+  expect(checkRdma({ ...found, memlockBytes: (64 << 20) - 1 })).toEqual(lacks('warning', 'may pin only', 'LimitMEMLOCK'))
+  expect(checkRdma({ ...found, providers: [tcp] })).toEqual(lacks('missing', 'no device', 'ibverbs-providers'))
+  expect(checkRdma({ ...found, memlockBytes: 0, providers: [tcp] }, tcp.name).status).toBe('ok')
+  expect(checkRdma({ ...found, providers: [] }, 'efa')).toEqual(lacks('missing', 'DWCP_RDMA_PROVIDER is efa', 'unset'))
+  expect(checkRdma({ ...found, version: undefined, reason: 'no library', providers: [] })).toEqual(
+    lacks('missing', 'no library', 'libfabric-dev'),
+  )
 })

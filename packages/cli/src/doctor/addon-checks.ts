@@ -5,7 +5,8 @@ import { type CheckDefinition, missing, ok, warning } from './check.js'
 /** Node's types do not declare WebAssembly. This is the small part that is used here. */
 declare const WebAssembly: { readonly Memory: new (descriptor: { readonly initial: number }) => { readonly buffer: ArrayBuffer } }
 
-const INSTALL = 'apt-get install build-essential python3, then npm start in the repository (or reinstall the package) builds the addon'
+export const INSTALL: string =
+  'apt-get install build-essential python3, then npm start in the repository (or reinstall the package) builds the addon'
 /** The size of the test memory in WebAssembly pages of 64 KiB. */
 const TEST_MEMORY_PAGES = 16
 

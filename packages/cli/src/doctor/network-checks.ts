@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { open, readdir } from 'node:fs/promises'
+import { open } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { messageOf } from '@dwcp/base'
 import { descriptorOf, getCongestionControl, setCongestionControl } from '@dwcp/native-rdma'
@@ -29,22 +29,6 @@ export const networkChecks: readonly CheckDefinition[] = [
       const available = await hostFile('/proc/sys/net/ipv4/tcp_available_ulp')
       if (available?.split(/\s+/).includes('tls')) return ok('the kernel offers it (tcp_available_ulp); nothing here uses it yet')
       return missing(`tcp_available_ulp: ${available || 'nothing'}`, 'modprobe tls; TLS records are made in user space meanwhile')
-    },
-  },
-  {
-    id: 'rdma',
-    title: 'RDMA',
-    find: async () => {
-      const devices = await readdir('/sys/class/infiniband').catch(() => [])
-      const cache = (await hostCommand('/sbin/ldconfig', '-p'))?.stdout ?? ''
-      const libraries = ['libfabric.so.1', 'libibverbs.so.1']
-        .map((name) => `${name} ${cache.includes(name) ? 'is here' : 'is not here'}`)
-        .join(', ')
-      if (devices.length > 0) return ok(`${devices.join(', ')}; ${libraries}; nothing here uses it yet`)
-      return missing(
-        `no device in /sys/class/infiniband; ${libraries}`,
-        'needs such hardware, or modprobe rdma_rxe for one in software; TCP is used',
-      )
     },
   },
   {

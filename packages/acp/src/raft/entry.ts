@@ -1,3 +1,4 @@
+import type { PbftConfiguration } from '../pbft/configuration.js'
 import type { Configuration, ConfigurationState } from './configuration.js'
 import type { Index } from './quorum.js'
 
@@ -7,18 +8,19 @@ export type Term = number
 /**
  * What an entry contains.
  *
- * - `command`: a command of the application.
+ * - `command`: a command of the application. It `isUntrusted` if its author may lie.
  * - `configuration`: the members from this entry on.
  * - `empty`: nothing. It is the first entry of a leader.
  * - `admission`: the votes of the members with this admission number count from here on, see `VotingStatus`.
- * - `seal`: the end of the epoch. The next epoch begins with the state at this entry and with the members of `next`.
+ * - `seal`: the end of the epoch. The next epoch begins with the state at this entry and with the members of `next`. It runs
+ *   PBFT if there is a `pbft`, and else Raft.
  */
 export type Payload =
-  | { readonly kind: 'command'; readonly command: Uint8Array }
+  | { readonly kind: 'command'; readonly command: Uint8Array; readonly isUntrusted?: boolean }
   | { readonly kind: 'configuration'; readonly configuration: ConfigurationState }
   | { readonly kind: 'empty' }
   | { readonly kind: 'admission'; readonly admissionNumber: number }
-  | { readonly kind: 'seal'; readonly next: ConfigurationState; readonly reason: string }
+  | { readonly kind: 'seal'; readonly next: ConfigurationState; readonly reason: string; readonly pbft?: PbftConfiguration | undefined }
 
 export interface Entry {
   readonly index: Index
@@ -31,6 +33,8 @@ export interface SnapshotMark {
   readonly index: Index
   readonly term: Term
   readonly configuration: Configuration
+  /** What PBFT has to remember of the entries. Raft has none. */
+  readonly protocolState?: Uint8Array
 }
 
 const ENTRY_COST_BYTES = 64

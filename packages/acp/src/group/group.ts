@@ -1,5 +1,6 @@
 import type { LogPartition, LogStatus, NodeId, ReplicatedLog } from '@dwcp/interface'
 import type { ConfigurationState } from '../raft/configuration.js'
+import type { Evidence } from './pbft/evidence.js'
 
 /** A change of members: `add` names new voters, `addLearners` new members without a vote, and `remove` those that leave. */
 export interface MemberChanges {
@@ -8,14 +9,30 @@ export interface MemberChanges {
   /** @deprecated Use {@link MemberChanges.addLearners}. */
   readonly learn?: readonly NodeId[]
   readonly remove?: readonly NodeId[]
+  /** Switches the protocol, in a new epoch. Any member may be asked for this. */
+  readonly protocol?: 'raft' | 'pbft'
+}
+
+export interface ReconfigureOptions {
+  readonly signal?: AbortSignal | undefined
+  /**
+   * Signs an order with the key of one of the group's `operators`: see `operatorSigner`. A PBFT group needs one to go back to Raft. With
+   * one it also changes its members at once; without, f + 1 members must be asked for the same change.
+   */
+  readonly sign?: ((order: Uint8Array) => Uint8Array | Promise<Uint8Array>) | undefined
 }
 
 /** The state of the group as one member sees it. */
 export interface GroupStatus extends LogStatus {
   readonly role: 'follower' | 'asking' | 'candidate' | 'leader'
-  /** The leader, as far as this member knows. */
+  /** The leader or the primary, as far as this member knows. */
   readonly leader: NodeId | undefined
   readonly term: number
+  /** Under PBFT, the same as `leader` and `term` by the names of that protocol. */
+  readonly primary?: NodeId | undefined
+  readonly view?: number | undefined
+  /** Proofs that members have lied, in this epoch or an earlier one. */
+  readonly evidence?: readonly Evidence[]
   readonly commitIndex: number
   readonly members: ConfigurationState
   /** Members that have no vote until they have caught up: new ones, and those that lost data. Only the leader knows all of them. */
@@ -36,10 +53,12 @@ export interface Group extends ReplicatedLog, AsyncDisposable {
   changes(): AsyncIterable<GroupStatus>
   /**
    * Changes the members, and resolves once that is committed. New voters must be running: they get their vote when they have caught up.
+   * A change of the protocol, and every change under PBFT, resolves once the next epoch has begun.
    *
-   * @throws `ERR_ACP_NOT_LEADER`, `ERR_ACP_CHANGE_UNDER_WAY`, `ERR_ACP_LAST_VOTER`, or `signal.reason`.
+   * @throws `ERR_ACP_NOT_LEADER`, `ERR_ACP_CHANGE_UNDER_WAY`, `ERR_ACP_LAST_VOTER`, `ERR_ACP_PROTOCOL`, `ERR_ACP_ORDER_NEEDED`,
+   * `ERR_ACP_OTHER_HISTORY`, or `signal.reason`.
    */
-  reconfigure(changes: MemberChanges, options?: { readonly signal?: AbortSignal }): Promise<void>
+  reconfigure(changes: MemberChanges, options?: ReconfigureOptions): Promise<void>
   /**
    * Ends the epoch. The group continues in the next epoch with its state and with exactly these voters. Commands that are proposed
    * meanwhile are proposed again there. Resolves once the epoch has ended and, on a member of the next one, that has begun.

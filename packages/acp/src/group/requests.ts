@@ -57,6 +57,8 @@ class Waiting<Key, Result> {
 
 class WaitingProposal extends Waiting<CommandId, Applied> {
   proposal: Uint8Array = NO_BYTES
+  /** Whether it must be sent once more, although it was sent. */
+  isOwed = false
 }
 
 class WaitingRead extends Waiting<number, number> {
@@ -113,12 +115,21 @@ export class Requests {
     }
   }
 
+  /** Offers the proposals that were not sent, or all of them, to a protocol that repeats by itself what it has taken. */
+  submitAgain(isAll: boolean, send: (proposal: Uint8Array) => boolean): void {
+    for (const waiting of this.#proposals.values()) {
+      if (!isAll && waiting.wasSent && !waiting.isOwed) continue
+      waiting.isOwed = !send(waiting.proposal)
+      waiting.wasSent ||= !waiting.isOwed
+    }
+  }
+
   applied(index: number, outcome: Outcome | 'nothing'): void {
     if (outcome === 'nothing') return
     const waiting = this.#proposals.get(outcome.id)
     if (outcome.result) waiting?.resolve({ index, result: outcome.result })
     else {
-      const text = `command "${outcome.id}" was repeated too late: the group no longer knows whether it was applied before`
+      const text = `command "${outcome.id}" was repeated too late, or its state machine has failed at it: the group does not know whether it was applied`
       waiting?.reject(groupError('ERR_LOG_OUTCOME_UNKNOWN', text, { retryable: false }))
     }
   }

@@ -107,7 +107,8 @@ export class Agreement {
     slot.prepares.set(signer, statement)
     // A member that votes for another batch may have got another proposal. With both it can prove that the primary lies.
     const proposal = slot.prepares.get(primaryOf(this.#replica.configuration, view))
-    if (proposal?.view === view && proposal.digest !== digest) this.#replica.outbox.send([signer], { kind: 'prepare', statement: proposal })
+    if (proposal?.view === view && proposal.digest !== digest)
+      this.#replica.outbox.sendWhenStored([signer], { kind: 'prepare', statement: proposal })
     this.#commitIfPrepared(slot)
   }
 

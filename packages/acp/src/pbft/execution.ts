@@ -6,7 +6,7 @@ import type { MemberId } from '../raft/quorum.js'
 import { decodeItems, readDigest, writeDigest } from '../wire/pbft-parts.js'
 import { wireReader } from '../wire/wire-reader.js'
 import { faultsOf, votersOnly } from './configuration.js'
-import { type Batch, type Digest, type Item, NO_DIGEST, type Statement } from './message.js'
+import { type Batch, type Digest, type Item, type NextEpoch, NO_DIGEST, type Statement } from './message.js'
 import { CHECKPOINT_BATCHES } from './options.js'
 import { orderBytes, type Signatures } from './signatures.js'
 import type { PbftSnapshot } from './stored.js'
@@ -22,6 +22,7 @@ export interface SnapshotPoint {
 
 /** What the log remembers of a member. */
 interface Author {
+  readonly id: MemberId
   cursor: Cursor
   /** The version of each state machine that it has offered. */
   readonly offers: Map<string, number>
@@ -55,11 +56,13 @@ export class Execution {
   sequence = 0
   index = 0
   timeMs = 0
-  isSealed = false
+  /** Set once an order has ended the epoch. */
+  next: NextEpoch | undefined
 
   constructor(signatures: Signatures, snapshot: PbftSnapshot | undefined) {
     this.#signatures = signatures
-    for (const member of signatures.configuration.members) this.#authors.set(member, { cursor: NO_CURSOR, offers: new Map(), orders: [] })
+    for (const member of signatures.configuration.members)
+      this.#authors.set(member, { id: member, cursor: NO_CURSOR, offers: new Map(), orders: [] })
     if (snapshot === undefined) return
     const { digest, mark } = snapshot
     this.sequence = mark.term
@@ -67,6 +70,10 @@ export class Execution {
     this.origin = digest
     this.chain = digest
     if (mark.protocolState) this.#read(mark.protocolState)
+  }
+
+  get isSealed(): boolean {
+    return this.next !== undefined
   }
 
   cursorOf(member: MemberId): Cursor {
@@ -98,7 +105,7 @@ export class Execution {
   #executeItem(author: Author, item: Item): void {
     if (item.kind === 'command') {
       if (this.serves(orNothing(() => partitionOf(item.proposal)) ?? ''))
-        this.#add({ kind: 'command', command: withTimestamp(this.timeMs, item.proposal), isUntrusted: true })
+        this.#add({ kind: 'command', command: withTimestamp(this.timeMs, item.proposal), author: author.id })
     } else if (item.kind === 'offer') this.#offer(author, item.machine, item.version)
     else this.#order(author, item)
   }
@@ -120,7 +127,7 @@ export class Execution {
       next.pbft !== undefined && this.#count(({ orders }) => orders.includes(digest)) > faultsOf(configuration.members.length)
     if (!isAgreed && !this.#signatures.isOrdered(next, signature)) return
     this.#add({ kind: 'seal', next: votersOnly(next.members), reason, pbft: next.pbft })
-    this.isSealed = true
+    this.next = next
   }
 
   #count(isSo: (author: Author) => boolean): number {

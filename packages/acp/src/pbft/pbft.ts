@@ -7,7 +7,7 @@ import { CatchUp, type WantedSnapshot } from './catch-up.js'
 import { Checkpoints } from './checkpoints.js'
 import { reachedBy, votersOnly } from './configuration.js'
 import { Execution, type SnapshotPoint } from './execution.js'
-import type { Contradiction, Item, PbftMessage, SnapshotOffer, Status } from './message.js'
+import type { Contradiction, Item, NextEpoch, PbftMessage, SnapshotOffer, Status } from './message.js'
 import { PBFT_DEFAULTS, type PbftOptions } from './options.js'
 import { OwnRequests } from './own-requests.js'
 import { Peers } from './peers.js'
@@ -119,6 +119,11 @@ export class Pbft {
 
   get isSealed(): boolean {
     return this.#replica.execution.isSealed
+  }
+
+  /** The next epoch, once this one is sealed. */
+  get next(): NextEpoch | undefined {
+    return this.#replica.execution.next
   }
 
   get evidence(): readonly Contradiction[] {

@@ -8,7 +8,7 @@ export type Term = number
 /**
  * What an entry contains.
  *
- * - `command`: a command of the application. It `isUntrusted` if its author may lie.
+ * - `command`: a command of the application. It names its `author` if that may lie.
  * - `configuration`: the members from this entry on.
  * - `empty`: nothing. It is the first entry of a leader.
  * - `admission`: the votes of the members with this admission number count from here on, see `VotingStatus`.
@@ -16,7 +16,7 @@ export type Term = number
  *   PBFT if there is a `pbft`, and else Raft.
  */
 export type Payload =
-  | { readonly kind: 'command'; readonly command: Uint8Array; readonly isUntrusted?: boolean }
+  | { readonly kind: 'command'; readonly command: Uint8Array; readonly author?: string }
   | { readonly kind: 'configuration'; readonly configuration: ConfigurationState }
   | { readonly kind: 'empty' }
   | { readonly kind: 'admission'; readonly admissionNumber: number }

@@ -1,3 +1,4 @@
+import type { PbftConfiguration } from '../pbft/configuration.js'
 import { type ConfigurationChange, enterJoint, leaveJoint, simpleChange } from './changes.js'
 import { type Configuration, type ConfigurationState, configurationFrom, isJoint, stateOf } from './configuration.js'
 import { ElectionTimer } from './election-timer.js'
@@ -137,13 +138,13 @@ export class Raft {
    * Ends the epoch. Entries behind this one have no effect, and commands are refused from now on. The next epoch begins with the state at
    * this entry and the voters of `next`. They must be members now, and a majority of them must be able to vote.
    */
-  seal(next: ConfigurationState, reason: string): Proposed {
+  seal(next: ConfigurationState, reason: string, pbft?: PbftConfiguration): Proposed {
     const refused = this.#refusal
     if (refused) return { refused }
     const configuration = configurationFrom(next)
     if (configuration.voters.incoming.size === 0) throw new RangeError('an epoch has at least one voter')
     if (!this.#hasMajority(configuration, false)) return { refused: 'no-majority' }
-    return this.#append({ kind: 'seal', next: stateOf(configuration), reason })
+    return this.#append({ kind: 'seal', next: stateOf(configuration), reason, ...(pbft && { pbft }) })
   }
 
   /**

@@ -1,12 +1,16 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
+import { votersOnly } from '../pbft/configuration.js'
 import { type ConfigurationState, configurationFrom, stateOf } from '../raft/configuration.js'
 import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
+import { readPbftConfiguration, writePbftConfiguration } from './pbft-parts.js'
 import { malformed } from './wire-reader.js'
 
-const KINDS = ['command', 'configuration', 'empty', 'admission', 'seal'] as const
+const KINDS = ['command', 'configuration', 'empty', 'admission', 'seal', 'seal for pbft'] as const
 
 /** Writes an entry without its index, which follows from its position. */
 export function writeEntry(to: ByteWriter, { payload, term }: Entry): void {
+  if (payload.kind === 'seal' && payload.pbft)
+    return void writePbftConfiguration(to.u64(term).u8(KINDS.indexOf('seal for pbft')), payload.pbft).text16(payload.reason)
   to.u64(term).u8(KINDS.indexOf(payload.kind))
   if (payload.kind === 'command') to.u32(payload.command.length).raw(payload.command)
   else if (payload.kind === 'configuration') writeConfiguration(to, payload.configuration)
@@ -36,7 +40,9 @@ function readPayload(from: ByteReader): Payload {
   if (kind === 'empty') return { kind }
   if (kind === 'admission') return { kind, admissionNumber: from.u64() }
   if (kind === 'seal') return { kind, next: readConfiguration(from), reason: from.text16() }
-  throw malformed('an entry of an unknown kind')
+  if (kind === undefined) throw malformed('an entry of an unknown kind')
+  const pbft = readPbftConfiguration(from)
+  return { kind: 'seal', next: votersOnly(pbft.members), reason: from.text16(), pbft }
 }
 
 function writeConfiguration(to: ByteWriter, state: ConfigurationState): ByteWriter {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeForwardedRequest } from '../../src/group/messages/forwarded-request.ts'
+import { encodeForwardedRequest } from '../../src/group/raft/forwarded-request.ts'
 import { read, text } from './journal.ts'
 import { TestGroup } from './test-group.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { forceNewCluster } from '../../src/group/first-state.ts'
+import { forceNewCluster } from '../../src/group/epochs/first-state.ts'
 import { MemberLog } from '../../src/group/state/member-log.ts'
 import { createMemoryWal, openKv, ownershipOf } from '../../src/index.ts'
 import { NO_MEMBERS, stateOf } from '../../src/raft/configuration.ts'
@@ -88,7 +88,7 @@ test('what ended an epoch that has no next one is no part of the successor', asy
     { index: 3, term: 2, payload: { kind: 'empty' } },
   ]
   await logOf('dwcp').write({ term: 2, vote: undefined }, entries, undefined)
-  const taken = await forceNewCluster(logOf('dwcp'), logOf('next'), 'a')
+  const taken = await forceNewCluster(await logOf('dwcp').recover(), logOf('next'), 'a')
   expect(taken?.entries.map(({ payload }) => payload.kind)).toEqual(['empty', 'configuration', 'command'])
 })
 
@@ -96,7 +96,9 @@ test('two successors that were begun apart are told from each other', async () =
   const storage = createMemoryWal()
   const logOf = (cluster: string): MemberLog => new MemberLog(storage.log({ cluster, group: 'main', epoch: 1 }))
   await logOf('dwcp').write({ term: 2, vote: undefined }, [{ index: 1, term: 1, payload: { kind: 'empty' } }], undefined)
-  const terms = await Promise.all(['a', 'b'].map(async (id) => (await forceNewCluster(logOf('dwcp'), logOf(id), id))?.entries.at(-1)?.term))
+  const terms = await Promise.all(
+    ['a', 'b'].map(async (id) => (await forceNewCluster(await logOf('dwcp').recover(), logOf(id), id))?.entries.at(-1)?.term),
+  )
   expect(new Set([2, ...terms]).size).toBe(3)
 })
 

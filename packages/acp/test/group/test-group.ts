@@ -14,12 +14,13 @@ export interface TestMember {
 
 /** A group whose members run in this process, each with a {@link Journal}. Its election timeouts are short. */
 export class TestGroup {
-  readonly network: MemoryNetwork = createMemoryNetwork()
+  readonly network: MemoryNetwork
   readonly members: Map<string, TestMember> = new Map()
   readonly #members: readonly string[]
   readonly #options: Partial<GroupOptions>
 
-  constructor(members: readonly string[], options: Partial<GroupOptions> = {}) {
+  constructor(members: readonly string[], options: Partial<GroupOptions> = {}, network: MemoryNetwork = createMemoryNetwork()) {
+    this.network = network
     this.#members = members
     this.#options = { electionTimeoutMs: 100, heartbeatMs: 20, ...options }
     onTestFinished(async () => {

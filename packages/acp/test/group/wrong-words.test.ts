@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { encodeForwardedRequest } from '../../src/group/messages/forwarded-request.ts'
 import { MessageBatcher } from '../../src/group/messages/message-batcher.ts'
+import { encodeForwardedRequest } from '../../src/group/raft/forwarded-request.ts'
 import { encodeAgreement, encodeProposal } from '../../src/group/state/proposal.ts'
 import { Journal, text } from './journal.ts'
 import { TestGroup } from './test-group.ts'

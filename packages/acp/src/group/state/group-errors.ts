@@ -13,6 +13,9 @@ import { DwcpError, type DwcpErrorOptions } from '@dwcp/interface'
  * - `ERR_ACP_SEALED`: the epoch has ended. Its next members continue in the next epoch.
  * - `ERR_ACP_CHANGE_UNDER_WAY`: another membership change is in progress; retry when it has finished.
  * - `ERR_ACP_UNTRUSTED`: the transport trusts too few voters for this member to ever hear a majority.
+ * - `ERR_ACP_PROTOCOL`: the group cannot run that protocol with these members, or its protocol cannot do what was asked.
+ * - `ERR_ACP_ORDER_NEEDED`: one member of a PBFT group cannot make this change alone.
+ * - `ERR_ACP_OTHER_HISTORY`: too few members have the same state for the next epoch to begin.
  */
 export type GroupErrorCode =
   | 'ERR_LOG_REFUSED'
@@ -25,6 +28,9 @@ export type GroupErrorCode =
   | 'ERR_ACP_CHANGE_UNDER_WAY'
   | 'ERR_ACP_UNTRUSTED'
   | 'ERR_ACP_VERSION'
+  | 'ERR_ACP_PROTOCOL'
+  | 'ERR_ACP_ORDER_NEEDED'
+  | 'ERR_ACP_OTHER_HISTORY'
 
 const RETRYABLE: readonly GroupErrorCode[] = [
   'ERR_LOG_REFUSED',

@@ -42,6 +42,7 @@ export async function* writeState({
   for (const [name, version] of head.agreed) to.text16(name).u32(version)
   to.u32(parts.size)
   for (const name of parts.keys()) to.text16(name).flag(head.behind.has(name))
+  if (head.mark.protocolState) to.raw(head.mark.protocolState)
   yield* frame(to.finish())
   let batch = new ByteWriter()
   for (const [id, { index, result }] of results) {
@@ -68,10 +69,10 @@ export async function readShared(state: StoredState): Promise<Shared & { readonl
   return { ...head, results }
 }
 
-/** Reads the mark of a stored state. @throws `ERR_ACP_MALFORMED` */
-export async function markOf(state: StoredState): Promise<SnapshotMark> {
+/** Reads the mark of a stored state, and the log's time there. @throws `ERR_ACP_MALFORMED` */
+export async function headOf(state: StoredState): Promise<Pick<Shared, 'mark' | 'timeMs'>> {
   await using frames = new FrameReader(state.read())
-  return readHead(await frames.next()).mark
+  return readHead(await frames.next())
 }
 
 /** Reads the state of one machine out of the group's state. */
@@ -95,6 +96,6 @@ function readHead(bytes: Uint8Array): Omit<Shared, 'results'> & { readonly names
     names.push(name)
     if (from.flag()) behind.add(name)
   }
-  from.end()
-  return { mark, timeMs, forgottenIndex, agreed, behind, names }
+  const protocolState = from.isAtEnd ? {} : { protocolState: new Uint8Array(from.rest()) }
+  return { mark: { ...mark, ...protocolState }, timeMs, forgottenIndex, agreed, behind, names }
 }

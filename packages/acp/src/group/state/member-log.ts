@@ -3,10 +3,10 @@ import { ByteWriter } from '@dwcp/base'
 import type { Entry, SnapshotMark } from '../../raft/entry.js'
 import type { HardState } from '../../raft/ready-builder.js'
 import { UNKNOWN_BOOTSTRAP_ID } from '../../raft/voting-status.js'
-import type { LogEntry, LogSnapshot, StoredState, WalLog } from '../../wal/wal.js'
+import type { LogEntry, LogSnapshot, RecoveredLog, StoredState, WalLog } from '../../wal/wal.js'
 import { readEntry, writeEntry } from '../../wire/entry-codec.js'
 import { wireReader } from '../../wire/wire-reader.js'
-import { markOf } from './machine-state.js'
+import { headOf } from './machine-state.js'
 
 /** Recovery numbers are below this one, so that two members hardly ever draw the same. */
 const NUMBERS = 2 ** 47
@@ -40,12 +40,12 @@ export class MemberLog {
   }
 
   /** Reads the stored data. If there is none or some is lost, the member gets a new recovery number. @throws `ERR_ACP_MALFORMED` */
-  async recover(): Promise<StoredMember> {
-    const { ballot, entries, isBallotKnown, snapshot, unknownFrom } = await this.#log.recover()
+  async recover(recovered?: RecoveredLog): Promise<StoredMember> {
+    const { ballot, entries, isBallotKnown, snapshot, unknownFrom } = recovered ?? (await this.#log.recover())
     this.#isDamaged = unknownFrom !== undefined || !isBallotKnown
     const stored = ballot ? readHardState(ballot) : { term: 0, vote: undefined }
     const isNew = this.#isDamaged || (!ballot && !snapshot && entries.length === 0)
-    const storedSnapshot = snapshot && { mark: await markOf(snapshot.state), state: snapshot.state }
+    const storedSnapshot = snapshot && { mark: (await headOf(snapshot.state)).mark, state: snapshot.state }
     // Entries may be newer than the hard state that was written with them. No message has been sent about either.
     const lastTerm = Math.max(stored.term, entries.at(-1)?.term ?? storedSnapshot?.mark.term ?? 0)
     return {

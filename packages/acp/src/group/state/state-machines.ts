@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { CommandId, StateMachine } from '@dwcp/interface'
 import type { Entry, SnapshotMark } from '../../raft/entry.js'
 import type { StoredState } from '../../wal/wal.js'
@@ -10,11 +11,14 @@ import type { MachineVersions } from './version-tracker.js'
 const REMEMBERED = 65_536
 const REMEMBERED_BYTES = 67_108_864
 const FIRST_VERSION = 1
+const SEPARATOR = '\0'
 
-/** The outcome of a command. Without a result it was repeated so late that nobody knows whether it was applied before. */
+/** The outcome of a command. Without a result its machine has failed at it, or it was repeated so late that it may have been applied before. */
 export interface Outcome {
   readonly id: CommandId
   readonly result: Uint8Array | undefined
+  /** Set if the author may lie. Then the outcome is of no other member's command, whatever its id. */
+  readonly author?: string | undefined
 }
 
 /** The state machines on one log, and what they share: the results of applied commands, the log's time and the command versions. */
@@ -31,6 +35,8 @@ export class StateMachines {
   /** An iterator that stays at the oldest result. A new one would first skip all entries that were deleted since the map last grew. */
   #oldest = this.#results.entries()
   #resultBytes = 0
+  /** How many of them are of untrusted commands, which Raft must find after a switch. */
+  #untrustedResults = 0
   /** The index of the last command whose result was forgotten. */
   #forgottenIndex = 0
   #timeMs = 0
@@ -84,25 +90,30 @@ export class StateMachines {
     }
     const machine = this.#mounted.get(partition)
     if (!machine) return undefined
+    const { author } = payload
     // No correct member proposes such a version. The command is skipped, because a member that stopped here would stop again at each start.
-    if (version < FIRST_VERSION || version > this.agreed(partition)) return { id, result: undefined }
+    if (version < FIRST_VERSION || version > this.agreed(partition)) return { id, author, result: undefined }
     const [min, max] = machine.versions
     if (version < min || version > max) throw unknownVersion(partition, machine, version)
-    const known = this.#results.get(id)
-    if (known) return { id, result: known.result }
+    // A liar could use another member's id first, for a command of its own. So the result of an untrusted command is kept under its digest too.
+    const key = author !== undefined || this.#untrustedResults > 0 ? keyOf(id, partition, command) : undefined
+    const known = this.#results.get(id) ?? (key === undefined ? undefined : this.#results.get(key))
+    if (known) return { id, author, result: known.result }
     // The command may have been applied already, and its result forgotten.
-    if (sinceIndex < this.#forgottenIndex) return { id, result: undefined }
+    if (sinceIndex < this.#forgottenIndex) return { id, author, result: undefined }
     // A new leader's clock may be slightly behind. The log's time never goes back.
     this.#timeMs = Math.max(this.#timeMs, timeMs)
     this.#used.add(partition)
-    const result = machine.apply({ index, epoch, timeMs: this.#timeMs, version, command })
-    this.#remember(id, index, result)
-    return { id, result }
+    const entry = { index, epoch, timeMs: this.#timeMs, version, command }
+    const result = author === undefined ? machine.apply(entry) : applyUntrusted(machine, entry)
+    if (result) this.#remember(author === undefined ? id : (key ?? id), index, result)
+    return { id, author, result }
   }
 
   #remember(id: CommandId, index: number, result: Uint8Array): void {
     this.#results.set(id, { index, result })
     this.#resultBytes += result.byteLength
+    if (id.includes(SEPARATOR)) this.#untrustedResults += 1
     while (this.#results.size > REMEMBERED || this.#resultBytes > REMEMBERED_BYTES) {
       const next = this.#oldest.next()
       if (next.done) {
@@ -111,6 +122,7 @@ export class StateMachines {
       }
       const [oldest, known] = next.value
       this.#results.delete(oldest)
+      if (oldest.includes(SEPARATOR)) this.#untrustedResults -= 1
       this.#resultBytes -= known.result.byteLength
       this.#forgottenIndex = known.index
     }
@@ -150,6 +162,7 @@ export class StateMachines {
     this.#results.clear()
     this.#oldest = this.#results.entries()
     this.#resultBytes = 0
+    this.#untrustedResults = 0
     this.#forgottenIndex = forgottenIndex
     for (const [id, { index, result }] of results) this.#remember(id, index, result)
     this.#unmountedStates.clear()
@@ -166,6 +179,18 @@ export class StateMachines {
   /** A newer snapshot with the same states of unmounted machines replaces the one that they were in. */
   stateMoved(state: StoredState): void {
     for (const name of this.#unmountedStates.keys()) this.#unmountedStates.set(name, state)
+  }
+}
+
+const keyOf = (id: CommandId, partition: string, command: Uint8Array): string =>
+  [id, partition, hash('sha256', command, 'base64url').slice(0, 22)].join(SEPARATOR)
+
+/** A machine that throws at a liar's command does so on every member. If they stopped, they would stop again at each start. */
+function applyUntrusted(machine: StateMachine, entry: Parameters<StateMachine['apply']>[0]): Uint8Array | undefined {
+  try {
+    return machine.apply(entry)
+  } catch {
+    return undefined
   }
 }
 

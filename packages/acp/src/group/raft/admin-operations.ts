@@ -1,9 +1,11 @@
 import type { NodeId } from '@dwcp/interface'
-import type { ConfigurationChange } from '../raft/changes.js'
-import { isJoint, membersOf, NO_MEMBERS, stateOf } from '../raft/configuration.js'
-import type { Proposed, Raft, Refusal } from '../raft/raft.js'
-import type { MemberChanges } from './group.js'
-import { groupError } from './state/group-errors.js'
+import { votersOnly } from '../../pbft/configuration.js'
+import type { ConfigurationChange } from '../../raft/changes.js'
+import { isJoint, membersOf } from '../../raft/configuration.js'
+import type { Proposed, Raft, Refusal } from '../../raft/raft.js'
+import type { MemberChanges, ReconfigureOptions } from '../group.js'
+import type { Administration } from '../protocol.js'
+import { groupError } from '../state/group-errors.js'
 
 type InLog = Exclude<Proposed, { readonly refused: Refusal }>
 type Signal = AbortSignal | undefined
@@ -11,7 +13,7 @@ type Signal = AbortSignal | undefined
 type WaitUntil = (condition: () => boolean, signal?: AbortSignal) => Promise<void>
 
 /** An operator's changes to a group: other members, another leader, the next epoch. Only the leader can make them. */
-export class AdminOperations {
+export class AdminOperations implements Administration {
   readonly #raft: Raft
   readonly #waitUntil: WaitUntil
 
@@ -20,7 +22,10 @@ export class AdminOperations {
     this.#waitUntil = waitUntil
   }
 
-  async reconfigure({ add = [], learn = [], addLearners = learn, remove = [] }: MemberChanges, signal: Signal): Promise<void> {
+  async reconfigure(
+    { add = [], learn = [], addLearners = learn, remove = [] }: MemberChanges,
+    { signal }: ReconfigureOptions,
+  ): Promise<boolean> {
     const of = (kind: ConfigurationChange['kind'], members: readonly NodeId[]): readonly ConfigurationChange[] =>
       members.map((member) => ({ kind, member }))
     await this.#catchUp(add, signal)
@@ -32,12 +37,14 @@ export class AdminOperations {
       remove.every((member) => !voters.incoming.has(member) && !learners.has(member))
     // A new leader without this entry may have removed it from the log here, too.
     if (!isMade) throw this.#refusal('not-leader')
+    return false
   }
 
   /** Ends the epoch. `members` are the voters of the next one. */
-  async seal(members: readonly NodeId[], reason: string, signal: Signal): Promise<void> {
-    await this.#catchUp(members, signal)
-    const proposed = await this.#propose(() => this.#raft.seal({ ...stateOf(NO_MEMBERS), incoming: [...members].sort() }, reason), signal)
+  async seal(members: readonly NodeId[], reason: string, { pbft, signal }: Parameters<Administration['seal']>[2]): Promise<void> {
+    // A new member of PBFT gets the state there. It may be one that Raft does not listen to.
+    if (!pbft) await this.#catchUp(members, signal)
+    const proposed = await this.#propose(() => this.#raft.seal(votersOnly(members), reason, pbft), signal)
     await this.#waitUntil(() => this.#raft.commitIndex >= proposed.index || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
   }

@@ -1,38 +1,21 @@
 import { ByteWriter, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import {
-  type Clock,
-  isDwcpError,
-  type Logger,
-  type LogPartition,
-  type MessageTransport,
-  type NodeId,
-  type StateMachine,
-} from '@dwcp/interface'
-import type { Envelope } from '../wire/message-codec.js'
-import { wireReader } from '../wire/wire-reader.js'
-import type { Group, GroupStatus, MemberChanges } from './group.js'
-import { isFull } from './ordered-writes.js'
-import type { RaftGroup } from './raft-group.js'
-import type { EpochEnd } from './raft-group-environment.js'
-import { groupError } from './state/group-errors.js'
+import { isDwcpError, type LogPartition, type NodeId, type Principal, type StateMachine } from '@dwcp/interface'
+import { wireReader } from '../../wire/wire-reader.js'
+import type { EpochDriver } from '../epoch-driver.js'
+import type { Group, GroupStatus, MemberChanges, ReconfigureOptions } from '../group.js'
+import type { GroupSettings } from '../group-options.js'
+import { isFull } from '../ordered-writes.js'
+import type { MemberRecord } from '../pbft/member-record.js'
+import { groupError } from '../state/group-errors.js'
+import { EpochChanges } from './epoch-changes.js'
+import type { Introductions, Invitation } from './introductions.js'
+import { Invitations } from './invitations.js'
+import type { Epoch, EpochOpener, EpochOrigin } from './open-epoch.js'
 
-/** This member's part in one epoch. */
-export interface Epoch {
-  readonly number: number
-  readonly group: RaftGroup
-  /** Leaves the epoch and deletes its stored data. Call it when no member needs that any more. */
-  end(): Promise<void>
-}
-
-export interface VirtualLogEnvironment {
-  /** Opens an epoch. `end` is how the one before ended. A member that did not see it uses its stored data, or joins with none. */
-  readonly open: (number: number, end?: EpochEnd) => Promise<Epoch>
-  readonly transport: MessageTransport
-  readonly name: string
-  readonly cluster: Envelope['cluster']
-  readonly clock: Clock
-  readonly logger: Logger
-  readonly retryMs: number
+export interface VirtualLogEnvironment extends GroupSettings {
+  readonly opener: EpochOpener
+  readonly introductions: Introductions
+  readonly record: MemberRecord
   /** Storage that belongs to this group alone and is closed with it. */
   readonly ownedStorage: AsyncDisposable | undefined
 }
@@ -52,7 +35,11 @@ export class VirtualLog implements Group {
   #current: Epoch
   #previous: Epoch | undefined
   /** An epoch that this member was invited to, while it waits to hear a leader there. */
-  #candidate: RaftGroup | undefined
+  #candidate: EpochDriver | undefined
+  /** An epoch that is closed only to be joined again. */
+  #replaced: Epoch | undefined
+  readonly #invitations = new Invitations()
+  readonly #changes: EpochChanges
   readonly #transitions = new SerialQueue()
   readonly #changed = new Notifier()
   #receiving: Disposable | undefined
@@ -66,25 +53,52 @@ export class VirtualLog implements Group {
     this.#channel = `acp.${environment.name}.epoch`
     this.#current = current
     this.#previous = former
+    this.#changes = new EpochChanges(environment, {
+      current: () => this.#current,
+      waitForEpochAfter: (epoch, signal) => this.#waitForEpochAfter(epoch, signal),
+    })
   }
 
   start(): void {
     this.#watchEpoch(this.#current)
-    const { cluster, transport } = this.#environment
+    const { clusterBytes: cluster, introductions, transport } = this.#environment
     this.#receiving = transport.receive(this.#channel, ({ domain }, bytes) => {
       const isMeant = bytes.byteLength === cluster.length + 4 && cluster.every((byte, at) => byte === bytes[at])
-      if (domain === 'trusted' && isMeant) this.#startEpoch(wireReader(bytes.subarray(cluster.length)).u32())
+      // A member that may need PBFT does not go to Raft on the word of one other.
+      const isOnRaft = this.#current.number > 0 && !this.#current.pbft
+      if (domain === 'trusted' && isMeant && isOnRaft) this.#startEpoch(wireReader(bytes.subarray(cluster.length)).u32())
+    })
+    introductions.listen({
+      position: () => {
+        const { epoch, leader, protocol } = this.status()
+        return { protocol: protocol === 'raft' || protocol === 'pbft' ? protocol : 'undecided', isBegun: epoch > 1 || leader !== undefined }
+      },
+      invited: (from, invitation) => this.#takeInvitation(from, invitation),
+      askedToSwitch: (from, epoch, members) => this.#changes.switchFor(from, epoch, members),
     })
     this.#tick()
   }
 
+  #takeInvitation(from: Principal, invitation: Invitation): void {
+    const { epoch, pbft } = invitation
+    const current = this.#current
+    const { commitIndex, leader, members, term } = current.group.status()
+    const known = members.incoming.length > 0 ? members.incoming : this.#environment.members
+    if (epoch < current.number || pbft?.members.includes(this.id) === false || !this.#invitations.isConfirmed(from, invitation, known))
+      return
+    if (epoch > current.number) return this.#startEpoch(epoch, { pbft })
+    // This member has lost its disk, or has got another seal than the others from a leader that lied.
+    const hasTakenPart = leader !== undefined || (current.pbft ? term > 0 : commitIndex > 0)
+    if (pbft && !hasTakenPart && JSON.stringify(pbft) !== JSON.stringify(current.pbft))
+      this.#rejoinEpoch(current, new Error('the others have begun it with another configuration'), { pbft })
+  }
+
   /** Moves to the given epoch, unless this member is there already. */
-  #startEpoch(number: number, end?: EpochEnd): void {
+  #startEpoch(number: number, origin: EpochOrigin = {}): void {
     this.#enqueueTransition(async () => {
       if (this.#closing || number <= this.#current.number) return
-      const { open } = this.#environment
-      const begun = await open(number, end)
-      const hasNothing = !end && begun.group.status().appliedIndex === 0
+      const begun = await this.#environment.opener.open(number, origin)
+      const hasNothing = !origin.end && !origin.pbft && begun.group.status().appliedIndex === 0
       if (hasNothing && !(await this.#waitForLeader(begun.group))) return begun.end()
       await this.#current.group.retire()
       if (this.#closing) return begun.group.close()
@@ -96,16 +110,17 @@ export class VirtualLog implements Group {
   }
 
   /** Joins the current epoch again, as a member that has lost its data of it. */
-  #rejoinEpoch(epoch: Epoch, { message }: Error): void {
+  #rejoinEpoch(epoch: Epoch, { message }: Error, origin: EpochOrigin = {}): void {
     this.#enqueueTransition(async () => {
       if (this.#closing || epoch !== this.#current) return
-      const { logger, open } = this.#environment
+      const { logger, opener } = this.#environment
       logger.warn({ epoch: epoch.number, reason: message }, 'this member of a group joins the epoch again, with the state of the others')
       await epoch.group.retire()
       // The previous epoch must go first. From its end this member would begin with a vote again, and it may have voted already.
       await this.#endPrevious(this.#previous)
+      this.#replaced = epoch
       await epoch.end()
-      const begun = await open(epoch.number)
+      const begun = await opener.open(epoch.number, origin)
       if (this.#closing) return begun.group.close()
       this.#switchTo(begun)
     })
@@ -123,10 +138,15 @@ export class VirtualLog implements Group {
     this.#current = epoch
     this.#watchEpoch(epoch)
     this.#changed.notify()
+    if (epoch.pbft && this.#previous?.pbft)
+      this.#environment.introductions.invite(
+        epoch.pbft.members.filter((member) => !this.#previous?.pbft?.members.includes(member)),
+        { epoch: epoch.number, pbft: epoch.pbft },
+      )
   }
 
   /** An invitation may be wrong. This member leaves its epoch only for one that has a leader. A real leader invites again. */
-  async #waitForLeader(group: RaftGroup): Promise<boolean> {
+  async #waitForLeader(group: EpochDriver): Promise<boolean> {
     if (this.#closing) return false
     const { clock, retryMs } = this.#environment
     this.#candidate = group
@@ -168,12 +188,13 @@ export class VirtualLog implements Group {
   #watchEpoch(epoch: Epoch): void {
     const { group, number } = epoch
     void group.ended.then((end) => {
-      if (!end.isNewcomer && end.next.incoming.includes(this.id)) this.#startEpoch(number + 1, end)
+      // Under PBFT a member that has lost votes has lost its key too.
+      if ((end.pbft ?? !end.isNewcomer) && end.next.incoming.includes(this.id)) this.#startEpoch(number + 1, { end })
     })
     // The epoch also ends here when this member has to stop.
     void group.left.then((reason) => {
       if (isDwcpError(reason, 'ERR_ACP_SEALED')) this.#rejoinEpoch(epoch, reason)
-      else if (epoch === this.#current) void this.close()
+      else if (epoch === this.#current && epoch !== this.#replaced) void this.close()
     })
   }
 
@@ -208,13 +229,13 @@ export class VirtualLog implements Group {
     }
   }
 
-  reconfigure(changes: MemberChanges, options?: { readonly signal?: AbortSignal }): Promise<void> {
-    return this.#current.group.admin.reconfigure(changes, options?.signal)
+  reconfigure(changes: MemberChanges, options: ReconfigureOptions = {}): Promise<void> {
+    return this.#changes.reconfigure(changes, options)
   }
 
   async startNextEpoch(members: readonly NodeId[], { reason, signal }: Parameters<Group['startNextEpoch']>[1]): Promise<void> {
     const before = this.#current
-    await before.group.admin.seal(members, reason, signal)
+    await before.group.protocol.admin.seal(members, reason, { signal })
     if (members.includes(this.id)) await this.#waitForEpochAfter(before, signal)
   }
 
@@ -223,7 +244,7 @@ export class VirtualLog implements Group {
   }
 
   transferLeadership(to: NodeId): Promise<void> {
-    return this.#current.group.admin.transferLeadership(to)
+    return this.#current.group.protocol.admin.transferLeadership(to)
   }
 
   close(): Promise<void> {
@@ -239,6 +260,7 @@ export class VirtualLog implements Group {
     this.#leaving.abort()
     this.#timer?.[Symbol.dispose]()
     this.#receiving?.[Symbol.dispose]()
+    this.#environment.introductions[Symbol.dispose]()
     this.#changed.notify()
     await this.#current.group.close()
     await this.#previous?.group.close()
@@ -277,12 +299,16 @@ export class VirtualLog implements Group {
   }
 
   #tick(): void {
-    const { clock, cluster, retryMs, transport } = this.#environment
-    const { group, number } = this.#current
+    const { clock, clusterBytes: cluster, introductions, record, retryMs, transport } = this.#environment
+    const { group, number, pbft } = this.#current
     const { leader, members, role } = group.status()
     const former = this.#previous
     if (leader !== undefined && former) this.#enqueueTransition(() => this.#endPrevious(former))
-    if (role === 'leader' && number > 1) {
+    // After Raft, a member without a history of its own gets the state only once a quorum has agreed on it.
+    const mayInvite = pbft ? leader !== undefined || former?.pbft !== undefined : leader !== undefined && number > 1 && record.hasKey
+    if (mayInvite) introductions.invite(group.protocol.unheard, { epoch: number, pbft })
+    this.#changes.followTrust()
+    if (role === 'leader' && number > 1 && !pbft) {
       const call = new ByteWriter().raw(cluster).u32(number).finish()
       for (const member of new Set([...members.incoming, ...members.outgoing, ...members.learners]))
         if (member !== this.id) transport.send(member, this.#channel, call, { class: 'consensus' })

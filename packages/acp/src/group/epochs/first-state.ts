@@ -3,16 +3,16 @@
 import { createHash, type Hash, randomInt } from 'node:crypto'
 import { ByteWriter } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
-import { configurationFrom, NO_MEMBERS, stateOf } from '../raft/configuration.js'
-import type { Entry } from '../raft/entry.js'
-import { FIRST_TERM_RANGE } from '../raft/voting-status.js'
-import type { Wal } from '../wal/wal.js'
-import { wireReader } from '../wire/wire-reader.js'
-import { isFull } from './ordered-writes.js'
-import type { EpochEnd } from './raft-group-environment.js'
-import { groupError } from './state/group-errors.js'
-import type { MemberLog, StoredMember } from './state/member-log.js'
-import { encodeTakeOver, withTimestamp } from './state/proposal.js'
+import { configurationFrom, NO_MEMBERS, stateOf } from '../../raft/configuration.js'
+import type { Entry } from '../../raft/entry.js'
+import { FIRST_TERM_RANGE } from '../../raft/voting-status.js'
+import type { Wal } from '../../wal/wal.js'
+import { wireReader } from '../../wire/wire-reader.js'
+import type { EpochEnd } from '../epoch-environment.js'
+import { isFull } from '../ordered-writes.js'
+import { groupError } from '../state/group-errors.js'
+import type { MemberLog, StoredMember } from '../state/member-log.js'
+import { encodeTakeOver, withTimestamp } from '../state/proposal.js'
 
 /** Added to the group's name for the log that keeps this record. Older software ignores a log of that name. */
 const RECORD = '#members'
@@ -98,8 +98,8 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
  *
  * @returns the new content of `log`. Undefined if `former` is empty.
  */
-export async function forceNewCluster(former: MemberLog, log: MemberLog, self: NodeId): Promise<StoredMember | undefined> {
-  const { hardState, entries: all, storedSnapshot } = await former.recover()
+export async function forceNewCluster(former: StoredMember, log: MemberLog, self: NodeId): Promise<StoredMember | undefined> {
+  const { hardState, entries: all, storedSnapshot } = former
   // An entry that ended the old group's epoch is dropped, because no next epoch follows. Entries behind it never had an effect.
   const sealAt = all.findIndex(({ payload }) => payload.kind === 'seal')
   const entries = sealAt < 0 ? all : all.slice(0, sealAt)

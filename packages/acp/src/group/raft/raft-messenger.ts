@@ -5,11 +5,11 @@ import type { StoredState } from '../../wal/wal.js'
 import { FrameReader, frame } from '../../wire/frames.js'
 import { decodeMessage, type Envelope, encodeMessage } from '../../wire/message-codec.js'
 import { malformed, wireReader } from '../../wire/wire-reader.js'
+import { MessageBatcher } from '../messages/message-batcher.js'
 import type { StoredSnapshot } from '../state/member-log.js'
-import { MessageBatcher } from './message-batcher.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 
-export interface GroupMessengerEvents {
+export interface RaftMessengerEvents {
   readonly message: (message: Message) => void
   readonly request: (from: Principal, bytes: Uint8Array) => void
   readonly store: (pieces: AsyncIterable<Uint8Array>) => Promise<StoredState>
@@ -24,7 +24,7 @@ export interface GroupMessengerEvents {
 const ASK = '?'
 
 /** Sends and receives the messages of one group over any transport. Messages from outside the trusted domain are ignored. */
-export class GroupMessenger implements Disposable {
+export class RaftMessenger implements Disposable {
   readonly #transport: MessageTransport
   readonly #batcher: MessageBatcher
   readonly #name: string
@@ -36,7 +36,7 @@ export class GroupMessenger implements Disposable {
   /** The last message, if it was an append. Other members often get the same one. */
   #lastAppend: { readonly message: Message; readonly bytes: Uint8Array } | undefined
 
-  constructor(transport: MessageTransport, name: string, envelope: Envelope, events: GroupMessengerEvents) {
+  constructor(transport: MessageTransport, name: string, envelope: Envelope, events: RaftMessengerEvents) {
     this.#transport = transport
     this.#batcher = MessageBatcher.of(transport)
     this.#envelope = envelope
@@ -117,7 +117,7 @@ export class GroupMessenger implements Disposable {
   }
 
   /** The receiver for a snapshot. There is one at a time, although a new leader and a deposed one may both send theirs. */
-  #receiverFor(name: string, fromBytes: number, store: GroupMessengerEvents['store']): SnapshotReceiver {
+  #receiverFor(name: string, fromBytes: number, store: RaftMessengerEvents['store']): SnapshotReceiver {
     if (fromBytes > 0) {
       if (this.#incoming?.name === name) return this.#incoming
       throw malformed(`a snapshot continues from byte ${fromBytes}, and its beginning is not here`)

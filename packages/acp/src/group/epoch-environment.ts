@@ -1,20 +1,24 @@
 import type { Clock, CommandId, Logger, MessageTransport, NodeId } from '@dwcp/interface'
+import type { PbftConfiguration } from '../pbft/configuration.js'
 import type { ConfigurationState } from '../raft/configuration.js'
 import type { SnapshotMark } from '../raft/entry.js'
-import type { Envelope } from '../wire/message-codec.js'
-import type { MemberLog, StoredSnapshot } from './state/member-log.js'
+import type { WalLog } from '../wal/wal.js'
+import type { Evidence } from './pbft/evidence.js'
+import type { StoredSnapshot } from './state/member-log.js'
 
-export interface RaftGroupEnvironment {
-  readonly log: MemberLog
-  readonly envelope: Envelope
+/** What one member of one epoch is given, whatever the protocol. */
+export interface EpochEnvironment {
+  readonly epoch: number
+  readonly log: Pick<WalLog, 'isInTheWay' | 'store'>
   readonly transport: MessageTransport
+  /** The address of the epoch's messages. */
   readonly name: string
-  readonly snapshotEntries: number
   readonly clock: Clock
   readonly logger: Logger
   readonly storedSnapshot: StoredSnapshot | undefined
   /** See {@link GroupStatus.ignoredMembers}. */
   readonly ignoredMembers: readonly NodeId[] | undefined
+  readonly evidence: () => readonly Evidence[]
   /** The most bytes of one command. */
   readonly commandBytes: number
   /** The time after which an unanswered request is sent again. */
@@ -27,6 +31,8 @@ export interface RaftGroupEnvironment {
 export interface EpochEnd {
   readonly index: number
   readonly next: ConfigurationState
+  /** Set if the next epoch runs PBFT. */
+  readonly pbft?: PbftConfiguration | undefined
   /** Reads the state at the end of the epoch, piece by piece. */
   readonly snapshot: (mark: SnapshotMark) => AsyncIterable<Uint8Array>
   /** Whether this member lost stored data in this epoch. It may have voted in the next one and forgotten that. */

@@ -1,0 +1,21 @@
+import type { NodeId, Principal } from '@dwcp/interface'
+import { faultsOf } from '../../pbft/configuration.js'
+import type { Invitation } from './introductions.js'
+
+const SENDERS_MAX = 64
+
+/** Tells when enough members have named the same epoch that one of them must be honest. */
+export class Invitations {
+  readonly #latest = new Map<NodeId, string>()
+
+  /** @param known - The members that this one knows of. If there are none, it believes members of the trusted domain. */
+  isConfirmed({ domain, nodeId }: Principal, invitation: Invitation, known: readonly NodeId[]): boolean {
+    if (known.length > 0 ? !known.includes(nodeId) : domain !== 'trusted') return false
+    if (this.#latest.size >= SENDERS_MAX) this.#latest.clear()
+    const text = JSON.stringify(invitation)
+    const senders = [...this.#latest.set(nodeId, text)].filter(
+      ([sender, said]) => said === text && (known.length === 0 || known.includes(sender)),
+    )
+    return senders.length > faultsOf(Math.max(known.length, invitation.pbft?.members.length ?? 0))
+  }
+}

@@ -1,0 +1,88 @@
+import { createHash } from 'node:crypto'
+import { type Clock, type Logger, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
+import type { PbftOptions } from '../pbft/options.js'
+import type { RaftOptions } from '../raft/options.js'
+import type { Wal } from '../wal/wal.js'
+import { operatorKeyOf } from './pbft/cryptography.js'
+
+/** Which group to join, and where this member stores its data. */
+export interface GroupOptions extends Partial<RaftOptions>, Partial<Pick<PbftOptions, 'commandsPerSignature'>> {
+  /**
+   * The first voters of the group, the same list on each of them. Leave it empty for a member that is added later. The group begins once
+   * all of them are up. From then on the group itself keeps its list of members, and another list here has no effect. A member that lost
+   * its storage starts with the same options as before. It has no vote until it has caught up.
+   */
+  readonly members: readonly NodeId[]
+  /**
+   * The protocol of a new group; one that has begun keeps its own. PBFT needs 4 to 16 members, of which less than a third may lie. `auto`
+   * takes Raft if all members are of the trusted domain, and else PBFT. It switches to PBFT when a member is no longer trusted, and never
+   * back. A member that is added to a PBFT group names its present members in `members`, unless they are of the trusted domain.
+   *
+   * @defaultValue 'raft'
+   */
+  readonly protocol?: 'raft' | 'pbft' | 'auto'
+  /** The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name. */
+  readonly operators?: readonly string[]
+  readonly transport: MessageTransport
+  /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
+  readonly storage: Wal | 'memory'
+  /** The cluster's name. Groups of different clusters ignore each other. @defaultValue 'dwcp' */
+  readonly cluster?: string
+  /**
+   * The name of a cluster that has lost the majority of its voters for good. The new cluster begins with this member's copy of its data,
+   * and with this member alone. Add the others afterwards; their storage may be empty or not. Use it on the member that has most of the
+   * log. It has no effect once the new cluster has begun.
+   */
+  readonly recoverFromCluster?: string
+  /** @deprecated Use {@link GroupOptions.recoverFromCluster}. */
+  readonly successorOf?: string
+  /** The group's name, which is unique on its transport. @defaultValue 'main' */
+  readonly name?: string
+  /** The most entries between two snapshots of the state machines. Large entries cause earlier snapshots. @defaultValue 100,000 */
+  readonly snapshotEntries?: number
+  readonly clock?: Clock
+  /** @defaultValue a logger that writes nothing */
+  readonly logger?: Logger
+}
+
+/** The options with their defaults. */
+export interface GroupSettings extends Omit<GroupOptions, 'recoverFromCluster'> {
+  readonly cluster: string
+  /** Stands for the cluster in messages. */
+  readonly clusterBytes: Uint8Array
+  readonly name: string
+  readonly protocol: NonNullable<GroupOptions['protocol']>
+  /** As SPKI in base64. */
+  readonly operators: readonly string[]
+  readonly recoverFromCluster: string | undefined
+  readonly snapshotEntries: number
+  /** The time after which an unanswered request is sent again. */
+  readonly retryMs: number
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const PROTOCOLS = ['raft', 'pbft', 'auto']
+const SNAPSHOT_ENTRIES = 100_000
+const CLUSTER_BYTES = 16
+
+/** @throws RangeError */
+export function settingsOf(options: GroupOptions): GroupSettings {
+  const { cluster = 'dwcp', name = 'main', protocol = 'raft', operators = [], snapshotEntries = SNAPSHOT_ENTRIES } = options
+  const { successorOf, recoverFromCluster = successorOf, clock = systemClock, logger = silentLogger } = options
+  if (!PROTOCOLS.includes(protocol)) throw new RangeError(`protocol is "${protocol}": give ${PROTOCOLS.join(', ')}`)
+  if (!((options.commandsPerSignature ?? 1) >= 1)) throw new RangeError('commandsPerSignature must be 1 or more')
+  return {
+    ...options,
+    cluster,
+    clusterBytes: createHash('sha256').update(cluster).digest().subarray(0, CLUSTER_BYTES),
+    name,
+    protocol,
+    operators: operators.map(operatorKeyOf),
+    recoverFromCluster,
+    snapshotEntries,
+    retryMs: options.electionTimeoutMs ?? 1000,
+    clock,
+    logger,
+  }
+}

@@ -1,0 +1,16 @@
+import type { NodeId } from '@dwcp/interface'
+import type { EpochName, Signatures } from '../../pbft/signatures.js'
+import type { EpochEnvironment } from '../epoch-environment.js'
+import type { Introductions } from '../epochs/introductions.js'
+import type { MemberRecord } from './member-record.js'
+import type { PbftLog } from './pbft-log.js'
+
+export interface PbftEnvironment extends EpochEnvironment {
+  readonly epochName: EpochName
+  readonly signatures: Signatures
+  readonly records: PbftLog
+  readonly record: MemberRecord
+  readonly introductions: Introductions
+  /** When each member may next get a new key. It outlasts the epoch. */
+  readonly admittedMs: Map<NodeId, number>
+}

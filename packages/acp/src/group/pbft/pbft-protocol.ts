@@ -1,0 +1,185 @@
+import { isDwcpError, type NodeId, type Principal } from '@dwcp/interface'
+import { keyOf, votersOnly } from '../../pbft/configuration.js'
+import type { PbftContent, PbftMessage } from '../../pbft/message.js'
+import type { Pbft } from '../../pbft/pbft.js'
+import type { PbftWrite } from '../../pbft/stored.js'
+import type { Entry } from '../../raft/entry.js'
+import type { Read } from '../../raft/ready-builder.js'
+import { decodePbftMessage, encodePbftMessage } from '../../wire/pbft-codec.js'
+import { MessageBatcher } from '../messages/message-batcher.js'
+import type { Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
+import type { StoredSnapshot } from '../state/member-log.js'
+import { partitionOf } from '../state/proposal.js'
+import { proofOf } from './evidence.js'
+import { PbftAdmin } from './pbft-admin.js'
+import type { PbftEnvironment } from './pbft-environment.js'
+import { problemOf } from './pbft-problem.js'
+import { PbftSnapshots } from './pbft-snapshots.js'
+
+/** How often the members' statuses are looked at for what the core does not do itself. */
+const REVIEW_MS = 50
+
+/** PBFT, as the driver of an epoch runs it. It listens to every member, trusted or not, and checks each message before the core sees it. */
+export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
+  readonly core: Pbft
+  readonly admin: PbftAdmin
+  readonly #host: ProtocolHost
+  readonly #environment: PbftEnvironment
+  readonly #batcher: MessageBatcher
+  readonly #snapshots: PbftSnapshots
+  readonly #receiving: readonly Disposable[]
+  /** The version that this member has offered of each state machine. */
+  readonly #offered = new Map<string, number>()
+  /** The reads that the core has refused. */
+  readonly #waitingReads = new Set<number>()
+  #lastSent: { readonly content: PbftContent; readonly bytes: Uint8Array } | undefined
+  #hasRefused = false
+  #keptEvidence = 0
+  #reviewMs = 0
+  #problem: string | undefined
+  #newcomers: readonly NodeId[] = []
+
+  constructor(core: Pbft, host: ProtocolHost, environment: PbftEnvironment) {
+    this.core = core
+    this.#host = host
+    this.#environment = environment
+    this.admin = new PbftAdmin(core, host, environment)
+    this.#batcher = MessageBatcher.of(environment.transport)
+    this.#snapshots = new PbftSnapshots(core, host, environment)
+    this.#receiving = [
+      this.#snapshots,
+      this.#batcher.watch((member) => host.step(() => core.linkDown(member))),
+      this.#batcher.receive(environment.name, (from, bytes) => this.#receive(from, bytes)),
+    ]
+  }
+
+  get isNewcomer(): boolean {
+    return !this.core.hasKey
+  }
+
+  get isSealed(): boolean {
+    return this.core.isSealed
+  }
+
+  get unheard(): readonly NodeId[] {
+    const { id, statuses } = this.core
+    return this.#environment.signatures.configuration.members.filter((member) => member !== id && !statuses.has(member))
+  }
+
+  send({ content, to }: PbftMessage): void {
+    if (this.#lastSent?.content !== content) this.#lastSent = { content, bytes: encodePbftMessage(this.#environment.signatures, content) }
+    this.#batcher.send(to, this.#environment.name, this.#lastSent.bytes)
+  }
+
+  prepareWrite(write: PbftWrite, received: StoredSnapshot | undefined): () => Promise<void> {
+    return this.#environment.records.prepare(write, received)
+  }
+
+  /** The core repeats what it has taken. What it cannot take yet is offered again after each turn, in the same order. */
+  submit(proposal: Uint8Array): boolean {
+    const isTaken = !this.#hasRefused && this.#take(proposal)
+    this.#hasRefused = !isTaken
+    this.#host.scheduleTurn()
+    return isTaken
+  }
+
+  requestRead(id: number): void {
+    if (!this.core.read(id)) this.#waitingReads.add(id)
+    this.#host.scheduleTurn()
+  }
+
+  answer(reads: readonly Read[]): void {
+    for (const { id, index } of reads) if (index !== undefined) this.#host.requests.setReadIndex(id, index)
+  }
+
+  applied(entry: Entry): void {
+    this.#snapshots.applied(entry)
+  }
+
+  turned(): void {
+    const { core } = this
+    if (!core.isBegun) return
+    this.#offerMachines()
+    for (const id of this.#waitingReads) if (core.read(id) && this.#waitingReads.delete(id)) this.#host.scheduleTurn()
+    if (this.#hasRefused) this.#submitAgain(false)
+    const { epochName, logger, record, signatures } = this.#environment
+    for (; this.#keptEvidence < core.evidence.length; this.#keptEvidence += 1) {
+      const contradiction = core.evidence[this.#keptEvidence]
+      const found =
+        contradiction &&
+        record.keep(proofOf(epochName, signatures.configuration, contradiction), (error) =>
+          logger.warn({ error: String(error) }, 'evidence could not be stored'),
+        )
+      if (found) logger.error({ member: found.member, kind: found.kind }, 'a member has signed two messages that contradict each other')
+    }
+  }
+
+  /** The snapshot may cover commands whose outcome this member has not seen. They are applied once however often they come. */
+  restored(): void {
+    this.#submitAgain(true)
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#reviewMs) return
+    this.#reviewMs = nowMs + Math.min(REVIEW_MS, this.#environment.retryMs / 10)
+    this.#snapshots.review()
+    this.admin.admitNewKeys(nowMs)
+    const { core } = this
+    const { configuration } = this.#environment.signatures
+    const others = [...core.statuses].flatMap(([member, { key }]) => (key === keyOf(configuration, member) ? [] : [member]))
+    this.#newcomers = core.hasKey ? others : [core.id, ...others]
+    this.#problem = problemOf(core)
+  }
+
+  status(): ProtocolStatus {
+    const { commitIndex, id, isBegun, primary, view } = this.core
+    const role = primary === id ? 'leader' : primary === undefined && isBegun ? 'candidate' : 'follower'
+    const members = votersOnly(this.#environment.signatures.configuration.members)
+    const position = { role, leader: primary, term: view, primary, view, commitIndex } as const
+    return { protocol: 'pbft', faultModel: 'byzantine', ...position, members, newcomers: this.#newcomers, problem: problemOf(this.core) }
+  }
+
+  observed(): readonly unknown[] {
+    const { isBegun, isSealed, primary, view } = this.core
+    return [view, primary, isBegun, isSealed, this.#keptEvidence, this.#problem, this.#newcomers.join(), this.#snapshots.mayCompact]
+  }
+
+  [Symbol.dispose](): void {
+    for (const one of this.#receiving) one[Symbol.dispose]()
+  }
+
+  #take(proposal: Uint8Array): boolean {
+    return this.core.serves(partitionOf(proposal)) && this.core.submit({ kind: 'command', proposal })
+  }
+
+  #submitAgain(isAll: boolean): void {
+    this.#hasRefused = false
+    this.#host.requests.submitAgain(isAll, (proposal) => {
+      const isTaken = this.#take(proposal)
+      if (isTaken) this.#host.scheduleTurn()
+      else this.#hasRefused = true
+      return isTaken
+    })
+  }
+
+  #offerMachines(): void {
+    for (const [machine, [, version]] of this.#host.machines.versions) {
+      if (this.#offered.get(machine) === version || !this.core.submit({ kind: 'offer', machine, version })) continue
+      this.#offered.set(machine, version)
+      this.#host.scheduleTurn()
+    }
+  }
+
+  #receive({ nodeId: from }: Principal, bytes: Uint8Array): void {
+    const { logger, signatures } = this.#environment
+    if (!signatures.configuration.members.includes(from)) return
+    try {
+      const message = { from, to: this.core.id, content: decodePbftMessage(signatures, bytes) }
+      if (this.core.accepts(message)) this.#host.step(() => this.core.step(message))
+    } catch (error) {
+      if (!isDwcpError(error, 'ERR_ACP_MALFORMED')) throw error
+      // A liar could fill the log with warnings.
+      logger.debug({ from, error: error.message }, 'a message was refused')
+    }
+  }
+}

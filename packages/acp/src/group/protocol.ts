@@ -1,0 +1,89 @@
+// What the driver of an epoch needs of a protocol, and what it does for one.
+import type { NodeId } from '@dwcp/interface'
+import type { PbftConfiguration } from '../pbft/configuration.js'
+import type { Entry, SnapshotMark } from '../raft/entry.js'
+import type { Read } from '../raft/ready-builder.js'
+import type { GroupStatus, MemberChanges, ReconfigureOptions } from './group.js'
+import type { Requests } from './requests.js'
+import type { Snapshots } from './snapshots.js'
+import type { StoredSnapshot } from './state/member-log.js'
+import type { StateMachines } from './state/state-machines.js'
+
+export interface CoreWrite {
+  /** A snapshot of another member, from which the log continues. */
+  readonly snapshot: SnapshotMark | undefined
+}
+
+/** A protocol as a pure state machine. An error that it throws ends the member. */
+export interface ProtocolCore<Write extends CoreWrite, Message> {
+  /** Tells the time. @returns whether `ready` may have something new. */
+  tick(nowMs: number): boolean
+  /** Returns all that is to be done now. Writes are made in order. */
+  ready(): {
+    readonly write: Write | undefined
+    readonly messages: readonly Message[]
+    readonly committed: readonly Entry[]
+    readonly reads: readonly Read[]
+  }
+  persisted(write: Write): void
+}
+
+export type ProtocolStatus = Omit<GroupStatus, 'appliedIndex' | 'epoch' | 'evidence' | 'ignoredMembers' | 'lagEntries'>
+
+/** An operator's changes to a group. Those that end the epoch resolve once it is known to end. */
+export interface Administration {
+  /** @returns whether the epoch ends. */
+  reconfigure(changes: MemberChanges, options: ReconfigureOptions): Promise<boolean>
+  seal(members: readonly NodeId[], reason: string, options: ReconfigureOptions & { readonly pbft?: PbftConfiguration }): Promise<void>
+  transferLeadership(to: NodeId): Promise<void>
+}
+
+/** Joins a core to the transport and the storage that all protocols share: it knows the bytes of its messages and records. */
+export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown> extends Disposable {
+  readonly core: ProtocolCore<Write, Message>
+  readonly admin: Administration
+  /** Whether this member has lost stored data in this epoch, and whether its log has the entry that ends the epoch. */
+  readonly isNewcomer: boolean
+  readonly isSealed: boolean
+  /** The members that may not know of this epoch. */
+  readonly unheard: readonly NodeId[]
+  send(message: Message): void
+  /** @returns a function that makes the write. It is called again if the disk was full. */
+  prepareWrite(write: Write, received: StoredSnapshot | undefined): () => Promise<void>
+  /** The write is on disk, and the core knows it. */
+  written?(write: Write): void
+  /** Puts a proposal on its way into the log. @returns whether it may be in a log now. */
+  submit(proposal: Uint8Array): boolean
+  /** Asks for the index that a read needs. */
+  requestRead(id: number): void
+  /** Passes on the reads that the core has answered. */
+  answer(reads: readonly Read[]): void
+  /** Called after each entry, before the next one is applied. */
+  applied?(entry: Entry): void
+  /** Called at the end of each turn. */
+  turned(isIdle: boolean): void
+  /** The state machines were restored from a snapshot of another member. */
+  restored?(): void
+  tick(nowMs: number): void
+  /** This member stops taking part, for now or for good. */
+  resign?(): void
+  status(): ProtocolStatus
+  /** What may end the wait of an operator, or is worth a new status. It is compared after each turn. */
+  observed(): readonly unknown[]
+}
+
+export interface ProtocolHost {
+  readonly machines: StateMachines
+  readonly requests: Requests
+  readonly snapshots: Snapshots
+  appliedIndex(): number
+  /** Gives the core an input and then a turn, unless this member does not take part. */
+  step(input: () => void): void
+  /** Keeps a snapshot that has arrived until the core's next write names it, and deletes it if that does not. */
+  offer(received: StoredSnapshot): void
+  scheduleTurn(): void
+  /** Lets the core run, and resolves once the condition holds. It is checked whenever {@link Protocol.observed} changes. */
+  waitUntil(condition: () => boolean, signal?: AbortSignal): Promise<void>
+  /** Stops this member. */
+  fail(error: unknown): void
+}

@@ -1,0 +1,153 @@
+import type { NodeId } from '@dwcp/interface'
+import { membersOf, stateOf } from '../../raft/configuration.js'
+import type { Entry } from '../../raft/entry.js'
+import type { Message } from '../../raft/message.js'
+import { countVotes, isVoter } from '../../raft/quorum.js'
+import type { Raft } from '../../raft/raft.js'
+import type { Read, Write } from '../../raft/ready-builder.js'
+import type { Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
+import { groupError } from '../state/group-errors.js'
+import type { StoredSnapshot } from '../state/member-log.js'
+import { AdminOperations } from './admin-operations.js'
+import { LogClock } from './log-clock.js'
+import type { RaftEnvironment } from './raft-environment.js'
+import { RaftMessenger } from './raft-messenger.js'
+import { RaftSnapshots } from './raft-snapshots.js'
+import { RequestRouter } from './request-router.js'
+
+/** Raft, as the driver of an epoch runs it. */
+export class RaftProtocol implements Protocol<Write, Message> {
+  readonly core: Raft
+  readonly admin: AdminOperations
+  readonly #host: ProtocolHost
+  readonly #environment: RaftEnvironment
+  readonly #router: RequestRouter
+  readonly #messenger: RaftMessenger
+  readonly #snapshots: RaftSnapshots
+  readonly #clock: LogClock
+  /** Voters whose last message was refused because they are not trusted. */
+  readonly #untrusted = new Set<NodeId>()
+  #newcomers: readonly NodeId[] = []
+
+  constructor(raft: Raft, host: ProtocolHost, environment: RaftEnvironment) {
+    this.core = raft
+    this.#host = host
+    this.#environment = environment
+    this.#clock = new LogClock(environment.clock)
+    this.#snapshots = new RaftSnapshots(raft, host, environment)
+    this.#router = new RequestRouter(raft, host, this.#clock, environment, (leader, bytes) => this.#messenger.sendRequest(leader, bytes))
+    this.admin = new AdminOperations(raft, (condition, signal) => host.waitUntil(condition, signal))
+    this.#messenger = new RaftMessenger(environment.transport, environment.name, environment.envelope, {
+      message: (message) => {
+        this.#untrusted.delete(message.from)
+        host.step(() => raft.step(message))
+      },
+      request: (from, bytes) => this.#router.receive(from, bytes),
+      store: (pieces) => host.snapshots.store(pieces),
+      snapshot: (message, received) => {
+        host.offer(received)
+        host.step(() => raft.step(message))
+      },
+      linkDown: (member) => raft.linkDown(member),
+      refused: (from, error) => environment.logger.warn({ from: from.nodeId, error: error.message }, 'a message was refused'),
+      untrusted: (from) => this.#refuseUntrusted(from),
+    })
+  }
+
+  get isNewcomer(): boolean {
+    return this.core.isNewcomer
+  }
+
+  get isSealed(): boolean {
+    return this.core.isSealed
+  }
+
+  /** A follower hears only its leader. */
+  get unheard(): readonly NodeId[] {
+    return membersOf(this.core.configuration).filter((member) => member !== this.core.id && member !== this.core.leaderId)
+  }
+
+  send(message: Message): void {
+    if (message.kind === 'snapshot') this.#snapshots.send(message, this.#messenger)
+    else this.#messenger.send(message)
+  }
+
+  prepareWrite(write: Write, received: StoredSnapshot | undefined): () => Promise<void> {
+    return () => this.#environment.log.write(write, write.entries, received)
+  }
+
+  written(write: Write): void {
+    for (const message of write.messages) this.send(message)
+  }
+
+  submit(proposal: Uint8Array): boolean {
+    return this.#router.forward(proposal)
+  }
+
+  requestRead(id: number): void {
+    this.#router.requestReadIndex(id)
+  }
+
+  answer(reads: readonly Read[]): void {
+    this.#router.answer(reads)
+  }
+
+  applied(entry: Entry): void {
+    this.#snapshots.applied(entry)
+  }
+
+  turned(isIdle: boolean): void {
+    this.#clock.adjust(this.#host.machines.timeMs, this.core.role === 'leader')
+    if (isIdle) this.#snapshots.takeIfLong()
+    this.#warnOfRecoveringVoters()
+  }
+
+  restored(): void {
+    this.#snapshots.restored()
+  }
+
+  tick(nowMs: number): void {
+    this.#snapshots.tick(nowMs)
+    if (this.#router.tick(nowMs) && this.#environment.log.isInTheWay) this.#host.scheduleTurn()
+  }
+
+  resign(): void {
+    this.core.resign()
+  }
+
+  status(): ProtocolStatus {
+    const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
+    return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members: stateOf(configuration), newcomers }
+  }
+
+  observed(): readonly unknown[] {
+    const { commitIndex, configurationIndex, leaderId, role, term } = this.core
+    const { hasCommittedThisTerm, isSealed, isTransferring } = this.core
+    const isCommitted = configurationIndex <= commitIndex
+    return [role, term, leaderId, configurationIndex, isCommitted, hasCommittedThisTerm, isSealed, isTransferring, this.#newcomers.join()]
+  }
+
+  [Symbol.dispose](): void {
+    this.#messenger[Symbol.dispose]()
+  }
+
+  /** Refuses a message of an untrusted node. If the trusted voters can never be a majority, waiting requests fail with that reason. */
+  #refuseUntrusted(from: NodeId): void {
+    this.#environment.logger.warn({ from }, 'a message was refused: its sender is not of the trusted domain')
+    const { voters } = this.core.configuration
+    if (isVoter(voters, from)) this.#untrusted.add(from)
+    if (countVotes(voters, (member) => (this.#untrusted.has(member) ? false : undefined)) !== 'lost') return
+    const names = [...this.#untrusted].sort().join(', ')
+    const message = `"${this.core.id}" accepts messages of the trusted domain only, and its transport does not trust ${names}: see its options "domainOf" and "trust"`
+    this.#host.requests.fail(groupError('ERR_ACP_UNTRUSTED', message))
+  }
+
+  #warnOfRecoveringVoters(): void {
+    const { configuration, id, newcomers } = this.core
+    const text = 'a voter came back without some of its stored data: it has no vote until it has caught up'
+    for (const member of newcomers)
+      if (member !== id && isVoter(configuration.voters, member) && !this.#newcomers.includes(member))
+        this.#environment.logger.warn({ member }, text)
+    this.#newcomers = newcomers
+  }
+}

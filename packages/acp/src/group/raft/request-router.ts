@@ -1,0 +1,119 @@
+import type { NodeId, Principal } from '@dwcp/interface'
+import type { Raft } from '../../raft/raft.js'
+import type { Read } from '../../raft/ready-builder.js'
+import type { EpochEnvironment } from '../epoch-environment.js'
+import type { ProtocolHost } from '../protocol.js'
+import { encodeAgreement, partitionOf, withTimestamp } from '../state/proposal.js'
+import { VersionTracker } from '../state/version-tracker.js'
+import { decodeForwardedRequest, encodeForwardedRequest } from './forwarded-request.js'
+import type { LogClock } from './log-clock.js'
+
+/** A member's version report expires after this many missed reports. */
+const MISSED_REPORTS_MAX = 3
+
+type SendRequest = (to: NodeId, bytes: Uint8Array) => void
+
+/** Sends this member's commands and reads to the leader, and handles those of other members while this member leads. */
+export class RequestRouter {
+  readonly #raft: Raft
+  readonly #host: ProtocolHost
+  readonly #clock: LogClock
+  readonly #environment: EpochEnvironment
+  readonly #sendRequest: SendRequest
+  readonly #versionTracker: VersionTracker
+  /** Reads that wait for Raft's answer, with the member that asked and its number for the read. */
+  readonly #pendingReads = new Map<number, { readonly from: NodeId; readonly id: number }>()
+  #readNumber = 0
+  #lastLeader: NodeId | undefined
+  #retryMs = 0
+
+  constructor(raft: Raft, host: ProtocolHost, time: LogClock, environment: EpochEnvironment, sendRequest: SendRequest) {
+    this.#raft = raft
+    this.#host = host
+    this.#clock = time
+    this.#environment = environment
+    this.#sendRequest = sendRequest
+    this.#versionTracker = new VersionTracker(MISSED_REPORTS_MAX * environment.retryMs)
+  }
+
+  /** Handles a request or an answer of another member. @throws `ERR_ACP_MALFORMED` */
+  receive(from: Principal, bytes: Uint8Array): void {
+    const request = decodeForwardedRequest(bytes)
+    if (request.kind === 'index') {
+      this.#host.requests.setReadIndex(request.id, request.index)
+      this.#host.requests.appliedUpTo(this.#host.appliedIndex())
+    } else if (this.#raft.role !== 'leader') return
+    else if (request.kind === 'read') this.#readIndex(from.nodeId, request.id)
+    else if (request.kind === 'versions') this.#versionTracker.report(from.nodeId, request.versions, this.#environment.clock.monotonicMs())
+    else {
+      // A command without a partition sets a version, which only the leader may do.
+      if (partitionOf(request.proposal) !== '') this.forward(request.proposal)
+    }
+  }
+
+  /** Repeats unanswered requests, at once to a new leader and otherwise from time to time. @returns whether it was time for that. */
+  tick(nowMs: number): boolean {
+    const { leaderId } = this.#raft
+    const isNewLeader = leaderId !== this.#lastLeader
+    this.#lastLeader = leaderId
+    if (leaderId === undefined || (!isNewLeader && nowMs < this.#retryMs)) return false
+    this.#retryMs = nowMs + this.#environment.retryMs
+    this.#host.requests.repeat(
+      isNewLeader,
+      (proposal) => this.forward(proposal),
+      (id) => this.requestReadIndex(id),
+    )
+    this.#compareVersions(leaderId, nowMs)
+    return true
+  }
+
+  /** Passes on the indexes that Raft has confirmed for reads. */
+  answer(reads: readonly Read[]): void {
+    for (const { id, index } of reads) {
+      const asked = this.#pendingReads.get(id)
+      this.#pendingReads.delete(id)
+      // A member that gets no answer asks again, then a new leader.
+      if (!asked || index === undefined) continue
+      if (asked.from === this.#raft.id) this.#host.requests.setReadIndex(asked.id, index)
+      else this.#sendRequest(asked.from, encodeForwardedRequest({ kind: 'index', id: asked.id, index }))
+    }
+  }
+
+  /** Puts a proposal into the log, or sends it to the leader. @returns whether it may be in a log now. */
+  forward(proposal: Uint8Array): boolean {
+    const { id, leaderId } = this.#raft
+    if (leaderId === undefined) return false
+    if (leaderId !== id) {
+      this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'propose', proposal }))
+      return true
+    }
+    const proposed = this.#raft.propose(withTimestamp(this.#clock.nowMs(), proposal))
+    this.#host.scheduleTurn()
+    return !('refused' in proposed)
+  }
+
+  requestReadIndex(id: number): void {
+    const { id: self, leaderId } = this.#raft
+    if (leaderId === self) this.#readIndex(self, id)
+    else if (leaderId !== undefined) this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'read', id }))
+  }
+
+  #readIndex(from: NodeId, id: number): void {
+    this.#readNumber += 1
+    if (this.#raft.read(this.#readNumber)) this.#pendingReads.set(this.#readNumber, { from, id })
+    this.#host.scheduleTurn()
+  }
+
+  /** Tells the leader which newer command versions this member supports. Once all members do, the leader puts them into the log. */
+  #compareVersions(leaderId: NodeId, nowMs: number): void {
+    const { versions } = this.#host.machines
+    const higher = [...versions].filter(([name, [, max]]) => max > this.#host.machines.agreed(name))
+    if (higher.length === 0) return
+    if (leaderId !== this.#raft.id) return this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'versions', versions }))
+    this.#versionTracker.report(leaderId, versions, nowMs)
+    for (const [name] of higher) {
+      const version = this.#versionTracker.commonVersion(name, this.#raft.configuration, nowMs) ?? 0
+      if (version > this.#host.machines.agreed(name)) this.forward(encodeAgreement(name, version))
+    }
+  }
+}

@@ -32,6 +32,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
     { what: '… and back', ...COPY, metric: 'back' },
+    { what: '1 GiB moves through shared memory', suite: 'migration', case: '1 GiB on one host', metric: 'total' },
     { what: 'Longest silence that a client notices, 256 MiB', ...BUSY, metric: 'downtime p50' },
     {
       what: '100 small programs leave at once: longest pause of one',
@@ -50,6 +51,22 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'One object over loopback, plaintext', suite: 'transport', case: 'loopback, plaintext, amst ×4', metric: 'goodput' },
     // The figure was measured with this setting. By default OpenSSL encrypts.
     { what: 'The same over TLS 1.3, by `DWCP_CIPHER=vaes`', ...TLS, metric: 'goodput' },
+  ],
+  rdma: [
+    { what: '1 MiB writes by libfabric over TCP', suite: 'rdma', case: '1 MiB writes, 16 under way, tcp;ofi_rxm', metric: 'throughput' },
+    { what: 'The same in shared memory', suite: 'rdma', case: '1 MiB writes, 16 under way, shm', metric: 'throughput' },
+    {
+      what: "8 bytes in shared memory, answered by the peer's JavaScript",
+      suite: 'rdma',
+      case: '8-byte write and answer, shm, notifications',
+      metric: 'round trip',
+    },
+    {
+      what: 'Scattered writes of 4 KiB over TCP, for each second of processor time',
+      suite: 'rdma',
+      case: '4 KiB writes scattered over 256 MiB, tcp;ofi_rxm',
+      metric: 'per CPU second',
+    },
   ],
   wan: [
     { what: '500 Mbit/s, 100 ms, nothing lost', ...LOSSY, case: '500 Mbit/s, 100 ms, no loss', metric: 'goodput' },

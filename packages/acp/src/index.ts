@@ -1,11 +1,11 @@
 /** The package's exports: a log that a group of nodes keeps with Raft or PBFT, and what is built on it. */
 
 export type { EtcdOptions } from './etcd/endpoints.js'
-export type { Group, GroupStatus, MemberChanges, ReconfigureOptions } from './group/group.js'
-export type { GroupOptions } from './group/group-options.js'
-export { joinGroup } from './group/join-group.js'
+export type { GroupOptions } from './group/epochs/group-options.js'
+export { joinGroup } from './group/epochs/join-group.js'
+export type { Evidence, Group, GroupStatus, MemberChanges, ReconfigureOptions } from './group/group.js'
 export { operatorSigner } from './group/pbft/cryptography.js'
-export { checkEvidence, type Evidence } from './group/pbft/evidence.js'
+export { checkEvidence } from './group/pbft/evidence.js'
 export type { GroupErrorCode } from './group/state/group-errors.js'
 export type { AccessRule, KvSettings } from './kv/access.js'
 export type { Condition } from './kv/command.js'

@@ -1,6 +1,6 @@
 export { type ClassOptions, type ClassShare, type ClassShares, DEFAULT_CLASSES } from '@dwcp/interface'
 export { type CarrierKind, DIRECT_CARRIERS, type DirectCarrierKind } from './carriers/carrier.js'
-export type { CarrierOptions } from './carriers/carrier-negotiation.js'
+export type { CarrierOptions } from './connect/carrier-negotiation.js'
 export { connect } from './connect/connect.js'
 export type { ConnectOptions, StreamCount } from './connect/connect-options.js'
 export { type Enroll, type EnrollmentOptions, requestEnrollment } from './connect/enrollment.js'

@@ -6,7 +6,7 @@ import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { describe } from 'vitest'
 import type { Carrier, DirectCarrierKind } from '../src/carriers/carrier.ts'
 import { DIRECT, directCarrier } from '../src/carriers/direct-carrier.ts'
-import { tcpCarrier } from '../src/carriers/tcp-carrier.ts'
+import { tcpCarrier } from '../src/streams/tcp-carrier.ts'
 import { HOST, USABLE } from './carriers.ts'
 
 type Secrets = ReturnType<typeof streamSecrets> | undefined

@@ -46,8 +46,8 @@ async function transfer(from: Session, to: Session, goesOn: (blocks: number) => 
   expect(received.digest('hex')).toBe(sent.digest('hex'))
 }
 
-const tcpBytes = (session: Session): number => session.stats().sentBytes - session.stats().directBytes
-const carriersOf = (sessions: readonly Session[]): readonly string[] => sessions.map((session) => session.stats().carrier)
+const tcpBytes = (session: Session): number => session.stats().sentBytes - (session.stats().directBytes ?? 0)
+const carriersOf = (sessions: readonly Session[]): readonly unknown[] => sessions.map((session) => session.stats().carrier)
 
 /** Opens a session, and sends objects until both ends use the carrier. */
 async function pairOver(
@@ -112,7 +112,7 @@ describe.each(USABLE)('a session over %s', (kind) => {
       { hasProxy: true },
     )
     await transfer(a, b)
-    await eventually(() => a.stats().carrierProblems[kind]).toContain('a proxy')
+    await eventually(() => a.stats().carrierProblems?.[kind]).toContain('a proxy')
     expect([...carriersOf([a, b]), a.stats().directBytes]).toEqual(['tcp', 'tcp', 0])
   })
 

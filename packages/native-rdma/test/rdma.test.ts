@@ -218,19 +218,20 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
   })
 
   test('a worker has endpoints of its own, and may be terminated within a transfer', async () => {
-    const remote = await allocateIn(target, MIB)
+    const remote = await allocateIn(target, 2 * MIB)
     const code = `
       const { parentPort, workerData: { entry, options, address, remote } } = require('node:worker_threads')
       require(entry).openRdma(options).then(async (endpoint) => {
         const [peer, region] = [await endpoint.connect(address), endpoint.allocate(${MIB})]
         region.bytes.fill(9)
-        for (;;) parentPort.postMessage(await peer.write(region, 0, remote, 0, ${MIB}))
+        for (let at = 0; ; at = ${MIB}) parentPort.postMessage(await peer.write(region, 0, remote, at, ${MIB}))
       })`
     const entry = join(import.meta.dirname, '../dist/rdma.cjs')
     const worker = new Worker(code, { eval: true, execArgv: [], workerData: { entry, options: { provider, host }, address, remote } })
     await once(worker, 'message')
     await worker.terminate()
-    expect((await targetBytes()).equals(Buffer.alloc(MIB, 9))).toBe(true)
+    // The write that was cut off may leave anything in its own range.
+    expect((await targetBytes()).subarray(0, MIB).equals(Buffer.alloc(MIB, 9))).toBe(true)
   })
 
   test('an idle endpoint does not spin', async () => {

@@ -1,9 +1,9 @@
 import type { Clock, CommandId, Logger, MessageTransport, NodeId } from '@dwcp/interface'
-import type { PbftConfiguration } from '../pbft/configuration.js'
+import type { PbftConfiguration } from '../pbft/data/configuration.js'
 import type { ConfigurationState } from '../raft/configuration.js'
 import type { SnapshotMark } from '../raft/entry.js'
 import type { WalLog } from '../wal/wal.js'
-import type { Evidence } from './pbft/evidence.js'
+import type { Evidence } from './group.js'
 import type { StoredSnapshot } from './state/member-log.js'
 
 /** What one member of one epoch is given, whatever the protocol. */

@@ -1,6 +1,5 @@
 import type { LogPartition, LogStatus, NodeId, ReplicatedLog } from '@dwcp/interface'
 import type { ConfigurationState } from '../raft/configuration.js'
-import type { Evidence } from './pbft/evidence.js'
 
 /** A change of members: `add` names new voters, `addLearners` new members without a vote, and `remove` those that leave. */
 export interface MemberChanges {
@@ -13,6 +12,7 @@ export interface MemberChanges {
   readonly protocol?: 'raft' | 'pbft'
 }
 
+/** Options of {@link Group.reconfigure}. */
 export interface ReconfigureOptions {
   readonly signal?: AbortSignal | undefined
   /**
@@ -20,6 +20,21 @@ export interface ReconfigureOptions {
    * one it also changes its members at once; without, f + 1 members must be asked for the same change.
    */
   readonly sign?: ((order: Uint8Array) => Uint8Array | Promise<Uint8Array>) | undefined
+}
+
+/** Shows that a member has signed two messages of which an honest one signs only one. */
+export interface Evidence {
+  readonly member: NodeId
+  /** The public key that has signed both, as SPKI in base64. */
+  readonly key: string
+  readonly cluster: string
+  readonly group: string
+  readonly epoch: number
+  readonly kind: 'request' | 'prepare' | 'checkpoint' | 'view-change' | 'new-view'
+  readonly view: number
+  readonly sequence: number
+  /** Both messages and the epoch's keys, in base64. `checkEvidence` needs nothing else. */
+  readonly proof: string
 }
 
 /** The state of the group as one member sees it. */

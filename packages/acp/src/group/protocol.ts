@@ -1,6 +1,6 @@
 // What the driver of an epoch needs of a protocol, and what it does for one.
 import type { NodeId } from '@dwcp/interface'
-import type { PbftConfiguration } from '../pbft/configuration.js'
+import type { PbftConfiguration } from '../pbft/data/configuration.js'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
 import type { Read } from '../raft/ready-builder.js'
 import type { GroupStatus, MemberChanges, ReconfigureOptions } from './group.js'

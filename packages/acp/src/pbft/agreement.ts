@@ -1,6 +1,6 @@
 import type { MemberId } from '../raft/quorum.js'
-import { primaryOf } from './configuration.js'
-import type { Batch, Digest, Statement } from './message.js'
+import { primaryOf } from './data/configuration.js'
+import type { Batch, Digest, Statement } from './data/message.js'
 import { CHECKPOINT_BATCHES, OPEN_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Peers } from './peers.js'
 import type { Replica } from './replica.js'

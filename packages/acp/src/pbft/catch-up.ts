@@ -1,5 +1,5 @@
 import type { MemberId } from '../raft/quorum.js'
-import type { Batch, Digest, SnapshotOffer } from './message.js'
+import type { Batch, Digest, SnapshotOffer } from './data/message.js'
 import { AHEAD_BATCHES, OPEN_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Peers } from './peers.js'
 import type { Replica } from './replica.js'

@@ -1,11 +1,11 @@
 import type { MemberId } from '../raft/quorum.js'
-import type { Certificate, Digest, Statement, Status } from './message.js'
+import type { Certificate, Digest, Statement, Status } from './data/message.js'
 import { CHECKPOINT_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Replica } from './replica.js'
 import type { Slots } from './slots.js'
 
 /** A quorum has signed another history than this member has. More members lie than the group can bear, or this one's data is wrong. */
-export class DivergedHistory extends Error {}
+class DivergedHistory extends Error {}
 
 /**
  * The members sign the chain of all batches from time to time (Castro and Liskov, § 4.3). What a quorum has signed is stable, and no view

@@ -5,11 +5,11 @@ import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
 import type { MemberId } from '../raft/quorum.js'
 import { decodeItems, readDigest, writeDigest } from '../wire/pbft-parts.js'
 import { wireReader } from '../wire/wire-reader.js'
-import { faultsOf, votersOnly } from './configuration.js'
-import { type Batch, type Digest, type Item, type NextEpoch, NO_DIGEST, type Statement } from './message.js'
+import { faultsOf, votersOnly } from './data/configuration.js'
+import { type Batch, type Digest, type Item, type NextEpoch, NO_DIGEST, type Statement } from './data/message.js'
+import type { PbftSnapshot } from './data/stored.js'
 import { CHECKPOINT_BATCHES } from './options.js'
 import { orderBytes, type Signatures } from './signatures.js'
-import type { PbftSnapshot } from './stored.js'
 
 /** Names a request among those of its author. */
 export type Cursor = Pick<Statement, 'view' | 'sequence'>

@@ -1,7 +1,7 @@
 import type { SnapshotMark } from '../raft/entry.js'
 import type { MemberId } from '../raft/quorum.js'
-import type { PbftContent, PbftMessage } from './message.js'
-import type { Ballot, PbftRecord, PbftWrite } from './stored.js'
+import type { PbftContent, PbftMessage } from './data/message.js'
+import type { Ballot, PbftRecord, PbftWrite } from './data/stored.js'
 
 /** Collects what a member has to write and send, and holds votes back until all that was recorded before them is on disk. */
 export class Outbox {

@@ -1,7 +1,7 @@
 import type { Read } from '../raft/ready-builder.js'
 import { encodeItems } from '../wire/pbft-parts.js'
+import { bytesOfRequest, type Item, type Request } from './data/message.js'
 import { isPast } from './execution.js'
-import { bytesOfRequest, type Item, type Request } from './message.js'
 import type { Replica } from './replica.js'
 import { OUTSTANDING, type RequestPool } from './request-pool.js'
 

@@ -1,6 +1,6 @@
 import type { MemberId } from '../raft/quorum.js'
-import { keyOf, reachedBy } from './configuration.js'
-import type { Status } from './message.js'
+import { keyOf, reachedBy } from './data/configuration.js'
+import type { Status } from './data/message.js'
 import type { Replica } from './replica.js'
 
 interface Peer {

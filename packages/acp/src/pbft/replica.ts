@@ -1,11 +1,11 @@
 import type { MemberId } from '../raft/quorum.js'
-import { faultsOf, keyOf, type PbftConfiguration, primaryOf, quorumOf } from './configuration.js'
+import { faultsOf, keyOf, type PbftConfiguration, primaryOf, quorumOf } from './data/configuration.js'
+import { type Certificate, type Contradiction, FIRST_CHECKPOINT, type Statement } from './data/message.js'
+import type { Ballot, PbftRecovered } from './data/stored.js'
 import { Execution } from './execution.js'
-import { type Certificate, type Contradiction, FIRST_CHECKPOINT, type Statement } from './message.js'
 import type { PbftOptions } from './options.js'
 import { Outbox } from './outbox.js'
 import type { Claim, MemberKey, Signatures } from './signatures.js'
-import type { Ballot, PbftRecovered } from './stored.js'
 import { isContradiction } from './verification.js'
 
 /** The state that all parts of a PBFT member share. */

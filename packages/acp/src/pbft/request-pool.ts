@@ -1,6 +1,6 @@
 import type { MemberId } from '../raft/quorum.js'
+import { type Batch, bytesOfRequest, type Request, type Statement } from './data/message.js'
 import { type Cursor, follows, isPast } from './execution.js'
-import { type Batch, bytesOfRequest, type Request, type Statement } from './message.js'
 import type { Replica } from './replica.js'
 
 export interface Pending {

@@ -1,8 +1,8 @@
 import { ByteWriter } from '@dwcp/base'
 import type { MemberId } from '../raft/quorum.js'
 import { writeCertificate, writeDigest, writeNextEpoch, writePbftConfiguration } from '../wire/pbft-parts.js'
-import { keyOf, type PbftConfiguration } from './configuration.js'
-import { type Batch, type Digest, type NextEpoch, STATEMENT_KINDS, type Statement, type ViewChange } from './message.js'
+import { keyOf, type PbftConfiguration } from './data/configuration.js'
+import { type Batch, type Digest, type NextEpoch, STATEMENT_KINDS, type Statement, type ViewChange } from './data/message.js'
 
 /** Pure functions of cryptography. Keys are SPKI in base64. */
 export interface Cryptography {

@@ -1,8 +1,8 @@
 import type { MemberId } from '../raft/quorum.js'
-import { type Batch, type Certificate, type Digest, EMPTY_BATCH, type Statement } from './message.js'
+import { type Batch, type Certificate, type Digest, EMPTY_BATCH, type Statement } from './data/message.js'
+import type { PbftRecord } from './data/stored.js'
 import { AHEAD_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Replica } from './replica.js'
-import type { PbftRecord } from './stored.js'
 
 export interface Vote {
   readonly view: number

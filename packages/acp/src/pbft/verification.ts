@@ -1,6 +1,6 @@
 // The checks that a message must pass before the protocol sees it.
-import { primaryOf, quorumOf } from './configuration.js'
-import type { Batch, Certificate, Contradiction, NewView, PbftMessage, Request, Statement, ViewChange } from './message.js'
+import { primaryOf, quorumOf } from './data/configuration.js'
+import type { Batch, Certificate, Contradiction, NewView, PbftMessage, Request, Statement, ViewChange } from './data/message.js'
 import { CHECKPOINT_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Signatures } from './signatures.js'
 

@@ -1,7 +1,7 @@
 import type { MemberId } from '../raft/quorum.js'
 import type { Agreement } from './agreement.js'
 import type { Checkpoints } from './checkpoints.js'
-import { type Certificate, FIRST_CHECKPOINT, type NewView, type Statement, type Status, type ViewChange } from './message.js'
+import { type Certificate, FIRST_CHECKPOINT, type NewView, type Statement, type Status, type ViewChange } from './data/message.js'
 import type { Replica } from './replica.js'
 import type { Slots } from './slots.js'
 

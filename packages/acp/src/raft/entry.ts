@@ -1,9 +1,20 @@
-import type { PbftConfiguration } from '../pbft/configuration.js'
 import type { Configuration, ConfigurationState } from './configuration.js'
-import type { Index } from './quorum.js'
+import type { Index, MemberId } from './quorum.js'
 
 /** Terms count elections, beginning with a random number. Each term has one leader at most. */
 export type Term = number
+
+/** What all members of one PBFT epoch agree on before it begins. It never changes: other members or keys begin another epoch. */
+export interface PbftConfiguration {
+  /** Sorted by name. */
+  readonly members: readonly MemberId[]
+  /** The public key of each member, in the same order. Like those of operators, it is SPKI in base64. */
+  readonly keys: readonly string[]
+  /** The public keys whose signed orders count. */
+  readonly operators: readonly string[]
+  /** All members take snapshots at the same entries, so that they can confirm each other's. */
+  readonly snapshotEntries: number
+}
 
 /**
  * What an entry contains.

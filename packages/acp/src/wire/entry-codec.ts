@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
-import { votersOnly } from '../pbft/configuration.js'
+import { votersOnly } from '../pbft/data/configuration.js'
 import { type ConfigurationState, configurationFrom, stateOf } from '../raft/configuration.js'
 import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
 import { readPbftConfiguration, writePbftConfiguration } from './pbft-parts.js'

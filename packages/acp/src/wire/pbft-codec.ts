@@ -1,7 +1,7 @@
 // PBFT's messages and what a member stores. docs/wire/pbft.md describes each byte.
 import { type ByteReader, ByteWriter } from '@dwcp/base'
-import type { Digest, PbftContent, Status } from '../pbft/message.js'
-import type { Ballot, PbftRecord } from '../pbft/stored.js'
+import type { Digest, PbftContent, Status } from '../pbft/data/message.js'
+import type { Ballot, PbftRecord } from '../pbft/data/stored.js'
 import {
   type Members,
   readBatch,

@@ -1,6 +1,6 @@
 // The parts that PBFT's messages, records and digests are made of. docs/wire/pbft.md describes each byte.
 import { type ByteReader, ByteWriter } from '@dwcp/base'
-import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../pbft/configuration.js'
+import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../pbft/data/configuration.js'
 import {
   type Batch,
   type Certificate,
@@ -13,7 +13,7 @@ import {
   STATEMENT_KINDS,
   type Statement,
   type ViewChange,
-} from '../pbft/message.js'
+} from '../pbft/data/message.js'
 import { malformed, wireReader } from './wire-reader.js'
 
 /** The members of the epoch. A member is written as its place among them. */
@@ -155,7 +155,7 @@ export function writeNextEpoch(to: ByteWriter, { members, pbft }: NextEpoch): By
   return pbft ? writePbftConfiguration(to.flag(true), pbft) : writeTexts(to.flag(false), members)
 }
 
-export function readNextEpoch(from: ByteReader): NextEpoch {
+function readNextEpoch(from: ByteReader): NextEpoch {
   const pbft = from.flag() ? readPbftConfiguration(from) : undefined
   return { members: pbft?.members ?? readSorted(from), pbft }
 }

@@ -1,7 +1,7 @@
 import { createMemoryNetwork, type MemoryNetwork, type MemoryTransport } from '@dwcp/compliance'
 import type { Clock, NodeId } from '@dwcp/interface'
+import { joinGroup } from '../../src/group/epochs/join-group.ts'
 import type { Group } from '../../src/group/group.ts'
-import { joinGroup } from '../../src/group/join-group.ts'
 import { type GroupOwnership, type GroupOwnershipOptions, ownershipOf } from '../../src/ownership/group-ownership.ts'
 import { createMemoryWal, type MemoryWalDisk } from '../../src/wal/memory-wal.ts'
 

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import type { Clock, Logger, NodeId } from '@dwcp/interface'
-import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
 import type { AmstLimits } from '../limits.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import type { RateOptions } from '../scheduling/rate-limit.js'
 import type { SessionMode } from '../streams/path-mode.js'
+import type { CarrierOptions } from './carrier-negotiation.js'
 
 /** Options of `connect`. */
 export interface ConnectOptions extends SecurityOptions, RateOptions, CarrierOptions {

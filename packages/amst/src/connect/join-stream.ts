@@ -2,10 +2,10 @@ import type { Socket } from 'node:net'
 import { asError, codeOf, messageOf } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
-import type { Connection } from '../carriers/tcp-carrier.js'
 import { amstError } from '../errors.js'
 import { encodeHello, type Hello, refusal } from '../protocol/handshake-messages.js'
 import { type ReceivedHello, readHello } from '../protocol/read-handshake.js'
+import type { Connection } from '../streams/tcp-carrier.js'
 import { type DialSecurity, dial, tlsFailure } from './dial.js'
 
 /** What the dialling end needs to add streams to its session. */

@@ -1,9 +1,9 @@
 import type { Address, Clock, Logger, NodeId, Principal } from '@dwcp/interface'
-import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
 import type { AmstLimits } from '../limits.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import type { RateOptions } from '../scheduling/rate-limit.js'
 import type { Session } from '../session/session-types.js'
+import type { CarrierOptions } from './carrier-negotiation.js'
 import type { Enroll } from './enrollment.js'
 
 /** Options of `listen`. */

@@ -1,11 +1,11 @@
 import type { TcpInfo } from '@dwcp/native-rdma/socket'
 import type { Carrier, CarrierKind, DirectCarrierKind } from '../carriers/carrier.js'
-import { type Connection, tcpCarrier } from '../carriers/tcp-carrier.js'
 import { amstError } from '../errors.js'
 import type { ReceivedFrame } from '../protocol/frame.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { StreamStats } from '../streams/stats.js'
 import { Stream } from '../streams/stream.js'
+import { type Connection, tcpCarrier } from '../streams/tcp-carrier.js'
 import type { ControlQueue } from './control-queue.js'
 import type { SessionEnvironment } from './session-environment.js'
 

@@ -37,7 +37,7 @@ export class TcpSession implements Session {
   readonly #mode = new AgreedMode()
   readonly #startedMs: number
   readonly #objectBegan = new Notifier()
-  carrierProblems: SessionStats['carrierProblems'] = {}
+  carrierProblems: NonNullable<SessionStats['carrierProblems']> = {}
   #datagrams: DatagramPath | undefined
   #state: 'open' | 'closing' | 'over' = 'open'
   #closing: Promise<void> | undefined

@@ -35,11 +35,11 @@ export interface SessionStats {
   /** The mode that both ends have agreed on. */
   readonly mode: SessionMode
   /** What carries objects now. Messages always travel over TCP. */
-  readonly carrier: CarrierKind
+  readonly carrier?: CarrierKind
   /** Why each allowed carrier was not used when it was last tried, as far as this end knows. */
-  readonly carrierProblems: Readonly<Partial<Record<DirectCarrierKind, string>>>
+  readonly carrierProblems?: Readonly<Partial<Record<DirectCarrierKind, string>>>
   /** How many of `sentBytes` went by another carrier than TCP. */
-  readonly directBytes: number
+  readonly directBytes?: number
   readonly ageMs: number
   readonly sentBytes: number
   readonly receivedBytes: number

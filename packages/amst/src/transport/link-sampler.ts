@@ -39,7 +39,7 @@ export class LinkSampler {
     const before = this.#last
     this.#last = now
     this.#lastMs = timeMs
-    const { directBytes, rateHeldMs, streams } = this.#session.stats()
+    const { directBytes = 0, rateHeldMs, streams } = this.#session.stats()
     const heldMs = rateHeldMs - this.#lastHeldMs
     this.#lastHeldMs = rateHeldMs
     const direct = directBytes - this.#lastDirectBytes

@@ -18,7 +18,7 @@ import {
   type TrafficClass,
 } from '@dwcp/interface'
 import type { CarrierKind } from '../carriers/carrier.js'
-import type { CarrierOptions } from '../carriers/carrier-negotiation.js'
+import type { CarrierOptions } from '../connect/carrier-negotiation.js'
 import type { StreamCount } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { openSession } from '../connect/open-session.js'

@@ -204,7 +204,7 @@ export function createLinks(parts: {
             forced: forced !== undefined,
             samples,
             ...withoutUndefined({ rttMs, bytesPerSecond, security: stats?.security, streams: stats?.streams.length }),
-            ...(stats && { carrier: stats.carrier, carrierProblems: stats.carrierProblems }),
+            ...withoutUndefined({ carrier: stats?.carrier, carrierProblems: stats?.carrierProblems }),
           }
         },
       ),

@@ -10,7 +10,6 @@ import {
 } from '@dwcp/interface'
 import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
-import { opaqueParts } from '../wasm/state-parts.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
@@ -19,6 +18,7 @@ import { isDamage, isDiskFull } from './disk-health.js'
 import { DiskSet } from './disk-set.js'
 import { type Profile, requirementsOf } from './durable-settings.js'
 import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload } from './durable-types.js'
+import { exportWithLog } from './export-with-log.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { recover } from './recovery.js'
@@ -216,25 +216,10 @@ export class KeptWorkload implements DurableWorkload {
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
-    const { workload, thread, startIndex } = this.#instance
-    const safeEnd = async (): Promise<string> => {
-      const { records, ...failures } = await thread.call('flush', undefined, { signal: control.signal })
-      // The target continues this log, so the keepers must have all of it.
-      await unlessAborted(control.signal, this.#disks.safe())
-      return JSON.stringify({ ...failures, index: startIndex + records, term: this.#options.epoch })
-    }
-    let end: Promise<string> | undefined
     this.#move = 'copying'
     try {
-      for await (const chunk of workload.export(control)) {
-        if (chunk.kind === 'stopped') {
-          this.#move = 'stopped'
-          // The log is synced while the last round is sent.
-          end = safeEnd()
-          end.catch(() => undefined)
-        }
-        if (chunk.kind === 'final' && end !== undefined)
-          for (const bytes of opaqueParts('log', Buffer.from(await end))) yield { kind: 'opaque', bytes }
+      for await (const chunk of exportWithLog(this.#instance, this.#disks, this.#options.epoch, control)) {
+        if (chunk.kind === 'stopped') this.#move = 'stopped'
         yield chunk
       }
     } finally {

@@ -1,13 +1,13 @@
 import { unlessAborted } from '@dwcp/base'
 import type { NodeId, Principal } from '@dwcp/interface'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
-import type { GroupSettings } from '../group-options.js'
+import type { Introductions } from '../pbft/introductions.js'
 import { historiesApart } from '../pbft/pbft-problem.js'
 import { PbftProtocol } from '../pbft/pbft-protocol.js'
+import { changedMembers } from '../pbft/protocol-choice.js'
 import { groupError } from '../state/group-errors.js'
-import type { Introductions } from './introductions.js'
+import type { GroupSettings } from './group-options.js'
 import type { Epoch } from './open-epoch.js'
-import { changedMembers } from './protocol-choice.js'
 import { sealForPbft } from './protocol-switch.js'
 
 interface Epochs {

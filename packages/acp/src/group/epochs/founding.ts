@@ -1,13 +1,13 @@
 import { messageOf, sleepUntilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
-import { faultsOf, votersOnly } from '../../pbft/configuration.js'
-import type { NextEpoch } from '../../pbft/message.js'
+import { faultsOf, votersOnly } from '../../pbft/data/configuration.js'
+import type { NextEpoch } from '../../pbft/data/message.js'
 import type { Entry } from '../../raft/entry.js'
 import type { EpochEnvironment } from '../epoch-environment.js'
+import type { Card, Introductions } from '../pbft/introductions.js'
+import { checkPbftMembers, configurationOf } from '../pbft/protocol-choice.js'
 import type { Administration, Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
-import type { Card, Introductions } from './introductions.js'
-import { checkPbftMembers, configurationOf } from './protocol-choice.js'
 
 interface FoundingEnvironment extends EpochEnvironment {
   readonly members: readonly NodeId[]

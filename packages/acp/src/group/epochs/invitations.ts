@@ -1,6 +1,6 @@
 import type { NodeId, Principal } from '@dwcp/interface'
-import { faultsOf } from '../../pbft/configuration.js'
-import type { Invitation } from './introductions.js'
+import { faultsOf } from '../../pbft/data/configuration.js'
+import type { Invitation } from '../pbft/introductions.js'
 
 const SENDERS_MAX = 64
 

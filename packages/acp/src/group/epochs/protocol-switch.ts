@@ -1,10 +1,10 @@
 import { sleep } from '@dwcp/base'
 import { type Clock, isDwcpError, type NodeId } from '@dwcp/interface'
-import { quorumOf } from '../../pbft/configuration.js'
+import { quorumOf } from '../../pbft/data/configuration.js'
 import type { EpochDriver } from '../epoch-driver.js'
+import type { Introductions } from '../pbft/introductions.js'
+import { checkPbftMembers, configurationOf } from '../pbft/protocol-choice.js'
 import { groupError } from '../state/group-errors.js'
-import type { Introductions } from './introductions.js'
-import { checkPbftMembers, configurationOf } from './protocol-choice.js'
 
 /** How many timeouts a member waits for a leader that takes the switch up. */
 const LEADER_TIMEOUTS = 10

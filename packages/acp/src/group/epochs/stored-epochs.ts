@@ -1,11 +1,11 @@
 // Finds out which epochs a member continues when it starts.
 import type { RecoveredLog, Wal } from '../../wal/wal.js'
-import type { GroupSettings } from '../group-options.js'
 import type { MemberRecord } from '../pbft/member-record.js'
 import { configurationIn, isPbftLog } from '../pbft/pbft-log.js'
 import { readAsRaft } from '../pbft/read-as-raft.js'
 import { MemberLog, type StoredMember } from '../state/member-log.js'
 import { forceNewCluster } from './first-state.js'
+import type { GroupSettings } from './group-options.js'
 import type { EpochOrigin } from './open-epoch.js'
 
 export interface StoredEpoch extends EpochOrigin {

@@ -1,27 +1,12 @@
 import { ByteWriter } from '@dwcp/base'
-import type { NodeId } from '@dwcp/interface'
-import { keyOf, type PbftConfiguration } from '../../pbft/configuration.js'
-import type { Contradiction } from '../../pbft/message.js'
+import { keyOf, type PbftConfiguration } from '../../pbft/data/configuration.js'
+import type { Contradiction } from '../../pbft/data/message.js'
 import { type EpochName, Signatures } from '../../pbft/signatures.js'
 import { isContradiction } from '../../pbft/verification.js'
 import { readContradiction, readPbftConfiguration, writeContradiction, writePbftConfiguration } from '../../wire/pbft-parts.js'
 import { malformed, wireReader } from '../../wire/wire-reader.js'
+import type { Evidence } from '../group.js'
 import { cryptography } from './cryptography.js'
-
-/** Shows that a member has signed two messages of which an honest one signs only one. */
-export interface Evidence {
-  readonly member: NodeId
-  /** The public key that has signed both, as SPKI in base64. */
-  readonly key: string
-  readonly cluster: string
-  readonly group: string
-  readonly epoch: number
-  readonly kind: 'request' | 'prepare' | 'checkpoint' | 'view-change' | 'new-view'
-  readonly view: number
-  readonly sequence: number
-  /** Both messages and the epoch's keys, in base64. `checkEvidence` needs nothing else. */
-  readonly proof: string
-}
 
 export function proofOf({ cluster, epoch, group }: EpochName, configuration: PbftConfiguration, contradiction: Contradiction): string {
   const to = writePbftConfiguration(new ByteWriter().text16(cluster).text16(group).u32(epoch), configuration)

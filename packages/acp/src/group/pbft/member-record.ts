@@ -3,8 +3,9 @@ import type { MemberKey } from '../../pbft/signatures.js'
 import type { Wal, WalLog } from '../../wal/wal.js'
 import { readList, writeList } from '../../wire/pbft-parts.js'
 import { wireReader } from '../../wire/wire-reader.js'
+import type { Evidence } from '../group.js'
 import { memberKeyOf, newPrivateKey } from './cryptography.js'
-import { checkEvidence, type Evidence } from './evidence.js'
+import { checkEvidence } from './evidence.js'
 
 /** Added to the group's name for the log that keeps this record. Older software ignores a log of that name. */
 const RECORD = '#pbft'

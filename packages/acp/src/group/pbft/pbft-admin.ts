@@ -1,14 +1,14 @@
 import { LinkedAbort } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
-import { faultsOf, keyOf } from '../../pbft/configuration.js'
-import type { NextEpoch } from '../../pbft/message.js'
+import { faultsOf, keyOf } from '../../pbft/data/configuration.js'
+import type { NextEpoch } from '../../pbft/data/message.js'
 import type { Pbft } from '../../pbft/pbft.js'
 import { orderBytes } from '../../pbft/signatures.js'
-import { changedMembers, checkPbftMembers } from '../epochs/protocol-choice.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
 import type { Administration, ProtocolHost } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 import type { PbftEnvironment } from './pbft-environment.js'
+import { changedMembers, checkPbftMembers } from './protocol-choice.js'
 
 const NO_SIGNATURE = new Uint8Array(0)
 /** How many timeouts an order without a signature waits for the same order of other members. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '@dwcp/interface'
 import type { EpochName, Signatures } from '../../pbft/signatures.js'
 import type { EpochEnvironment } from '../epoch-environment.js'
-import type { Introductions } from '../epochs/introductions.js'
+import type { Introductions } from './introductions.js'
 import type { MemberRecord } from './member-record.js'
 import type { PbftLog } from './pbft-log.js'
 

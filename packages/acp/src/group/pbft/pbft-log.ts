@@ -1,6 +1,6 @@
 import { ByteWriter } from '@dwcp/base'
-import type { PbftConfiguration } from '../../pbft/configuration.js'
-import { type Ballot, FIRST_BALLOT, isCovered, type PbftRecord, type PbftWrite } from '../../pbft/stored.js'
+import type { PbftConfiguration } from '../../pbft/data/configuration.js'
+import { type Ballot, FIRST_BALLOT, isCovered, type PbftRecord, type PbftWrite } from '../../pbft/data/stored.js'
 import type { LogSnapshot, RecoveredLog, StoredState, WalLog } from '../../wal/wal.js'
 import { decodePbftRecord, encodePbftRecord, readBallot, writeBallot } from '../../wire/pbft-codec.js'
 import { readPbftConfiguration, writePbftConfiguration } from '../../wire/pbft-parts.js'

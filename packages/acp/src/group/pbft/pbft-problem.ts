@@ -1,4 +1,4 @@
-import { quorumOf } from '../../pbft/configuration.js'
+import { quorumOf } from '../../pbft/data/configuration.js'
 import type { Pbft } from '../../pbft/pbft.js'
 
 /** The members by their first state, if so many differ that no quorum can have the same one. */

@@ -1,5 +1,5 @@
+import { EMPTY_BATCH } from '../../pbft/data/message.js'
 import { Execution } from '../../pbft/execution.js'
-import { EMPTY_BATCH } from '../../pbft/message.js'
 import { type EpochName, Signatures } from '../../pbft/signatures.js'
 import type { Entry } from '../../raft/entry.js'
 import type { RecoveredLog, WalLog } from '../../wal/wal.js'

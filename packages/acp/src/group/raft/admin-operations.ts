@@ -1,5 +1,5 @@
 import type { NodeId } from '@dwcp/interface'
-import { votersOnly } from '../../pbft/configuration.js'
+import { votersOnly } from '../../pbft/data/configuration.js'
 import type { ConfigurationChange } from '../../raft/changes.js'
 import { isJoint, membersOf } from '../../raft/configuration.js'
 import type { Proposed, Raft, Refusal } from '../../raft/raft.js'

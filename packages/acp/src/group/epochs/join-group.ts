@@ -1,12 +1,12 @@
-import { createMemoryWal } from '../wal/memory-wal.js'
-import { Introductions } from './epochs/introductions.js'
-import { type Epoch, EpochOpener } from './epochs/open-epoch.js'
-import { checkPbftMembers } from './epochs/protocol-choice.js'
-import { storedEpochs } from './epochs/stored-epochs.js'
-import { VirtualLog } from './epochs/virtual-log.js'
-import type { Group } from './group.js'
+import { createMemoryWal } from '../../wal/memory-wal.js'
+import type { Group } from '../group.js'
+import { Introductions } from '../pbft/introductions.js'
+import { MemberRecord } from '../pbft/member-record.js'
+import { checkPbftMembers } from '../pbft/protocol-choice.js'
 import { type GroupOptions, type GroupSettings, settingsOf } from './group-options.js'
-import { MemberRecord } from './pbft/member-record.js'
+import { type Epoch, EpochOpener } from './open-epoch.js'
+import { storedEpochs } from './stored-epochs.js'
+import { VirtualLog } from './virtual-log.js'
 
 /** Larger intervals between snapshots are never reached, and do not fit into a message. */
 const SNAPSHOT_ENTRIES_MAX = 2 ** 40

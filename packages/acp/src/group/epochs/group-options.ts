@@ -1,12 +1,11 @@
 import { createHash } from 'node:crypto'
 import { type Clock, type Logger, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
-import type { PbftOptions } from '../pbft/options.js'
-import type { RaftOptions } from '../raft/options.js'
-import type { Wal } from '../wal/wal.js'
-import { operatorKeyOf } from './pbft/cryptography.js'
+import type { RaftOptions } from '../../raft/options.js'
+import type { Wal } from '../../wal/wal.js'
+import { operatorKeyOf } from '../pbft/cryptography.js'
 
 /** Which group to join, and where this member stores its data. */
-export interface GroupOptions extends Partial<RaftOptions>, Partial<Pick<PbftOptions, 'commandsPerSignature'>> {
+export interface GroupOptions extends Partial<RaftOptions> {
   /**
    * The first voters of the group, the same list on each of them. Leave it empty for a member that is added later. The group begins once
    * all of them are up. From then on the group itself keeps its list of members, and another list here has no effect. A member that lost
@@ -23,6 +22,8 @@ export interface GroupOptions extends Partial<RaftOptions>, Partial<Pick<PbftOpt
   readonly protocol?: 'raft' | 'pbft' | 'auto'
   /** The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name. */
   readonly operators?: readonly string[]
+  /** The most commands that a member of a PBFT group signs together. @defaultValue 256 */
+  readonly commandsPerSignature?: number
   readonly transport: MessageTransport
   /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
   readonly storage: Wal | 'memory'

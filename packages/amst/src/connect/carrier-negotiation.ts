@@ -4,11 +4,11 @@ import type { Socket } from 'node:net'
 import { Backoff, ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { Clock, Logger, Principal } from '@dwcp/interface'
 import { type PreparedCarrier, streamSecrets } from '@dwcp/native-rdma/stream'
+import { DIRECT_CARRIERS, type DirectCarrierKind } from '../carriers/carrier.js'
+import { DIRECT, directCarrier } from '../carriers/direct-carrier.js'
 import { amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
 import type { Stream } from '../streams/stream.js'
-import { DIRECT_CARRIERS, type DirectCarrierKind } from './carrier.js'
-import { DIRECT, directCarrier } from './direct-carrier.js'
 
 /** Which carriers may move the objects of a session. */
 export interface CarrierOptions {

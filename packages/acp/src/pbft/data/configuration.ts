@@ -1,17 +1,8 @@
-import { type ConfigurationState, NO_MEMBERS, stateOf } from '../raft/configuration.js'
-import type { MemberId } from '../raft/quorum.js'
+import { type ConfigurationState, NO_MEMBERS, stateOf } from '../../raft/configuration.js'
+import type { PbftConfiguration } from '../../raft/entry.js'
+import type { MemberId } from '../../raft/quorum.js'
 
-/** What all members of one PBFT epoch agree on before it begins. It never changes: other members or keys begin another epoch. */
-export interface PbftConfiguration {
-  /** Sorted by name. */
-  readonly members: readonly MemberId[]
-  /** The public key of each member, in the same order. Like those of operators, it is SPKI in base64. */
-  readonly keys: readonly string[]
-  /** The public keys whose signed orders count. */
-  readonly operators: readonly string[]
-  /** All members take snapshots at the same entries, so that they can confirm each other's. */
-  readonly snapshotEntries: number
-}
+export type { PbftConfiguration }
 
 export const MEMBERS_MIN = 4
 /** The message that begins a view grows with the square of this, and must fit into 1 MiB. */

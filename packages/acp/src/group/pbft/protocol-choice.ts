@@ -1,6 +1,6 @@
 // The rules by which a group may run PBFT.
 import type { NodeId } from '@dwcp/interface'
-import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../../pbft/configuration.js'
+import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../../pbft/data/configuration.js'
 import type { MemberChanges } from '../group.js'
 import { groupError } from '../state/group-errors.js'
 import type { Card } from './introductions.js'

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { openFrameStream, type StreamSecrets } from '@dwcp/native-rdma/stream'
-import { isFar } from '../streams/path-mode.js'
-import type { Carrier } from './carrier.js'
+import type { Carrier } from '../carriers/carrier.js'
+import { isFar } from './path-mode.js'
 
 /** A connection after its handshake. */
 export interface Connection extends Pick<Carrier, 'prove'> {

@@ -1,6 +1,6 @@
 import { ByteWriter, LinkedAbort, Notifier, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
-import type { PbftConfiguration } from '../../pbft/configuration.js'
+import type { PbftConfiguration } from '../../pbft/data/configuration.js'
 import {
   readCount,
   readOneOf,
@@ -11,8 +11,8 @@ import {
   writeTexts,
 } from '../../wire/pbft-parts.js'
 import { wireReader } from '../../wire/wire-reader.js'
-import type { MemberRecord } from '../pbft/member-record.js'
 import { groupError } from '../state/group-errors.js'
+import type { MemberRecord } from './member-record.js'
 
 const KINDS = ['question', 'card', 'invitation', 'switch'] as const
 const PROTOCOLS = ['undecided', 'raft', 'pbft'] as const

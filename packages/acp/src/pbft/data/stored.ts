@@ -1,4 +1,4 @@
-import type { SnapshotMark } from '../raft/entry.js'
+import type { SnapshotMark } from '../../raft/entry.js'
 import type { Batch, Certificate, Contradiction, Digest, NewView, ViewChange } from './message.js'
 
 /** What a member keeps on disk besides its records. Its view change is kept because another one for the same view would be a lie. */

@@ -62,5 +62,5 @@ test.runIf(hasAddon).each([
   if (!op || !member) throw new Error('the cluster lacks a member')
   const a = await nodeOf('op', { tls: op.identity, trust: op.trust })
   await move(a, await nodeOf(name, { tls: member.identity, trust: member.trust }))
-  expect(a.links(name)).toMatchObject([{ carrier, security: 'tls' }])
+  expect(a.links(name)).toMatchObject([{ carrier, security: 'tls1.3' }])
 })

@@ -34,6 +34,22 @@ export class Agreement {
     this.#peers = peers
   }
 
+  /** How many batches wait for their execution. Those behind a gap do not count, or a primary could seem busy at no cost. */
+  get open(): number {
+    const { executed, view } = this.#replica
+    const isProposed = (slot: Slot | undefined): boolean => slot?.decided !== undefined || slot?.accepted?.view === view
+    let last = Math.max(executed, this.#settled)
+    while (last < this.highest && isProposed(this.#slots.find(last + 1))) last += 1
+    return last - executed
+  }
+
+  /** How long ago this member voted for the next batch, if that is still not decided. */
+  get undecidedMs(): number {
+    const { executed, nowMs, view } = this.#replica
+    const slot = this.#slots.find(executed + 1)
+    return slot?.accepted?.view === view && slot.decided === undefined ? nowMs - slot.acceptedMs : 0
+  }
+
   /** Begins a view, or continues in it after a restart. */
   begin(settled: number, plan: ReadonlyMap<number, Digest>): void {
     const voted = this.#slots.behind(0).filter(({ accepted }) => accepted?.view === this.#replica.view)

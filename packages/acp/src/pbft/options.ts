@@ -6,11 +6,19 @@ export interface PbftOptions {
   readonly heartbeatMs: number
   /** The most bytes of requests in one batch. A larger request goes alone. */
   readonly batchBytes: number
+  /** The longest message that the transport carries. A request that would not fit into a proposal is refused. */
+  readonly messageBytes: number
   /** The most commands that a member signs together. */
   readonly commandsPerSignature: number
 }
 
-export const PBFT_DEFAULTS: PbftOptions = { electionTimeoutMs: 1000, heartbeatMs: 100, batchBytes: 262_144, commandsPerSignature: 256 }
+export const PBFT_DEFAULTS: PbftOptions = {
+  electionTimeoutMs: 1000,
+  heartbeatMs: 100,
+  batchBytes: 262_144,
+  messageBytes: 1_048_576,
+  commandsPerSignature: 256,
+}
 
 /** The members sign a checkpoint after so many batches. */
 export const CHECKPOINT_BATCHES = 16

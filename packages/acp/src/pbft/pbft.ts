@@ -90,7 +90,7 @@ export class Pbft {
     this.#storedStable = [replica.stable.sequence]
     replica.store({ starts: replica.ballot.starts + 1 })
     this.#views.resume()
-    this.#execute()
+    if (this.isBegun) this.#execute()
     this.#peers.timeMs = Math.max(timeMs, replica.execution.timeMs)
     if (this.#snapshot && !this.isBegun) this.#checkpoints.sendOrigin(replica.members)
   }
@@ -280,7 +280,7 @@ export class Pbft {
     if (content.kind === 'checkpoint') return this.#checkpoints.wants(content.statement)
     if (content.kind === 'stable') return content.certificate.sequence > this.#replica.stable.sequence
     // Before the epoch has begun here, requests and votes are kept, but this member gives no vote.
-    if (content.kind === 'request') return this.#pool.wants(content.request.statement)
+    if (content.kind === 'request') return this.#pool.wants(content.request)
     if (content.kind === 'prepare') return this.#agreement.wantsPrepare(content.statement)
     if (content.kind === 'commit') return true
     if (!this.isBegun) return false

@@ -80,10 +80,11 @@ export class Peers {
     return peer ? Math.min(Number.MAX_SAFE_INTEGER, Math.round(peer.status.sentMs + this.#replica.nowMs - peer.heardMs)) : 0
   }
 
+  /** The delay of a status is not added. One stalled member and a liar could make it seem long, and so drive all clocks ahead. */
   adjustClock(): void {
     const { faults, nowMs } = this.#replica
     const heard = [...this.#peers].filter(([member, { status }]) => status.isBegun && !this.isSilent(member))
-    const times = [this.timeMs, ...heard.map(([, { heardMs, status }]) => status.timeMs + nowMs - heardMs + this.roundTripMs / 2)]
+    const times = [this.timeMs, ...heard.map(([, { heardMs, status }]) => status.timeMs + nowMs - heardMs)]
     const median = times.length > 2 * faults ? reachedBy(Math.ceil(times.length / 2), times) : undefined
     if (median !== undefined && Math.abs(median - this.timeMs) > CLOCK_SLACK_MS) this.timeMs = median
   }

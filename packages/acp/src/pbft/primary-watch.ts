@@ -6,6 +6,8 @@ import type { RequestPool } from './request-pool.js'
 
 /** What a primary may need for a proposal beyond the network's delay, as a share of the timeout: its disk, and the gathering. */
 const TURNAROUND_RATIO = 0.025
+/** An open batch that takes longer than this share of the timeout counts against the primary, which may have kept it from some members. */
+const AGREEMENT_RATIO = 0.25
 const DOUBLINGS_MAX = 6
 /** The timeout halves again after so many of them without a view change. */
 const CALM_TIMEOUTS = 5
@@ -24,7 +26,7 @@ export class PrimaryWatch {
   /** When a batch was last executed, or nothing waited for that. During a view change, when a quorum was last missing. */
   #progressMs = 0
   #executed = 0
-  /** The time for which the primary has kept requests waiting although it had room, less half of the time for which it has not. */
+  /** The time for which the primary has kept requests or batches waiting without need, less half of the time for which it has not. */
   #idleMs = 0
   #repeatedMs = 0
 
@@ -65,7 +67,9 @@ export class PrimaryWatch {
       this.#doublings -= 1
       this.#calmMs = nowMs
     }
-    this.#idleMs = Math.min(2 * this.#timeoutMs, Math.max(0, this.#idleMs + (this.#forwardLate() ? elapsedMs : -elapsedMs / 2)))
+    const openMs = Math.max(nowMs - this.#progressMs, this.#agreement.undecidedMs)
+    const isIdle = this.#forwardLate() || openMs > AGREEMENT_RATIO * this.#timeoutMs + 3 * this.#peers.roundTripMs
+    this.#idleMs = Math.min(2 * this.#timeoutMs, Math.max(0, this.#idleMs + (isIdle ? elapsedMs : -elapsedMs / 2)))
     const isLate = Math.max(this.#idleMs, this.#pool.longestWaitMs, nowMs - this.#progressMs) > this.#timeoutMs
     // A member that lags behind sees everything late.
     return isUnfit || (isLate && this.#peers.honest((status) => status.executed) <= executed + OPEN_BATCHES)
@@ -73,12 +77,12 @@ export class PrimaryWatch {
 
   /** Sends the primary the requests that it should have proposed by now. @returns whether it still keeps one of them waiting. */
   #forwardLate(): boolean {
-    const { executed, id, nowMs, outbox, primary } = this.#replica
+    const { id, nowMs, outbox, primary } = this.#replica
     if (primary === id) return false
     const turnaroundMs = TURNAROUND_RATIO * this.#timeoutMs + 3 * this.#peers.roundTripMs
     const isRepeated = nowMs - this.#repeatedMs > this.#peers.resendMs
     if (isRepeated) this.#repeatedMs = nowMs
-    const open = this.#agreement.highest - executed
+    const { open } = this.#agreement
     let isIdle = false
     for (const { pending, proposedMs } of this.#pool.unproposed()) {
       if (nowMs - pending.arrivedMs < turnaroundMs) continue

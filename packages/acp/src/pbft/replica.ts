@@ -40,7 +40,8 @@ export class Replica {
     this.faults = faultsOf(this.members.length)
     this.quorum = quorumOf(this.members.length)
     this.hasKey = keyOf(this.configuration, id) === key.publicKey
-    this.ballot = ballot
+    // A member whose disk has lost the state must get one before it executes the batches that it still has.
+    this.ballot = snapshot ? ballot : { ...ballot, isBegun: false }
     this.execution = new Execution(signatures, snapshot)
   }
 

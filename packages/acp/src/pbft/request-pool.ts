@@ -17,6 +17,8 @@ interface Queue {
   bytes: number
   /** The last request that a batch of this view has. */
   proposed: Cursor
+  /** The last request that was executed. */
+  executed: Cursor
   /** When `proposed` last moved, and when the next request began to wait for its execution. */
   proposedMs: number
   waitingMs: number
@@ -24,6 +26,9 @@ interface Queue {
 
 /** What an author may have outstanding. Others keep twice as much, because they may lag behind it. */
 export const OUTSTANDING = { requests: 256, bytes: 4_194_304 } as const
+
+/** What a message needs besides its request, with the driver's envelope. */
+const ENVELOPE_BYTES = 2048
 
 /** The signed requests that are not executed yet. */
 export class RequestPool {
@@ -36,7 +41,15 @@ export class RequestPool {
     this.#replica = replica
     for (const member of replica.members) {
       const proposed = replica.execution.cursorOf(member)
-      this.#queues.set(member, { starts: proposed.view, pending: new Map(), bytes: 0, proposed, proposedMs: 0, waitingMs: 0 })
+      this.#queues.set(member, {
+        starts: proposed.view,
+        pending: new Map(),
+        bytes: 0,
+        proposed,
+        executed: proposed,
+        proposedMs: 0,
+        waitingMs: 0,
+      })
     }
   }
 
@@ -45,24 +58,25 @@ export class RequestPool {
     return known?.view === view && known.digest === digest
   }
 
-  /** The next request always has room. Otherwise a liar could fill the primary's queue, and blame it for what it cannot take. */
-  wants(statement: Statement): boolean {
+  /** The next request to propose or execute always has room. Otherwise a liar could fill the primary's queue, and have it blamed. */
+  wants({ body, statement }: Request): boolean {
+    if (body.length + ENVELOPE_BYTES > this.#replica.options.messageBytes) return false
     const queue = this.#queues.get(statement.signer)
-    if (queue === undefined || this.has(statement) || isPast(statement, this.#replica.execution.cursorOf(statement.signer))) return false
+    if (queue === undefined || this.has(statement) || isPast(statement, queue.executed)) return false
     if (statement.view !== queue.starts) return statement.view > queue.starts && statement.sequence === 1
     const hasRoom = queue.pending.size < 2 * OUTSTANDING.requests && queue.bytes < 2 * OUTSTANDING.bytes
-    return hasRoom || follows(statement, this.#replica.execution.cursorOf(statement.signer))
+    return hasRoom || follows(statement, queue.proposed) || follows(statement, queue.executed)
   }
 
   add(request: Request): void {
     const { statement } = request
-    const { execution, nowMs } = this.#replica
+    const { nowMs } = this.#replica
     const queue = this.#queues.get(statement.signer)
-    if (queue === undefined || !this.wants(statement)) return
+    if (queue === undefined || !this.wants(request)) return
     if (statement.view > queue.starts) restart(queue, statement.view)
     const known = queue.pending.get(statement.sequence)
     if (known) return this.#replica.compare([known.request.statement, statement])
-    if (follows(statement, execution.cursorOf(statement.signer))) queue.waitingMs = nowMs
+    if (follows(statement, queue.executed)) queue.waitingMs = nowMs
     queue.pending.set(statement.sequence, { request, arrivedMs: nowMs })
     queue.bytes += bytesOfRequest(request)
   }
@@ -100,23 +114,25 @@ export class RequestPool {
     const { execution, nowMs } = this.#replica
     for (const [member, queue] of this.#queues) {
       const cursor = execution.cursorOf(member)
+      if (isPast(cursor, queue.executed)) continue
+      // The next request begins to wait now, also if this member has never had the one before it.
+      queue.executed = cursor
+      queue.waitingMs = nowMs
       if (cursor.view > queue.starts) restart(queue, cursor.view)
       if (isPast(queue.proposed, cursor)) queue.proposed = cursor
       for (const [sequence, { request }] of queue.pending) {
         if (!isPast(request.statement, cursor)) continue
         queue.pending.delete(sequence)
         queue.bytes -= bytesOfRequest(request)
-        queue.waitingMs = nowMs
       }
     }
   }
 
   /** A new primary proposes everything again, and has its full time for that. */
   beginView(): void {
-    const { execution, nowMs } = this.#replica
-    for (const [member, queue] of this.#queues) {
-      queue.proposed = execution.cursorOf(member)
-      queue.waitingMs = nowMs
+    for (const queue of this.#queues.values()) {
+      queue.proposed = queue.executed
+      queue.waitingMs = this.#replica.nowMs
       for (const pending of queue.pending.values()) pending.forwardedMs = undefined
     }
   }
@@ -131,11 +147,10 @@ export class RequestPool {
 
   /** How long the request has waited that could be executed next and has waited longest. */
   get longestWaitMs(): number {
-    const { execution, nowMs } = this.#replica
-    return Math.max(
-      0,
-      ...[...this.#queues].map(([member, queue]) => (after(queue, execution.cursorOf(member)) ? nowMs - queue.waitingMs : 0)),
-    )
+    let longestMs = 0
+    for (const queue of this.#queues.values())
+      if (after(queue, queue.executed)) longestMs = Math.max(longestMs, this.#replica.nowMs - queue.waitingMs)
+    return longestMs
   }
 }
 

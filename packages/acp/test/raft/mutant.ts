@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'tsup'
-import type { simulate } from './simulation.ts'
 
 /** A planted bug. The only occurrence of `text` in `file` is replaced by `by`. */
 export interface Mutation {
@@ -17,17 +16,23 @@ export interface Mutation {
 
 const PACKAGE = resolve(import.meta.dirname, '../..')
 
-/** Builds the simulation with a planted bug. @throws if the file does not have the text exactly once. */
-export async function simulateWith({ by, file, text }: Mutation): Promise<typeof simulate> {
-  const source = await readFile(join(PACKAGE, file), 'utf8')
-  if (source.split(text).length !== 2) throw new Error(`${file} does not have this once, the mutation must follow it:\n${text}`)
-  const mutated = source.replace(text, () => by)
+/**
+ * Builds a simulation, with a planted bug or without, and returns its function `simulate`. It runs faster than the modules of a test.
+ *
+ * @param entry - The simulation's path in the package.
+ * @throws if the file does not have the text exactly once.
+ */
+export async function simulateWith<Simulate = (seed: number) => unknown>(
+  mutation: Mutation | undefined,
+  entry = 'test/raft/simulation.ts',
+): Promise<Simulate> {
+  const mutated = mutation && { contents: await mutate(mutation), loader: 'ts' as const }
   const outDir = await mkdtemp(join(tmpdir(), 'dwcp-mutant-'))
   try {
     await build({
       config: false,
       silent: true,
-      entry: { simulation: join(PACKAGE, 'test/raft/simulation.ts') },
+      entry: { simulation: join(PACKAGE, entry) },
       outDir,
       format: 'esm',
       outExtension: () => ({ js: '.mjs' }),
@@ -42,13 +47,19 @@ export async function simulateWith({ by, file, text }: Mutation): Promise<typeof
         {
           name: 'mutation',
           setup: ({ onLoad }) =>
-            onLoad({ filter: /\.ts$/ }, ({ path }) => (relative(PACKAGE, path) === file ? { contents: mutated, loader: 'ts' } : undefined)),
+            onLoad({ filter: /\.ts$/ }, ({ path }) => (relative(PACKAGE, path) === mutation?.file ? mutated : undefined)),
         },
       ],
     })
-    const module: { readonly simulate: typeof simulate } = await import(pathToFileURL(join(outDir, 'simulation.mjs')).href)
+    const module: { readonly simulate: Simulate } = await import(pathToFileURL(join(outDir, 'simulation.mjs')).href)
     return module.simulate
   } finally {
     await rm(outDir, { recursive: true })
   }
+}
+
+async function mutate({ by, file, text }: Mutation): Promise<string> {
+  const source = await readFile(join(PACKAGE, file), 'utf8')
+  if (source.split(text).length !== 2) throw new Error(`${file} does not have this once, the mutation must follow it:\n${text}`)
+  return source.replace(text, () => by)
 }

@@ -152,7 +152,11 @@ export class EpochOpener {
     const signatures = new Signatures(epochName, configuration, cryptography)
     const identity = { id: transport.self, signatures, key: await this.#record.key() }
     const batchBytes = Math.min(settings.appendBytes ?? Number.POSITIVE_INFINITY, transport.maxMessageBytes / 4)
-    const core = new Pbft(identity, { ...records.read(found), snapshot }, head?.timeMs ?? 0, { ...settings, batchBytes })
+    const core = new Pbft(identity, { ...records.read(found), snapshot }, head?.timeMs ?? 0, {
+      ...settings,
+      batchBytes,
+      messageBytes: transport.maxMessageBytes,
+    })
     const common = this.#environment(number, log)
     const environment = {
       ...common,

@@ -52,7 +52,7 @@ std::future<int> Start(Endpoint& endpoint, const std::shared_ptr<Link>& link, Jo
 }
 
 Job Transfer(std::shared_ptr<Region> region, Remote remote, std::vector<Piece> pieces, bool reads = false) {
-  return {std::move(region), remote, std::move(pieces), reads, {}, nullptr};
+  return {std::move(region), remote, std::move(pieces), reads, false, {}, nullptr};
 }
 
 // Checks its region at the notification, and then ends the region while the other process writes.
@@ -93,7 +93,7 @@ void BeSource(const std::string& provider, int socket) {
   for (uint64_t at = 0; at < 300'000; at += 1000) pieces.push_back({at, at, 1000});
   pieces.push_back({300'000, 300'000, kBytes - 300'000});
   auto written = Start(*endpoint, link, Transfer(std::move(source), remote, pieces));
-  CHECK(Start(*endpoint, link, {nullptr, {}, {}, false, {kToken, 0, 5}, nullptr}).get() == 0 && written.get() == 0);
+  CHECK(Start(*endpoint, link, {nullptr, {}, {}, false, false, {kToken, 0, 5}, nullptr}).get() == 0 && written.get() == 0);
   CHECK(Start(*endpoint, link, Transfer(copy, remote, pieces, true)).get() == 0);
   for (size_t at = 0; at < kBytes; ++at) CHECK(copy->memory->bytes[at] == ByteAt(at));
 

@@ -20,16 +20,16 @@ import { tickBy } from './ticks.js'
 export class EpochDriver {
   readonly id: NodeId
   readonly protocol: Protocol
-  /** Resolves once the state machines have applied all entries of this epoch. */
-  readonly ended: Promise<EpochEnd>
-  #resolveEnded: (end: EpochEnd) => void = () => undefined
+  /** Resolves once the state machines have applied all entries of this epoch, or with undefined if they leave it before that. */
+  readonly ended: Promise<EpochEnd | undefined>
+  #resolveEnded: (end: EpochEnd | undefined) => void = () => undefined
   /** Resolves with the reason once this member has stopped. After `ERR_ACP_SEALED` it must join this epoch again, with empty storage. */
   readonly left: Promise<Error>
   #resolveLeft: (reason: Error) => void = () => undefined
   readonly #environment: EpochEnvironment
   readonly #wasSealed: boolean
   readonly #machines = new StateMachines()
-  readonly #requests = new Requests()
+  readonly #requests = new Requests(() => this.protocol.status().problem)
   readonly #host: ProtocolHost
   readonly #snapshots: Snapshots
   /** Snapshots that arrived, until the core says in this turn whether to store them. */
@@ -109,6 +109,7 @@ export class EpochDriver {
   async retire(): Promise<void> {
     this.#applier.end()
     this.#isRetired = true
+    this.#resolveEnded(undefined)
     this.#requests.fail(this.#refused)
     this.#changed.notify()
     await this.#applier.tasksEnded()
@@ -159,7 +160,8 @@ export class EpochDriver {
     const { appliedIndex } = this.#applier
     const status = this.protocol.status()
     const problem = (this.#failure ?? this.#halted ?? this.#snapshots.problem)?.message ?? status.problem
-    return { ...status, epoch, appliedIndex, lagEntries: status.commitIndex - appliedIndex, evidence: evidence(), ignoredMembers, problem }
+    const lagEntries = status.commitIndex - appliedIndex
+    return Object.assign(status, { epoch, appliedIndex, lagEntries, evidence: evidence(), ignoredMembers, problem })
   }
 
   async *changes(): AsyncGenerator<GroupStatus, void, undefined> {
@@ -181,7 +183,9 @@ export class EpochDriver {
   }
 
   get #refused(): Error | undefined {
-    return this.#failure ?? (this.isEnded ? groupError('ERR_ACP_SEALED', 'the epoch has ended') : this.#halted)
+    // A retired epoch may be closed while its member goes on.
+    if (this.#failure && !this.#isRetired) return this.#failure
+    return this.isEnded ? groupError('ERR_ACP_SEALED', 'the epoch has ended') : this.#halted
   }
 
   #step(input: () => void): void {
@@ -286,6 +290,7 @@ export class EpochDriver {
   async #waitUntil(condition: () => boolean, signal?: AbortSignal): Promise<void> {
     scheduleTurn(this.#turn)
     while (!condition()) {
+      if (this.#isRetired) throw groupError('ERR_ACP_SEALED', 'the epoch has ended: try again in the next one')
       if (this.#failure) throw this.#failure
       if (this.#halted) throw groupError('ERR_ACP_NOT_LEADER', this.#halted.message, { cause: this.#halted })
       await unlessAborted(signal, this.#changed.wait())

@@ -45,6 +45,10 @@ export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown
   /** Whether this member has lost stored data in this epoch, and whether its log has the entry that ends the epoch. */
   readonly isNewcomer: boolean
   readonly isSealed: boolean
+  /** Whether a quorum is known to have the state with which this epoch begins. */
+  readonly isBegun: boolean
+  /** Whether the epoch goes on without the one before, whoever lags behind or lies. */
+  readonly isEstablished: boolean
   /** The members that may not know of this epoch. */
   readonly unheard: readonly NodeId[]
   send(message: Message): void

@@ -10,6 +10,9 @@ export interface Applied {
   readonly result: Uint8Array
 }
 
+/** Says why requests cannot be answered now, if that is known. */
+type Problem = () => string | undefined
+
 /** A request that waits until it is answered or its signal aborts. */
 class Waiting<Key, Result> {
   readonly answer: Promise<Result>
@@ -20,10 +23,11 @@ class Waiting<Key, Result> {
   readonly #others: Map<Key, unknown>
   readonly #key: Key
   readonly #signal: AbortSignal | undefined
+  readonly #problem: Problem
   #resolve: (result: Result) => void = () => undefined
   #reject: (reason: unknown) => void = () => undefined
 
-  constructor(others: Map<Key, unknown>, key: Key, signal: AbortSignal | undefined) {
+  constructor(others: Map<Key, unknown>, key: Key, signal: AbortSignal | undefined, problem: Problem) {
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -31,6 +35,7 @@ class Waiting<Key, Result> {
     this.#others = others
     this.#key = key
     this.#signal = signal
+    this.#problem = problem
     if (signal) listenForAbort(signal, this)
   }
 
@@ -45,8 +50,10 @@ class Waiting<Key, Result> {
   }
 
   cancel(reason: unknown): void {
-    const text = 'the command was cancelled before its outcome was known; it may still be applied'
-    this.reject(this.wasSent ? groupError('ERR_LOG_OUTCOME_UNKNOWN', text, { cause: reason }) : cancelledBy(reason))
+    const problem = this.#problem()
+    const why = problem === undefined ? '' : `. It waited because ${problem}`
+    const text = `the command was cancelled before its outcome was known; it may still be applied${why}`
+    this.reject(this.wasSent ? groupError('ERR_LOG_OUTCOME_UNKNOWN', text, { cause: reason }) : cancelledBy(reason, why))
   }
 
   #leave(): void {
@@ -72,12 +79,17 @@ export class Requests {
   readonly #reads = new Map<number, WaitingRead>()
   /** Begins at a random number, because answers to reads of an earlier run may still arrive, and are outdated. */
   #nextRead: number = randomInt(2 ** 47)
+  readonly #problem: Problem
+
+  constructor(problem: Problem = () => undefined) {
+    this.#problem = problem
+  }
 
   /** Sends a proposal with `send`, which returns whether it may be in a log now. Resolves once the command is applied here. */
   propose(id: CommandId, proposal: Uint8Array, send: (proposal: Uint8Array) => boolean, signal?: AbortSignal): Promise<Applied> {
     if (this.#proposals.has(id)) return Promise.reject(new RangeError(`command "${id}" is already in progress`))
     if (signal?.aborted) return Promise.reject(cancelledBy(signal.reason))
-    const waiting = new WaitingProposal(this.#proposals, id, signal)
+    const waiting = new WaitingProposal(this.#proposals, id, signal, this.#problem)
     waiting.proposal = proposal
     this.#proposals.set(id, waiting)
     try {
@@ -93,7 +105,7 @@ export class Requests {
     if (signal?.aborted) return Promise.reject(cancelledBy(signal.reason))
     const id = this.#nextRead
     this.#nextRead += 1
-    const waiting = new WaitingRead(this.#reads, id, signal)
+    const waiting = new WaitingRead(this.#reads, id, signal, this.#problem)
     this.#reads.set(id, waiting)
     try {
       requestIndex(id)
@@ -190,5 +202,5 @@ function listen(signal: AbortSignal): SharedAbortListener {
   return all
 }
 
-const cancelledBy = (reason: unknown): Error =>
-  groupError('ERR_LOG_REFUSED', 'the request was cancelled; it had no effect', { cause: reason })
+const cancelledBy = (reason: unknown, why = ''): Error =>
+  groupError('ERR_LOG_REFUSED', `the request was cancelled; it had no effect${why}`, { cause: reason })

@@ -5,12 +5,14 @@ import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
 import { readPbftConfiguration, writePbftConfiguration } from './pbft-parts.js'
 import { malformed } from './wire-reader.js'
 
-const KINDS = ['command', 'configuration', 'empty', 'admission', 'seal', 'seal for pbft'] as const
+const KINDS = ['command', 'configuration', 'empty', 'admission', 'seal', 'seal for pbft', 'untrusted command'] as const
 
 /** Writes an entry without its index, which follows from its position. */
 export function writeEntry(to: ByteWriter, { payload, term }: Entry): void {
   if (payload.kind === 'seal' && payload.pbft)
     return void writePbftConfiguration(to.u64(term).u8(KINDS.indexOf('seal for pbft')), payload.pbft).text16(payload.reason)
+  if (payload.kind === 'command' && payload.author !== undefined)
+    return void to.u64(term).u8(KINDS.indexOf('untrusted command')).text16(payload.author).u32(payload.command.length).raw(payload.command)
   to.u64(term).u8(KINDS.indexOf(payload.kind))
   if (payload.kind === 'command') to.u32(payload.command.length).raw(payload.command)
   else if (payload.kind === 'configuration') writeConfiguration(to, payload.configuration)
@@ -36,6 +38,7 @@ export function readMark(from: ByteReader): SnapshotMark {
 function readPayload(from: ByteReader): Payload {
   const kind = KINDS[from.u8()]
   if (kind === 'command') return { kind, command: from.take(from.u32()) }
+  if (kind === 'untrusted command') return { kind: 'command', author: from.text16(), command: from.take(from.u32()) }
   if (kind === 'configuration') return { kind, configuration: readConfiguration(from) }
   if (kind === 'empty') return { kind }
   if (kind === 'admission') return { kind, admissionNumber: from.u64() }

@@ -1,34 +1,8 @@
-import { generateKeyPairSync } from 'node:crypto'
-import { createMemoryNetwork } from '@dwcp/compliance'
 import { describe, expect, test } from 'vitest'
 import { operatorSigner } from '../../src/index.ts'
-import { read, text } from './journal.ts'
-import { TestGroup, type TestMember } from './test-group.ts'
-
-const FOUR = ['a', 'b', 'c', 'd']
-const newKeys = () =>
-  generateKeyPairSync('ed25519', {
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  })
-const operator = newKeys()
-const sign = operatorSigner(operator.privateKey)
-const OPTIONS = { electionTimeoutMs: 300, operators: [operator.publicKey] }
-
-const eventually = <T>(look: () => T) => expect.poll(look, { timeout: 15_000, interval: 5 })
-const put = ({ log }: TestMember, line: string) => log.propose(text(line), { id: line, version: 1 })
-const linesOf = async ({ log }: TestMember): Promise<string> => read((await log.read(text(''))).result)
-
-async function groupOf(
-  names = FOUR,
-  options: ConstructorParameters<typeof TestGroup>[1] = {},
-  untrusted: readonly string[] = [],
-): Promise<TestGroup> {
-  const network = createMemoryNetwork({ domainOf: (node) => (untrusted.includes(node) ? 'untrusted' : 'trusted') })
-  const group = new TestGroup(names, { ...OPTIONS, protocol: 'pbft', ...options }, network)
-  for (const name of names) await group.join(name)
-  return group
-}
+import { read } from './journal.ts'
+import { eventually, FOUR, groupOf, linesOf, newKeys, OPTIONS, put, sign } from './pbft-group.ts'
+import { TestGroup } from './test-group.ts'
 
 /** Lets each member propose one line after the other. The result stops them, and checks that every member has each line once, in order. */
 function underLoad(group: TestGroup, names = FOUR): () => Promise<void> {

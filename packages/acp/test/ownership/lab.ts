@@ -13,22 +13,28 @@ interface Place {
 
 export const MEMBERS: readonly NodeId[] = ['a', 'b', 'c']
 
-/** A group of three members over a network in memory, each with its own disk. */
+/** A group of three members, or of four with PBFT, over a network in memory, each with its own disk. */
 export class GroupLab {
   readonly network: MemoryNetwork
   readonly #options: GroupOwnershipOptions
   readonly #disks = new Map<NodeId, MemoryWalDisk>()
   readonly #places = new Map<NodeId, Place>()
+  readonly #protocol: 'raft' | 'pbft'
 
-  private constructor(options: GroupOwnershipOptions) {
+  private constructor(options: GroupOwnershipOptions, protocol: 'raft' | 'pbft') {
+    this.#protocol = protocol
     this.#options = options
     this.network = createMemoryNetwork(this.#clock)
   }
 
-  static async open(options: GroupOwnershipOptions = {}): Promise<GroupLab> {
-    const lab = new GroupLab(options)
-    for (const id of MEMBERS) await lab.start(id)
+  static async open(options: GroupOwnershipOptions = {}, protocol: 'raft' | 'pbft' = 'raft'): Promise<GroupLab> {
+    const lab = new GroupLab(options, protocol)
+    for (const id of lab.#members) await lab.start(id)
     return lab
+  }
+
+  get #members(): readonly NodeId[] {
+    return this.#protocol === 'pbft' ? [...MEMBERS, 'd'] : MEMBERS
   }
 
   get #clock(): { readonly clock?: Clock } {
@@ -50,7 +56,8 @@ export class GroupLab {
     const disk = this.#disks.get(id) ?? new Map()
     this.#disks.set(id, disk)
     const group = await joinGroup({
-      members: MEMBERS,
+      members: this.#members,
+      protocol: this.#protocol,
       transport,
       storage: createMemoryWal(disk),
       electionTimeoutMs: 100,
@@ -68,6 +75,6 @@ export class GroupLab {
   }
 
   async close(): Promise<void> {
-    for (const id of MEMBERS) await this.stop(id)
+    for (const id of this.#members) await this.stop(id)
   }
 }

@@ -10,6 +10,9 @@ import type { GroupSettings } from './group-options.js'
 import type { Epoch } from './open-epoch.js'
 import { sealForPbft } from './protocol-switch.js'
 
+/** After a refusal, `auto` waits so many timeouts before it asks all members again. */
+const PAUSE_TIMEOUTS = 10
+
 interface Epochs {
   current(): Epoch
   waitForEpochAfter(epoch: Epoch, signal: AbortSignal | undefined): Promise<void>
@@ -21,6 +24,7 @@ export class EpochChanges {
   readonly #epochs: Epochs
   #isSwitching = false
   #lastRefusal = ''
+  #followMs = 0
 
   constructor(environment: GroupSettings & { readonly introductions: Introductions }, epochs: Epochs) {
     this.#environment = environment
@@ -38,12 +42,12 @@ export class EpochChanges {
     if (isOnRaft && protocol === 'raft' && add.length + addLearners.length + remove.length === 0) return
     if (isOnRaft && protocol === 'pbft') await sealForPbft(group, this.#membersAfter(changes), this.#environment, options.signal)
     else if (!(await group.protocol.admin.reconfigure(changes, options))) return
-    const { next, pbft } = await unlessAborted(
-      options.signal,
-      Promise.race([group.ended, group.left.then((reason) => Promise.reject(reason))]),
-    )
-    if (isOnRaft && !pbft) throw groupError('ERR_ACP_SEALED', 'another change has ended the epoch first: try again in the next one')
-    if (next.incoming.includes(group.id)) await this.#waitUntilBegun(before, options.signal)
+    const end = await unlessAborted(options.signal, Promise.race([group.ended, group.left.then((reason) => Promise.reject(reason))]))
+    // An invitation may take this member to the next epoch before it has seen the end of this one.
+    if (!end) await this.#epochs.waitForEpochAfter(before, options.signal)
+    if (isOnRaft && !(end ?? this.#epochs.current()).pbft)
+      throw groupError('ERR_ACP_SEALED', 'another change has ended the epoch first: try again in the next one')
+    if (!end || end.next.incoming.includes(group.id)) await this.#waitUntilBegun(before, options.signal)
   }
 
   /** Switches for a member that does not lead. */
@@ -56,10 +60,10 @@ export class EpochChanges {
 
   /** Under `auto`, switches when a member is no longer of the trusted domain. */
   followTrust(): void {
-    const { introductions, protocol } = this.#environment
+    const { clock, introductions, protocol } = this.#environment
+    if (protocol !== 'auto' || clock.monotonicMs() < this.#followMs) return
     const { incoming } = this.#epochs.current().group.status().members
-    if (protocol === 'auto' && incoming.some((member) => introductions.domainOf(member) === 'untrusted'))
-      this.#switchAsLeader(() => this.#membersAfter({}))
+    if (incoming.some((member) => introductions.domainOf(member) === 'untrusted')) this.#switchAsLeader(() => this.#membersAfter({}))
   }
 
   /** Under `auto`, a new member that is not trusted brings PBFT with it. */
@@ -86,7 +90,9 @@ export class EpochChanges {
     const seal = async (): Promise<void> => sealForPbft(group, members(), this.#environment, undefined)
     void seal()
       .catch((error: unknown) => {
-        if (String(error) !== this.#lastRefusal) this.#environment.logger.warn({ error: String(error) }, 'the group cannot switch to PBFT')
+        const { clock, logger, retryMs } = this.#environment
+        this.#followMs = clock.monotonicMs() + PAUSE_TIMEOUTS * retryMs
+        if (String(error) !== this.#lastRefusal) logger.warn({ error: String(error) }, 'the group cannot switch to PBFT')
         this.#lastRefusal = String(error)
       })
       .finally(() => (this.#isSwitching = false))

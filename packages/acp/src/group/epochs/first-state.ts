@@ -98,7 +98,12 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
  *
  * @returns the new content of `log`. Undefined if `former` is empty.
  */
-export async function forceNewCluster(former: StoredMember, log: MemberLog, self: NodeId): Promise<StoredMember | undefined> {
+export async function forceNewCluster(
+  former: StoredMember,
+  log: MemberLog,
+  self: NodeId,
+  wasPbft = false,
+): Promise<StoredMember | undefined> {
   const { hardState, entries: all, storedSnapshot } = former
   // An entry that ended the old group's epoch is dropped, because no next epoch follows. Entries behind it never had an effect.
   const sealAt = all.findIndex(({ payload }) => payload.kind === 'seal')
@@ -110,9 +115,12 @@ export async function forceNewCluster(former: StoredMember, log: MemberLog, self
   const configuration = { ...stateOf(NO_MEMBERS), incoming: [self] }
   const alone: Entry = { index: last.index + 1, term, payload: { kind: 'configuration', configuration } }
   const told: Entry = { index: last.index + 2, term, payload: { kind: 'command', command: withTimestamp(0, encodeTakeOver()) } }
+  // What is left of PBFT in the entries and the snapshot must not reach other members. They get the first state of the next epoch.
+  const seal: Entry = { index: last.index + 3, term, payload: { kind: 'seal', next: configuration, reason: 'the cluster was recovered' } }
+  const added = wasPbft ? [alone, told, seal] : [alone, told]
   // The snapshot is copied, because each log owns its files.
   const copied = storedSnapshot && { mark: storedSnapshot.mark, state: await log.store(storedSnapshot.state.read()) }
-  const member = { hardState: { term, vote: undefined }, isDamaged: false, storedSnapshot: copied, entries: [...entries, alone, told] }
+  const member = { hardState: { term, vote: undefined }, isDamaged: false, storedSnapshot: copied, entries: [...entries, ...added] }
   await log.write(member.hardState, member.entries, copied)
   return member
 }

@@ -22,6 +22,8 @@ interface FoundingEnvironment extends EpochEnvironment {
 export class Founding implements Protocol {
   readonly isNewcomer = false
   readonly isSealed = false
+  readonly isBegun = false
+  readonly isEstablished = false
   readonly unheard: readonly NodeId[] = []
   readonly #environment: FoundingEnvironment
   readonly #leaving = new AbortController()

@@ -13,6 +13,7 @@ import { isFull } from '../ordered-writes.js'
 import { cryptography } from '../pbft/cryptography.js'
 import type { Introductions } from '../pbft/introductions.js'
 import type { MemberRecord } from '../pbft/member-record.js'
+import type { PbftEnvironment } from '../pbft/pbft-environment.js'
 import { configurationIn, PbftLog } from '../pbft/pbft-log.js'
 import { PbftProtocol } from '../pbft/pbft-protocol.js'
 import { manifestOf } from '../pbft/state-transfer.js'
@@ -55,7 +56,7 @@ export class EpochOpener {
   readonly #record: MemberRecord
   readonly #introductions: Introductions
   readonly #unknownOutcomes = new Map<CommandId, number>()
-  readonly #admittedMs = new Map<NodeId, number>()
+  readonly #admissions: PbftEnvironment['admissions'] = new Map()
 
   constructor(settings: GroupSettings, storage: Wal, record: MemberRecord, introductions: Introductions) {
     this.#settings = settings
@@ -168,7 +169,7 @@ export class EpochOpener {
       records,
       record: this.#record,
       introductions: this.#introductions,
-      admittedMs: this.#admittedMs,
+      admissions: this.#admissions,
     }
     return start(environment, (host) => new PbftProtocol(core, host, environment))
   }

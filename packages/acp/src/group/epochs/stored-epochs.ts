@@ -76,7 +76,7 @@ export async function recoverRaft(
     const former = isPbftLog(found)
       ? await readAsRaft(wal, found, { cluster: recoverFromCluster, group: name, epoch })
       : await new MemberLog(wal).recover(found)
-    const taken = former && (await forceNewCluster(former, log, transport.self))
+    const taken = former && (await forceNewCluster(former, log, transport.self, isPbftLog(found)))
     if (taken) return taken
   }
   throw new RangeError(`"${transport.self}" has no stored data of a group "${name}" in the cluster "${recoverFromCluster}"`)

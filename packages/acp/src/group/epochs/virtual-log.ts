@@ -6,6 +6,7 @@ import type { Group, GroupStatus, MemberChanges, ReconfigureOptions } from '../g
 import { isFull } from '../ordered-writes.js'
 import type { Introductions, Invitation } from '../pbft/introductions.js'
 import type { MemberRecord } from '../pbft/member-record.js'
+import { withOwnOperators } from '../pbft/protocol-choice.js'
 import { groupError } from '../state/group-errors.js'
 import { EpochChanges } from './epoch-changes.js'
 import type { GroupSettings } from './group-options.js'
@@ -22,8 +23,8 @@ export interface VirtualLogEnvironment extends GroupSettings {
 
 /**
  * The epochs of a group as one log (Delos, OSDI 2020, calls this a virtual log). Commands from an epoch that has ended are proposed again
- * in the next one, which applies no id twice. Each epoch is kept until the next one has a leader, for members that have not seen its end.
- * Members that come later are invited by that leader.
+ * in the next one, which applies no id twice. Each epoch is kept until the next one is established, for members that have not seen its
+ * end. Members that come later are invited.
  */
 export class VirtualLog implements Group {
   readonly id: NodeId
@@ -64,14 +65,17 @@ export class VirtualLog implements Group {
     const { clusterBytes: cluster, introductions, transport } = this.#environment
     this.#receiving = transport.receive(this.#channel, ({ domain }, bytes) => {
       const isMeant = bytes.byteLength === cluster.length + 4 && cluster.every((byte, at) => byte === bytes[at])
-      // A member that may need PBFT does not go to Raft on the word of one other.
-      const isOnRaft = this.#current.number > 0 && !this.#current.pbft
-      if (domain === 'trusted' && isMeant && isOnRaft) this.#startEpoch(wireReader(bytes.subarray(cluster.length)).u32())
+      // A member that may need PBFT does not go to Raft on the word of one other. It may get to PBFT while this call waits for its turn.
+      const isOnRaft = (): boolean => this.#current.number > 0 && !this.#current.pbft
+      if (domain === 'trusted' && isMeant && isOnRaft()) this.#startEpoch(wireReader(bytes.subarray(cluster.length)).u32(), {}, isOnRaft)
     })
     introductions.listen({
       position: () => {
-        const { epoch, leader, protocol } = this.status()
-        return { protocol: protocol === 'raft' || protocol === 'pbft' ? protocol : 'undecided', isBegun: epoch > 1 || leader !== undefined }
+        const { epoch, protocol } = this.status()
+        return {
+          protocol: protocol === 'raft' || protocol === 'pbft' ? protocol : 'undecided',
+          isBegun: epoch > 1 || this.#current.group.protocol.isBegun,
+        }
       },
       invited: (from, invitation) => this.#takeInvitation(from, invitation),
       askedToSwitch: (from, epoch, members) => this.#changes.switchFor(from, epoch, members),
@@ -82,21 +86,22 @@ export class VirtualLog implements Group {
   #takeInvitation(from: Principal, invitation: Invitation): void {
     const { epoch, pbft } = invitation
     const current = this.#current
-    const { commitIndex, leader, members, term } = current.group.status()
+    const { members } = current.group.status()
     const known = members.incoming.length > 0 ? members.incoming : this.#environment.members
     if (epoch < current.number || pbft?.members.includes(this.id) === false || !this.#invitations.isConfirmed(from, invitation, known))
       return
     if (epoch > current.number) return this.#startEpoch(epoch, { pbft })
     // This member has lost its disk, or has got another seal than the others from a leader that lied.
-    const hasTakenPart = leader !== undefined || (current.pbft ? term > 0 : commitIndex > 0)
-    if (pbft && !hasTakenPart && JSON.stringify(pbft) !== JSON.stringify(current.pbft))
-      this.#rejoinEpoch(current, new Error('the others have begun it with another configuration'), { pbft })
+    const isUnused = (): boolean =>
+      !current.group.protocol.isBegun && (current.pbft !== undefined || current.group.status().commitIndex === 0)
+    if (pbft && JSON.stringify(pbft) !== JSON.stringify(current.pbft))
+      this.#rejoinEpoch(current, new Error('the others have begun it with another configuration'), { pbft }, isUnused)
   }
 
-  /** Moves to the given epoch, unless this member is there already. */
-  #startEpoch(number: number, origin: EpochOrigin = {}): void {
+  /** Moves to the given epoch, unless this member is there already. @param isDue - Asked when the earlier transitions are done. */
+  #startEpoch(number: number, origin: EpochOrigin, isDue = (): boolean => true): void {
     this.#enqueueTransition(async () => {
-      if (this.#closing || number <= this.#current.number) return
+      if (this.#closing || number <= this.#current.number || !isDue()) return
       const begun = await this.#environment.opener.open(number, origin)
       const hasNothing = !origin.end && !origin.pbft && begun.group.status().appliedIndex === 0
       if (hasNothing && !(await this.#waitForLeader(begun.group))) return begun.end()
@@ -110,15 +115,15 @@ export class VirtualLog implements Group {
   }
 
   /** Joins the current epoch again, as a member that has lost its data of it. */
-  #rejoinEpoch(epoch: Epoch, { message }: Error, origin: EpochOrigin = {}): void {
+  #rejoinEpoch(epoch: Epoch, { message }: Error, origin: EpochOrigin = {}, isDue = (): boolean => true): void {
     this.#enqueueTransition(async () => {
-      if (this.#closing || epoch !== this.#current) return
+      if (this.#closing || epoch !== this.#current || (epoch !== this.#replaced && !isDue())) return
       const { logger, opener } = this.#environment
       logger.warn({ epoch: epoch.number, reason: message }, 'this member of a group joins the epoch again, with the state of the others')
-      await epoch.group.retire()
+      this.#replaced = epoch
+      await Promise.all([epoch.group.retire(), epoch.group.close()])
       // The previous epoch must go first. From its end this member would begin with a vote again, and it may have voted already.
       await this.#endPrevious(this.#previous)
-      this.#replaced = epoch
       await epoch.end()
       const begun = await opener.open(epoch.number, origin)
       if (this.#closing) return begun.group.close()
@@ -126,7 +131,7 @@ export class VirtualLog implements Group {
     })
   }
 
-  /** Removes the previous epoch, once the current one has a leader. */
+  /** Removes the previous epoch, once the current one goes on without it. */
   async #endPrevious(former: Epoch | undefined): Promise<void> {
     if (former !== this.#previous) return
     this.#previous = undefined
@@ -138,11 +143,23 @@ export class VirtualLog implements Group {
     this.#current = epoch
     this.#watchEpoch(epoch)
     this.#changed.notify()
-    if (epoch.pbft && this.#previous?.pbft)
-      this.#environment.introductions.invite(
-        epoch.pbft.members.filter((member) => !this.#previous?.pbft?.members.includes(member)),
-        { epoch: epoch.number, pbft: epoch.pbft },
-      )
+    this.#inviteNewMembers()
+  }
+
+  /**
+   * An invited member brings no state of its own. So before a quorum has the state, only new members are invited: the others get to the
+   * seal in the previous epoch. After Raft nobody is, since a state counts only if a quorum has it by its own history.
+   */
+  #inviteNewMembers(): void {
+    const [{ group, number, pbft }, before] = [this.#current, this.#previous?.pbft]
+    if (!pbft || !before) return
+    const added = group.protocol.unheard.filter((member) => !before.members.includes(member))
+    this.#environment.introductions.invite(added, { epoch: number, pbft })
+  }
+
+  #invite({ group: { protocol }, number, pbft }: Epoch): void {
+    const { introductions, record } = this.#environment
+    if (protocol.isBegun && (pbft || (number > 1 && record.hasKey))) introductions.invite(protocol.unheard, { epoch: number, pbft })
   }
 
   /** An invitation may be wrong. This member leaves its epoch only for one that has a leader. A real leader invites again. */
@@ -189,7 +206,9 @@ export class VirtualLog implements Group {
     const { group, number } = epoch
     void group.ended.then((end) => {
       // Under PBFT a member that has lost votes has lost its key too.
-      if ((end.pbft ?? !end.isNewcomer) && end.next.incoming.includes(this.id)) this.#startEpoch(number + 1, { end })
+      if (!end || !(end.pbft ?? !end.isNewcomer) || !end.next.incoming.includes(this.id)) return
+      // The state machines no longer have the state of the end if this member has joined the epoch again meanwhile.
+      this.#startEpoch(number + 1, { end: epoch.pbft ? end : withOwnOperators(end, this.#environment) }, () => epoch === this.#current)
     })
     // The epoch also ends here when this member has to stop.
     void group.left.then((reason) => {
@@ -299,14 +318,15 @@ export class VirtualLog implements Group {
   }
 
   #tick(): void {
-    const { clock, clusterBytes: cluster, introductions, record, retryMs, transport } = this.#environment
+    const { clock, clusterBytes: cluster, retryMs, transport } = this.#environment
     const { group, number, pbft } = this.#current
-    const { leader, members, role } = group.status()
+    const { members, role } = group.status()
     const former = this.#previous
-    if (leader !== undefined && former) this.#enqueueTransition(() => this.#endPrevious(former))
-    // After Raft, a member without a history of its own gets the state only once a quorum has agreed on it.
-    const mayInvite = pbft ? leader !== undefined || former?.pbft !== undefined : leader !== undefined && number > 1 && record.hasKey
-    if (mayInvite) introductions.invite(group.protocol.unheard, { epoch: number, pbft })
+    if (group.protocol.isEstablished && former) this.#enqueueTransition(() => this.#endPrevious(former))
+    // The previous epoch may need a member that lags behind, in order to bring the others to its end.
+    if (former && !group.protocol.isBegun) this.#invite(former)
+    if (group.protocol.isBegun) this.#invite(this.#current)
+    else this.#inviteNewMembers()
     this.#changes.followTrust()
     if (role === 'leader' && number > 1 && !pbft) {
       const call = new ByteWriter().raw(cluster).u32(number).finish()

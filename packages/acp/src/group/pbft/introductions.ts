@@ -10,7 +10,7 @@ import {
   writePbftConfiguration,
   writeTexts,
 } from '../../wire/pbft-parts.js'
-import { wireReader } from '../../wire/wire-reader.js'
+import { malformed, wireReader } from '../../wire/wire-reader.js'
 import { groupError } from '../state/group-errors.js'
 import type { MemberRecord } from './member-record.js'
 
@@ -19,6 +19,9 @@ const PROTOCOLS = ['undecided', 'raft', 'pbft'] as const
 /** How many timeouts a member may take to answer. It is asked several times in each. */
 const ANSWER_TIMEOUTS = 3
 const QUESTIONS_PER_TIMEOUT = 10
+
+/** A member's key has 60 characters. Much longer ones would make a proof too long to be stored. */
+export const KEY_LENGTH_MAX = 256
 
 /** What a member says of itself when it is asked. */
 export interface Card {
@@ -161,6 +164,7 @@ export class Introductions implements Disposable {
       return
     }
     const own = { key: from.text16(), operators: readTexts(from), snapshotEntries: readCount(from) }
+    if (own.key.length > KEY_LENGTH_MAX) throw malformed('a key is too long')
     const position = { protocol: readOneOf(from, PROTOCOLS, 'protocol'), isBegun: from.flag() }
     this.#answers.get(number)?.set(sender.nodeId, { ...own, ...position, trusted: readTexts(from), untrusted: readTexts(from) })
     this.#answered.notify()

@@ -7,6 +7,7 @@ import { orderBytes } from '../../pbft/signatures.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
 import type { Administration, ProtocolHost } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
+import { KEY_LENGTH_MAX } from './introductions.js'
 import type { PbftEnvironment } from './pbft-environment.js'
 import { changedMembers, checkPbftMembers } from './protocol-choice.js'
 
@@ -66,14 +67,17 @@ export class PbftAdmin implements Administration {
 
   /** Asks for an epoch with the new key of a member that has lost its own. Each member hears that key from the member itself. */
   admitNewKeys(nowMs: number): void {
-    const { admittedMs, logger, retryMs, signatures } = this.#environment
+    const { admissions, epoch, logger, retryMs, signatures } = this.#environment
     const { configuration } = signatures
     for (const [member, { key }] of this.#core.statuses) {
-      if (key === keyOf(configuration, member) || nowMs < (admittedMs.get(member) ?? nowMs)) continue
+      if (key === keyOf(configuration, member) || key.length > KEY_LENGTH_MAX) continue
+      const last = admissions.get(member)
+      // If another order has ended that epoch first, the same key is asked for again at once.
+      if (last && nowMs < last.nextMs && (last.epoch === epoch || last.key !== key)) continue
       const keys = configuration.keys.with(configuration.members.indexOf(member), key)
       const next = { members: configuration.members, pbft: { ...configuration, keys } }
       if (!this.#core.submit({ kind: 'order', next, reason: `"${member}" has a new key`, signature: NO_SIGNATURE })) return
-      admittedMs.set(member, nowMs + NEW_KEY_TIMEOUTS * retryMs)
+      admissions.set(member, { epoch, key, nextMs: nowMs + NEW_KEY_TIMEOUTS * retryMs })
       logger.warn({ member }, 'a member came back without some of its stored data: it votes again in the next epoch, with a new key')
       this.#host.scheduleTurn()
     }

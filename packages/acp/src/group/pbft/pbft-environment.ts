@@ -11,6 +11,6 @@ export interface PbftEnvironment extends EpochEnvironment {
   readonly records: PbftLog
   readonly record: MemberRecord
   readonly introductions: Introductions
-  /** When each member may next get a new key. It outlasts the epoch. */
-  readonly admittedMs: Map<NodeId, number>
+  /** The new key that was last asked for each member, and when it may get another one. This outlasts the epoch. */
+  readonly admissions: Map<NodeId, { readonly epoch: number; readonly key: string; readonly nextMs: number }>
 }

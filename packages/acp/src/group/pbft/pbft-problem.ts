@@ -11,6 +11,11 @@ export function historiesApart(core: Pbft): readonly (readonly string[])[] | und
   return groups.length > 1 && (groups[0]?.length ?? 0) + size - core.origins.size < quorumOf(size) ? groups : undefined
 }
 
+export function hasQuorum({ configuration, silent }: Pbft): boolean {
+  const { size } = configuration.voters.incoming
+  return size - silent.length >= quorumOf(size)
+}
+
 /** Why a member of a PBFT group cannot get commands applied now, and what to do. */
 export function problemOf(core: Pbft): string | undefined {
   const { size } = core.configuration.voters.incoming
@@ -20,9 +25,8 @@ export function problemOf(core: Pbft): string | undefined {
     const groups = apart.map((members) => members.join(', ')).join(' | ')
     return `the epoch cannot begin: ${quorum} of its ${size} members must have the same history, and these differ: ${groups}. Choose the member whose data you trust, and begin another cluster from it with "recoverFromCluster"`
   }
-  const { silent } = core
-  if (size - silent.length < quorum)
-    return `there is no quorum: ${quorum} of the ${size} members must take part, and "${core.id}" does not hear ${silent.join(', ')}. Start them, or mend their links`
+  if (!hasQuorum(core))
+    return `there is no quorum: ${quorum} of the ${size} members must take part, and "${core.id}" does not hear ${core.silent.join(', ')}. Start them, or mend their links`
   if (!core.isBegun) return `the epoch begins when ${quorum} of its ${size} members have confirmed its first state`
   return core.hasKey
     ? undefined

@@ -1,5 +1,5 @@
 import { isDwcpError, type NodeId, type Principal } from '@dwcp/interface'
-import { keyOf, votersOnly } from '../../pbft/data/configuration.js'
+import { keyOf, quorumOf, votersOnly } from '../../pbft/data/configuration.js'
 import type { PbftContent, PbftMessage } from '../../pbft/data/message.js'
 import type { PbftWrite } from '../../pbft/data/stored.js'
 import type { Pbft } from '../../pbft/pbft.js'
@@ -13,7 +13,7 @@ import { partitionOf } from '../state/proposal.js'
 import { proofOf } from './evidence.js'
 import { PbftAdmin } from './pbft-admin.js'
 import type { PbftEnvironment } from './pbft-environment.js'
-import { problemOf } from './pbft-problem.js'
+import { hasQuorum, problemOf } from './pbft-problem.js'
 import { PbftSnapshots } from './pbft-snapshots.js'
 
 /** How often the members' statuses are looked at for what the core does not do itself. */
@@ -34,6 +34,7 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   readonly #waitingReads = new Set<number>()
   #lastSent: { readonly content: PbftContent; readonly bytes: Uint8Array } | undefined
   #hasRefused = false
+  #lacksQuorum = false
   #keptEvidence = 0
   #reviewMs = 0
   #problem: string | undefined
@@ -59,6 +60,16 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
 
   get isSealed(): boolean {
     return this.core.isSealed
+  }
+
+  get isBegun(): boolean {
+    return this.core.isBegun
+  }
+
+  /** A quorum that has begun has f + 1 honest members, which is enough to invite the others. */
+  get isEstablished(): boolean {
+    const others = [...this.core.statuses.values()].filter(({ isBegun }) => isBegun)
+    return this.isBegun && others.length + 1 >= quorumOf(this.#environment.signatures.configuration.members.length)
   }
 
   get unheard(): readonly NodeId[] {
@@ -129,6 +140,9 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
     const others = [...core.statuses].flatMap(([member, { key }]) => (key === keyOf(configuration, member) ? [] : [member]))
     this.#newcomers = core.hasKey ? others : [core.id, ...others]
     this.#problem = problemOf(core)
+    const lacksQuorum = core.isBegun && !core.isSealed && !hasQuorum(core)
+    if (lacksQuorum && !this.#lacksQuorum) this.#environment.logger.warn({ problem: this.#problem }, 'commands wait for a quorum')
+    this.#lacksQuorum = lacksQuorum
   }
 
   status(): ProtocolStatus {

@@ -1,6 +1,8 @@
 // The rules by which a group may run PBFT.
 import type { NodeId } from '@dwcp/interface'
 import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../../pbft/data/configuration.js'
+import type { EpochEnd } from '../epoch-environment.js'
+import type { GroupSettings } from '../epochs/group-options.js'
 import type { MemberChanges } from '../group.js'
 import { groupError } from '../state/group-errors.js'
 import type { Card } from './introductions.js'
@@ -30,4 +32,16 @@ export function configurationOf(members: readonly NodeId[], cards: ReadonlyMap<N
   const all = members.flatMap((member) => cards.get(member) ?? [])
   const operators = [...new Set(all[0]?.operators)].filter((key) => all.every((card) => card.operators.includes(key))).sort()
   return { members, keys: all.map(({ key }) => key), operators, snapshotEntries: Math.min(...all.map((card) => card.snapshotEntries)) }
+}
+
+/**
+ * A leader of Raft that lies could name itself as an operator, and then order Raft. So a member drops the operators that it does not know.
+ * They are part of all that it signs, so it confirms no first state of an epoch that has them.
+ */
+export function withOwnOperators(end: EpochEnd, { logger, operators: own }: GroupSettings): EpochEnd {
+  const { pbft } = end
+  const unknown = pbft?.operators.filter((key) => !own.includes(key)) ?? []
+  if (!pbft || unknown.length === 0) return end
+  logger.warn({ unknown }, 'the seal names operators that this member does not know: it begins the epoch without them')
+  return { ...end, pbft: { ...pbft, operators: pbft.operators.filter((key) => own.includes(key)) } }
 }

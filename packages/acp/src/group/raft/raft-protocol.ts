@@ -62,6 +62,14 @@ export class RaftProtocol implements Protocol<Write, Message> {
     return this.core.isSealed
   }
 
+  get isBegun(): boolean {
+    return this.core.leaderId !== undefined
+  }
+
+  get isEstablished(): boolean {
+    return this.isBegun
+  }
+
   /** A follower hears only its leader. */
   get unheard(): readonly NodeId[] {
     return membersOf(this.core.configuration).filter((member) => member !== this.core.id && member !== this.core.leaderId)

@@ -12,6 +12,7 @@ const REMEMBERED = 65_536
 const REMEMBERED_BYTES = 67_108_864
 const FIRST_VERSION = 1
 const SEPARATOR = '\0'
+const ID_LENGTH_MAX = 256
 
 /** The outcome of a command. Without a result its machine has failed at it, or it was repeated so late that it may have been applied before. */
 export interface Outcome {
@@ -182,8 +183,9 @@ export class StateMachines {
   }
 }
 
+/** A long id is replaced by its digest, because a snapshot could not hold the key of the longest one. */
 const keyOf = (id: CommandId, partition: string, command: Uint8Array): string =>
-  [id, partition, hash('sha256', command, 'base64url').slice(0, 22)].join(SEPARATOR)
+  [id.length > ID_LENGTH_MAX ? hash('sha256', id) : id, partition, hash('sha256', command, 'base64url').slice(0, 22)].join(SEPARATOR)
 
 /** A machine that throws at a liar's command does so on every member. If they stopped, they would stop again at each start. */
 function applyUntrusted(machine: StateMachine, entry: Parameters<StateMachine['apply']>[0]): Uint8Array | undefined {

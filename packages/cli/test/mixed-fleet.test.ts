@@ -27,9 +27,10 @@ afterEach(() => {
   rmSync(home, { recursive: true, force: true })
 })
 
+const environment = (): NodeJS.ProcessEnv => ({ ...process.env, NO_COLOR: '1', XDG_STATE_HOME: home })
 const runFile = promisify(execFile)
 const dwcp = async (build: Build, ...words: readonly string[]): Promise<string> =>
-  (await runFile(process.execPath, [mainOf(build), ...words], { env: { ...process.env, NO_COLOR: '1' } })).stdout
+  (await runFile(process.execPath, [mainOf(build), ...words], { env: environment(), timeout: 60_000 })).stdout
 
 interface Started {
   readonly child: ChildProcess
@@ -39,7 +40,7 @@ interface Started {
 /** Starts a command that keeps running, and resolves when it listens. */
 async function start(build: Build, id: string, command: readonly string[], port = 0): Promise<Started> {
   const where = ['--node-id', id, '--dir', join(home, id), '--listen', `127.0.0.1:${port}`, '--plaintext', '--json']
-  const child = spawn(process.execPath, [mainOf(build), ...command, ...where], { stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(process.execPath, [mainOf(build), ...command, ...where], { stdio: ['ignore', 'pipe', 'inherit'], env: environment() })
   started.push(child)
   const [line] = await once(createInterface(child.stdout), 'line')
   child.stdout.resume()
@@ -61,6 +62,37 @@ async function ask(build: Build, address: string, key: string, value?: string): 
     await client[Symbol.asyncDispose]()`
   const words = ['--input-type=module', '-e', program, address, key, ...(value === undefined ? [] : [value])]
   return (await runFile(process.execPath, words)).stdout
+}
+
+/** Starts and replaces the members of a group. Each write is read back on all of them. */
+function groupOf(ids: readonly string[]) {
+  const ports = new Map<string, number>()
+  const members = new Map<string, Started>()
+  const enter = async (build: Build, id: string): Promise<void> => {
+    const peers = [...ports].filter(([peer]) => peer !== id).flatMap(([peer, port]) => ['--peer', `${peer}=127.0.0.1:${port}`])
+    const member = await start(build, id, ['node', '--group', ids.join(','), ...peers], ports.get(id))
+    ports.set(id, Number(member.address.split(':')[1]))
+    members.set(id, member)
+  }
+  const stop = async (id: string): Promise<void> => {
+    const child = members.get(id)?.child
+    child?.kill('SIGTERM')
+    if (child !== undefined) await once(child, 'exit')
+  }
+  const replace = async (build: Build, id: string): Promise<void> => {
+    await stop(id)
+    await enter(build, id)
+  }
+  const written: string[] = []
+  const write = async (build: Build, id: string): Promise<void> => {
+    const key = `key/${written.length}`
+    await dwcp(build, 'kv', 'put', key, `by ${id}`, '--dir', join(home, id))
+    written.push(`${key}\tby ${id}\n`)
+    for (const other of ids) {
+      expect(await dwcp(build, 'kv', 'get', '--prefix', 'key/', '--dir', join(home, other))).toBe(written.toSorted().join(''))
+    }
+  }
+  return { enter, replace, stop, write }
 }
 
 describe.skipIf(RELEASED === '')('with nodes of the release', () => {
@@ -115,29 +147,7 @@ describe.skipIf(RELEASED === '')('with nodes of the release', () => {
 
   test('a group is upgraded member by member, and one goes back', { timeout: 300_000 }, async () => {
     const ids = ['a', 'b', 'c']
-    const ports = new Map<string, number>()
-    const members = new Map<string, Started>()
-    const enter = async (build: Build, id: string): Promise<void> => {
-      const peers = [...ports].filter(([peer]) => peer !== id).flatMap(([peer, port]) => ['--peer', `${peer}=127.0.0.1:${port}`])
-      const member = await start(build, id, ['node', '--group', ids.join(','), ...peers], ports.get(id))
-      ports.set(id, Number(member.address.split(':')[1]))
-      members.set(id, member)
-    }
-    const replace = async (build: Build, id: string): Promise<void> => {
-      const child = members.get(id)?.child
-      child?.kill('SIGTERM')
-      if (child !== undefined) await once(child, 'exit')
-      await enter(build, id)
-    }
-    const written: string[] = []
-    const write = async (build: Build, id: string): Promise<void> => {
-      const key = `key/${written.length}`
-      await dwcp(build, 'kv', 'put', key, `by ${id}`, '--dir', join(home, id))
-      written.push(`${key}\tby ${id}\n`)
-      for (const other of ids) {
-        expect(await dwcp(build, 'kv', 'get', '--prefix', 'key/', '--dir', join(home, other))).toBe(written.toSorted().join(''))
-      }
-    }
+    const { enter, replace, write } = groupOf(ids)
     for (const id of ids) await enter('released', id)
     await write('released', 'a')
     for (const id of ids) {
@@ -148,5 +158,39 @@ describe.skipIf(RELEASED === '')('with nodes of the release', () => {
     await replace('released', 'b')
     await write('released', 'b')
     await write('today', 'c')
+  })
+
+  test('a group switches to PBFT only when none of its members runs the release, which then refuses its directory', {
+    timeout: 300_000,
+  }, async () => {
+    const ids = ['a', 'b', 'c', 'd']
+    const { enter, replace, stop, write } = groupOf(ids)
+    const on = (id: string, ...words: readonly string[]): Promise<string> => dwcp('today', 'cluster', ...words, '--dir', join(home, id))
+    for (const id of ids) await enter('released', id)
+    await write('released', 'a')
+    for (const id of ['a', 'b', 'c']) await replace('today', id)
+    await write('today', 'a')
+    await expect(on('a', 'switch', 'pbft')).rejects.toThrow('"d" runs a build without PBFT')
+    await expect(on('d', 'switch', 'pbft')).rejects.toThrow('"d" runs a build without PBFT')
+    expect(await on('d', 'status')).toContain('protocol raft, epoch 1')
+    await replace('today', 'd')
+    await write('today', 'd')
+    expect(JSON.parse(await on('d', 'status', '--json'))).toMatchObject({ protocol: 'raft', epoch: 1 })
+
+    await on('b', 'switch', 'pbft')
+    await write('released', 'd')
+    await stop('d')
+    const { keys } = JSON.parse(await on('a', 'status', '--json'))
+    const words = ['node', '--node-id', 'd', '--dir', join(home, 'd'), '--listen', '127.0.0.1:0', '--group', ids.join(',')]
+    await expect(dwcp('released', ...words)).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('ERR_ACP_') })
+    await enter('today', 'd')
+    await write('today', 'd')
+    // A member whose log is damaged loses its key, and gets a new one in another epoch.
+    expect(JSON.parse(await on('d', 'status', '--json'))).toMatchObject({ protocol: 'pbft', epoch: 2, keys, problem: null, evidence: [] })
+
+    await on('c', 'switch', 'raft')
+    await write('today', 'c')
+    await replace('released', 'd')
+    await write('released', 'd')
   })
 })

@@ -1,6 +1,7 @@
 export {
   type Authority,
   type AuthorityOptions,
+  authoritySigner,
   createAuthority,
   createTrustStore,
   type Enrolled,

@@ -12,7 +12,7 @@ export interface ClusterMember {
 
 /**
  * Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it.
- * All but "guest" are in the trusted domain.
+ * All whose names do not begin with "guest" are in the trusted domain.
  */
 export async function createCluster(lifetimeMs: number, ...names: readonly string[]): Promise<readonly ClusterMember[]> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-membership-'))
@@ -22,7 +22,7 @@ export async function createCluster(lifetimeMs: number, ...names: readonly strin
     using identity = await openIdentity(join(root, nodeId), { nodeId })
     const { bundle } = await enroll(join(root, 'op'), await identity.request(), {
       lifetimeMs,
-      domain: nodeId === 'guest' ? 'untrusted' : 'trusted',
+      domain: nodeId.startsWith('guest') ? 'untrusted' : 'trusted',
     })
     await installBundle(join(root, nodeId), bundle)
   }

@@ -1,4 +1,5 @@
 export { type Authority, type AuthorityOptions, createAuthority, hasAuthority, type NewCertificate, openAuthority } from './authority.js'
+export { authoritySigner } from './authority-signer.js'
 export type { IssuedCertificate } from './authority-state.js'
 export { createEphemeralCredentials, type EphemeralCredentials } from './ephemeral.js'
 export { SECURITY_ERROR_CODES, type SecurityError, type SecurityErrorCode } from './errors.js'

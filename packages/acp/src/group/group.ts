@@ -46,6 +46,9 @@ export interface GroupStatus extends LogStatus {
   /** Under PBFT, the same as `leader` and `term` by the names of that protocol. */
   readonly primary?: NodeId | undefined
   readonly view?: number | undefined
+  /** Under PBFT, the public keys of the members and of the operators, as SPKI in base64. */
+  readonly keys?: Readonly<Record<NodeId, string>> | undefined
+  readonly operators?: readonly string[] | undefined
   /** Proofs that members have lied, in this epoch or an earlier one. */
   readonly evidence?: readonly Evidence[]
   readonly commitIndex: number

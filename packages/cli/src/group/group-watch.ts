@@ -1,4 +1,6 @@
 import type { DwcpNode } from '@dwcp/core'
+import { evidenceText } from './evidence-command.js'
+import { quorumText } from './quorum.js'
 
 /** The latest known state of the group that a node belongs to. */
 export interface GroupWatch {
@@ -15,19 +17,23 @@ export function watchGroup(node: DwcpNode, signal: AbortSignal, tell: (text: str
       const text = `its group exists and keeps its members, ${present.incoming.join(', ')}: --group ${ignoredMembers.join(',')} has no effect. "dwcp cluster add" and "remove" change them, --cluster begins anew`
       tell(text, { event: 'members', members: present.incoming, ignored: ignoredMembers })
     }
-    for await (const { leader, members, problem } of node.group.changes()) {
+    const accused = new Set<string>()
+    for await (const status of node.group.changes()) {
+      const { evidence = [], leader, members, problem, protocol } = status
+      for (const proof of evidence.filter(({ key }) => !accused.has(key))) {
+        accused.add(proof.key)
+        tell(evidenceText(proof), { event: 'evidence', ...proof })
+      }
       if (problem !== undefined) {
         tell(problem, { event: 'problem', problem })
         continue
       }
-      const voters = [...new Set([...members.incoming, ...members.outgoing])]
-      const why =
-        voters.length === 0
-          ? `a member has to add this node: dwcp cluster add ${node.id}`
-          : `more than half of ${voters.join(', ')} must run and reach each other`
-      tell(leader === undefined ? `nobody leads the group yet: ${why}` : `${leader} leads the group`, {
+      const why = members.incoming.length === 0 ? `a member has to add this node: dwcp cluster add ${node.id}` : quorumText(status)
+      const leads = protocol === 'pbft' ? 'is the primary of the group' : 'leads the group'
+      tell(leader === undefined ? `nobody leads the group yet: ${why}` : `${leader} ${leads}`, {
         event: 'leader',
         leader: leader ?? null,
+        protocol,
       })
     }
     const { problem } = node.group.status()

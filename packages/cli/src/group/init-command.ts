@@ -5,8 +5,10 @@ import { usageError } from '../errors.js'
 import { addPeer, type Peers } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { addSecurityFlags, type SecurityFlags } from '../security-flags.js'
+import { addProtocolFlags, type ProtocolFlags } from './protocol-flags.js'
+import { PBFT_MEMBERS_MAX, PBFT_MEMBERS_MIN, quorumOf } from './quorum.js'
 
-interface InitFlags extends SecurityFlags {
+interface InitFlags extends SecurityFlags, ProtocolFlags {
   readonly cluster?: string
   readonly json?: boolean
 }
@@ -16,7 +18,7 @@ interface InitFlags extends SecurityFlags {
  * line for each of them.
  */
 export function addInitCommand(cluster: Command): void {
-  addSecurityFlags(cluster.command('init'))
+  addProtocolFlags(addSecurityFlags(cluster.command('init')))
     .description('Prints how to start the first members of a new group, each on its host. It changes nothing.')
     .argument('<id=host:port...>', 'the name and address of each node')
     .option('--cluster <name>', 'the name of the cluster; choose a new one if it replaces a lost group')
@@ -25,7 +27,7 @@ export function addInitCommand(cluster: Command): void {
       const commands = startCommands(nodes, flags)
       const output = outputFor(flags.json)
       const names = Object.keys(commands)
-      const majority = Math.floor(names.length / 2) + 1
+      const majority = quorumOf(names.length, flags.protocol)
       output.line('Start each on its host, and again in the same way whenever it has stopped:')
       for (const words of Object.values(commands)) output.line(`  ${words.map(shellQuoted).join(' ')}`)
       output.line(
@@ -42,13 +44,20 @@ function startCommands(nodes: readonly string[], flags: InitFlags): Readonly<Rec
   const members = Object.entries(peers)
   if (members.length < nodes.length) throw usageError('init: a node is named twice: give each its own name')
   if (new Set(Object.values(peers)).size < members.length) throw usageError('init: two nodes have one address: give each its own port')
+  if (flags.protocol === 'pbft' && (members.length < PBFT_MEMBERS_MIN || members.length > PBFT_MEMBERS_MAX))
+    throw usageError(`init: PBFT needs ${PBFT_MEMBERS_MIN} to ${PBFT_MEMBERS_MAX} members, and ${members.length} are named`)
   const security = securityArguments(flags)
   const remote = members.find(([, address]) => !isLoopback(parseAddress(address, 'init').host))
   if (remote !== undefined && security.length === 0) {
     const how = 'give --identity (dwcp trust init makes one), --tls-…, or --plaintext trusted-network'
     throw usageError(`init: ${remote[1]} is not on loopback, where nodes talk to each other in plain text: ${how}`)
   }
-  const group = [Object.keys(peers).join(','), ...(flags.cluster === undefined ? [] : ['--cluster', flags.cluster])]
+  const group = [
+    Object.keys(peers).join(','),
+    ...(flags.cluster === undefined ? [] : ['--cluster', flags.cluster]),
+    ...(flags.protocol === undefined ? [] : ['--protocol', flags.protocol]),
+    ...(flags.operator ?? []).flatMap((file) => ['--operator', file]),
+  ]
   return Object.fromEntries(
     members.map(([id, address]) => {
       const others = members.filter(([other]) => other !== id).flatMap(([other, where]) => ['--peer', `${other}=${where}`])

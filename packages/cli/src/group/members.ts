@@ -10,6 +10,7 @@ import { addDirectoryFlag } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
 import { type ReachedNode, reachNodes } from '../state-directory.js'
 import { formatDuration, parseDuration } from '../units.js'
+import { quorumText } from './quorum.js'
 
 export interface MemberStatus extends GroupStatus {
   readonly id: string
@@ -132,16 +133,14 @@ export async function ask(
   } catch (error) {
     if (signal.aborted) throw signal.reason
     if (!late.aborted) throw error
-    const { leader, members } = (await statusIn({ caller })) ?? status
-    const voters = [...new Set([...members.incoming, ...members.outgoing])]
-    const why =
-      leader === undefined ? `nobody leads; more than half of ${voters.join(', ')} must run and reach each other` : `${leader} leads`
+    const now = (await statusIn({ caller })) ?? status
+    const why = now.problem ?? (now.leader === undefined ? `nobody leads; ${quorumText(now)}` : `${now.leader} leads`)
     const message = `node ${status.id} had no answer from its group within ${formatDuration(timeout)}: ${why}. A change may still be made`
     throw cliError('ERR_CLI_NO_ANSWER', message, error)
   }
 }
 
-async function statusIn({ caller }: Pick<ReachedNode, 'caller'>): Promise<MemberStatus | undefined> {
+export async function statusIn({ caller }: Pick<ReachedNode, 'caller'>): Promise<MemberStatus | undefined> {
   try {
     return answerWith<MemberStatus>(await caller.call('group.status'), 'members', 'id')
   } catch (error) {

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
-import type { Kv, Selection } from '@dwcp/core/consensus'
+import type { Kv, MemberChanges, Selection } from '@dwcp/core/consensus'
 import { isAmount, isCount, isFlag, isString, isText, optionalArgument, requiredArgument, text } from '../control/arguments.js'
 import type { ControlArguments, ControlHandler } from '../control/serve.js'
 import { writeWhole } from '../delta/whole-file.js'
@@ -31,9 +31,13 @@ export function groupOperations(node: DwcpNode, { contact, ending }: GroupOperat
     async 'group.reconfigure'(args, { signal }) {
       const names = (name: string): readonly string[] => optionalArgument(args, name, isNames) ?? []
       const [add, learn, remove] = [names('add'), names('learn'), names('remove')]
-      if (node.group.status().role === 'leader') await waitForLinks(node, [...add, ...learn], signal)
-      await node.group.reconfigure({ add, addLearners: learn, remove }, { signal })
+      const { protocol, role } = node.group.status()
+      if (role === 'leader' || protocol === 'pbft') await waitForLinks(node, [...add, ...learn], signal)
+      return reconfigure(node, { add, addLearners: learn, remove }, args, signal)
     },
+
+    /** This is an operation of its own, because former versions would ignore `protocol` in the one above. */
+    'group.switch': (args, { signal }) => reconfigure(node, { protocol: requiredArgument(args, 'protocol', isProtocol) }, args, signal),
 
     async 'group.bury'(args, { signal }) {
       const name = text(args, 'node')
@@ -119,6 +123,27 @@ export function groupOperations(node: DwcpNode, { contact, ending }: GroupOperat
   }
 }
 
+/**
+ * An operator's key stays in the caller's process. With `toSign`, a change that takes an order is not made, and the order is returned.
+ * The caller then asks for the same change with the order's `signature`.
+ */
+async function reconfigure(node: DwcpNode, changes: MemberChanges, args: ControlArguments, signal: AbortSignal): Promise<object> {
+  const signature = optionalArgument(args, 'signature', isText)
+  const toSign = optionalArgument(args, 'toSign', isFlag)
+  let order: string | undefined
+  const sign = (bytes: Uint8Array): Uint8Array => {
+    if (signature !== undefined) return Buffer.from(signature, 'base64')
+    order = Buffer.from(bytes).toString('base64')
+    throw cliError('ERR_CLI_CONTROL', 'the order is not signed yet')
+  }
+  try {
+    await node.group.reconfigure(changes, { signal, sign: toSign || signature !== undefined ? sign : undefined })
+  } catch (error) {
+    if (order === undefined) throw error
+  }
+  return { order }
+}
+
 async function storeStatus(kv: Kv): Promise<object> {
   const { keptRevision, revision, settings, storeBytes } = await kv.status()
   return { revision, keptRevision, storeBytes, storeBytesMax: settings?.storeBytesMax, revisionsKept: settings?.revisionsKept }
@@ -136,7 +161,12 @@ async function waitForLinks(node: DwcpNode, names: readonly string[], signal: Ab
     for await (const _ of node.changes({ signal: AbortSignal.any([signal, late]) })) if (missing().length === 0) return
   } catch (error) {
     if (!late.aborted) throw error
-    const how = `--group - --peer ${node.id}=${writeAddress(node.address)}`
+    const { members, protocol } = node.group.status()
+    const address = writeAddress(node.address)
+    const how =
+      protocol === 'pbft'
+        ? `--group ${members.incoming.join(',')} --protocol pbft --join ${address}`
+        : `--group - --peer ${node.id}=${address}`
     throw cliError('ERR_CLI_NO_NODE', `${missing().join(', ')} cannot be reached from ${node.id}: start it with dwcp node ${how}`)
   }
 }
@@ -153,4 +183,5 @@ const toJson = ({ value, ...entry }: { readonly value?: Uint8Array | undefined }
   return { ...entry, ...(value === undefined ? {} : { value: Buffer.from(value).toString('base64') }) }
 }
 
+const isProtocol = (value: unknown): value is 'raft' | 'pbft' => value === 'raft' || value === 'pbft'
 const isNames = (value: unknown): value is readonly string[] => Array.isArray(value) && value.every(isText)

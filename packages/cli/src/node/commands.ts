@@ -1,17 +1,18 @@
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import type { NodeOptions } from '@dwcp/core'
+import type { NodeGroupOptions, NodeOptions } from '@dwcp/core'
 import type { Address, NetworkMode } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
+import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/protocol-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
 import { openInvitation } from '../security/open-invitation.js'
-import { addSecurityFlags, certifiedName, readSecurity, type SecurityFlags } from '../security-flags.js'
+import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration } from '../units.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
@@ -23,7 +24,7 @@ const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
 const NODE_PORT = 7400
 const MAX_SEED = Number.MAX_SAFE_INTEGER
 
-interface NodeFlags extends SecurityFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers'> {
+interface NodeFlags extends SecurityFlags, ProtocolFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers'> {
   readonly nodeId?: string
   readonly listen?: string
   readonly dir?: string
@@ -66,7 +67,7 @@ export function addNodeCommands(program: Command): void {
 }
 
 function nodeFlags(command: Command): Command {
-  return addSecurityFlags(command)
+  return addProtocolFlags(addSecurityFlags(command))
     .option(
       '--node-id <name>',
       'the permanent name of this node (default: host name and process id; with --durable, host name and workload)',
@@ -146,8 +147,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     signal: AbortSignal.any([interruption.signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, drainTimeoutMs: flags.drainTimeout }),
-    ...(flags.group === undefined ? {} : { group: groupOf(flags.group, flags) }),
-    ...withoutUndefined({ program }),
+    ...withoutUndefined({ group: await groupOf(flags, security), program }),
   })
 }
 
@@ -158,10 +158,15 @@ function defaultNodeId(program: ForegroundOptions['program']): string {
   return `${plain(hostname(), 40) || 'node'}-${suffix}`
 }
 
-const groupOf = (members: readonly string[], { cluster, successorOf }: NodeFlags): NonNullable<ForegroundOptions['group']> => ({
-  members,
-  ...withoutUndefined({ cluster, recoverFromCluster: successorOf }),
-})
+async function groupOf(flags: NodeFlags, security: Security): Promise<NodeGroupOptions | undefined> {
+  const { cluster, group: members, operator, protocol, successorOf } = flags
+  if (members === undefined) {
+    if (protocol !== undefined || operator !== undefined) throw usageError('--protocol and --operator are for a group: give --group too')
+    return undefined
+  }
+  const operators = await readOperators(flags, security)
+  return { members, ...withoutUndefined({ cluster, protocol, operators, recoverFromCluster: successorOf }) }
+}
 
 const parseMembers = (text: string): readonly string[] => (text === '-' ? [] : text.split(',').map(checkNodeId))
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Deferred, isAddressInUse, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DurableOptions, DwcpNode, NodeOptions, WorkloadStatus } from '@dwcp/core'
+import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions, WorkloadStatus } from '@dwcp/core'
 import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { openControlSocket, requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
@@ -32,7 +32,7 @@ export interface ForegroundOptions {
   readonly membership?: string
   readonly invitation?: OpenInvitation
   /** The node's group, given by the first members. The list is empty if the members add this node later. */
-  readonly group?: { readonly members: readonly string[]; readonly cluster?: string; readonly recoverFromCluster?: string }
+  readonly group?: NodeGroupOptions
   readonly program?: { readonly source: string; readonly id?: string; readonly seed?: number; readonly durable?: DurableOptions }
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number

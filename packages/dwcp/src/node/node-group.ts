@@ -1,7 +1,17 @@
 import { join } from 'node:path'
 import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } from '@dwcp/acp'
 import { sleep } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type Logger, type MessageTransport, type NodeId } from '@dwcp/interface'
+import {
+  type Clock,
+  type CredentialSource,
+  DwcpError,
+  type EvidenceSink,
+  isDwcpError,
+  type Logger,
+  type MessageTransport,
+  type NodeId,
+  type TlsCredentials,
+} from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
 
@@ -10,6 +20,11 @@ import { membersOf } from '../membership/group-members.js'
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
 export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'clock' | 'logger'> {
+  /**
+   * The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name.
+   * @defaultValue the authorities of `tls`; none without TLS
+   */
+  readonly operators?: readonly string[]
   /** How long this node waits for the group's decisions about ownership, and what it does when it is cut off from the group. */
   readonly ownership?: Omit<GroupOwnershipOptions, 'name' | 'clock'>
 }
@@ -35,17 +50,25 @@ export interface NodeGroup extends AsyncDisposable {
   readonly kv: Promise<Kv>
 }
 
+interface GroupPlace {
+  readonly dataDirectory: string
+  readonly tls: TlsCredentials | CredentialSource | undefined
+  readonly transport: MessageTransport
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** A file of authorities may have hundreds, and the members' messages name all operators. */
+const AUTHORITIES_MAX = 8
+
 /** Joins the group over the node's own transport. The write-ahead log is in `consensus` of the data directory. */
-export async function openNodeGroup(
-  { ownership: ownershipOptions, ...options }: NodeGroupOptions,
-  place: { readonly dataDirectory: string; readonly transport: MessageTransport; readonly clock: Clock; readonly logger: Logger },
-): Promise<NodeGroup> {
+export async function openNodeGroup({ ownership: ownershipOptions, ...options }: NodeGroupOptions, place: GroupPlace): Promise<NodeGroup> {
   // The package is loaded only by nodes that are in a group.
   const { joinGroup, openKv, openWal, ownershipOf } = await import('@dwcp/acp')
-  const { dataDirectory, ...environment } = place
+  const { dataDirectory, tls, ...environment } = place
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
-    const group = await joinGroup({ ...options, ...environment, storage })
+    const group = await joinGroup({ ...options, operators: options.operators ?? authoritiesOf(tls), ...environment, storage })
     // Both are opened at once, even if this node does not use them. Otherwise commands of other members for them would block all later
     // ones.
     const kv = openKv(group, { clock: place.clock })
@@ -81,6 +104,25 @@ export async function openNodeGroup(
     await storage.close()
     throw error
   }
+}
+
+/** Reports each proof against another member once, also those that an earlier process has stored. Resolves when this member leaves. */
+export async function reportEvidence(group: Group, sink: EvidenceSink): Promise<void> {
+  const reported = new Set<string>()
+  for await (const { evidence = [] } of group.changes()) {
+    for (const { key, kind, member } of evidence) {
+      if (member === group.id || reported.has(key)) continue
+      reported.add(key)
+      // The proof itself travels and is stored with the group.
+      sink.report({ accused: member, kind: `pbft-${kind}`, items: [] })
+    }
+  }
+}
+
+function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {
+  const credentials = tls && 'credentials' in tls ? tls.credentials() : tls
+  const certificates = String(credentials?.ca).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+  return certificates.slice(0, AUTHORITIES_MAX)
 }
 
 async function reportRestart(

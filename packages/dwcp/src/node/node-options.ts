@@ -96,8 +96,8 @@ export interface NodeOptions {
   readonly baselineStoreBytes?: number
   /**
    * Makes the node a member of a replicated group, which keeps one log and a key-value store (docs/reference/consensus.md,
-   * docs/reference/store.md). Its members trust each other. With `trust`, only nodes of the trusted domain count as members; without
-   * it, everyone who can connect does. @defaultValue none
+   * docs/reference/store.md). Under Raft its members must be of the trusted domain, under PBFT they need not
+   * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */
   readonly group?: NodeGroupOptions
   readonly wasm?: WasmDriverOptions

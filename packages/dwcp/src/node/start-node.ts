@@ -21,7 +21,7 @@ import { nodesIn } from '../workloads/crash-recovery.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
 import { type FleetParts, fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
-import { openNodeGroup } from './node-group.js'
+import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { openRuntime } from './runtime.js'
 
@@ -92,7 +92,7 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
   })
   const { peers, transport } = network
   if (options.membership !== undefined) own(await keepMembership({ directory: options.membership, transport, clock, logger }))
-  const group = options.group && own(await openNodeGroup(options.group, { dataDirectory, transport, clock, logger }))
+  const group = options.group && own(await openNodeGroup(options.group, { dataDirectory, tls, transport, clock, logger }))
   const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
@@ -101,6 +101,7 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
   const reputation = createReputation({ clock })
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
+  if (group) void reportEvidence(group.group, reputation)
   const shared = own(
     await openNodeState({
       ...gossip,

@@ -52,6 +52,10 @@ function stateGroup(group: Group, { roster, transport }: NodeStateOptions): Stat
     log: group,
     members: () => membersOf(group),
     // Gossip and strong state came with the same version, so a member that is connected and does not gossip has neither.
-    outdated: () => membersOf(group).filter((member) => transport.sessionStats(member) !== undefined && !gossips(member)),
+    // All members of a PBFT group have both, and one that does not gossip there may be excluded for lying.
+    outdated: () =>
+      group.status().protocol === 'pbft'
+        ? []
+        : membersOf(group).filter((member) => transport.sessionStats(member) !== undefined && !gossips(member)),
   }
 }

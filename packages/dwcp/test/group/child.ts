@@ -1,4 +1,4 @@
-import { joinGroup, openKv, openWal } from '@dwcp/acp'
+import { joinGroup, openKv, openWal, operatorSigner } from '@dwcp/acp'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import type { KeyValueInput, KeyValueOutput } from '@dwcp/sim'
 import type { Place, Question } from './fleet.ts'
@@ -6,7 +6,7 @@ import type { Place, Question } from './fleet.ts'
 /** One member of a group. It does with its store what the parent process asks. */
 const place: Place = JSON.parse(process.argv[2] ?? '')
 process.once('disconnect', () => process.exit())
-const { id, addresses, directory, first, electionTimeoutMs, tls } = place
+const { id, addresses, directory, first, electionTimeoutMs, pbft, tls } = place
 
 const transport: AmstTransport = await createTransport({
   self: id,
@@ -18,7 +18,8 @@ const transport: AmstTransport = await createTransport({
 const storage = await openWal(directory, { segmentBytes: 65_536 })
 const heartbeatMs = electionTimeoutMs / 10
 // Snapshots are frequent here, so that members that were away get one.
-const group = await joinGroup({ members: first, transport, storage, electionTimeoutMs, heartbeatMs, snapshotEntries: 200 })
+const protocol = pbft ? ({ protocol: 'pbft', operators: [pbft.publicKey] } as const) : {}
+const group = await joinGroup({ members: first, transport, storage, electionTimeoutMs, heartbeatMs, snapshotEntries: 200, ...protocol })
 const kv = await openKv(group)
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
@@ -45,6 +46,11 @@ async function apply(input: KeyValueInput): Promise<KeyValueOutput> {
 async function answer(question: Question): Promise<unknown> {
   if (question.kind === 'status') return group.status()
   if (question.kind === 'reconfigure') return group.reconfigure(question.changes)
+  if (question.kind === 'switch')
+    return group.reconfigure(
+      { protocol: question.protocol },
+      { sign: pbft && operatorSigner(pbft.privateKey), signal: AbortSignal.timeout(5000) },
+    )
   if (question.kind === 'succeed')
     return group.succeed(question.members, { reason: 'the test wants it', signal: AbortSignal.timeout(3000) })
   if (question.kind === 'everything') {

@@ -10,6 +10,7 @@ import type { KeyValueInput } from '@dwcp/sim'
 import { reservePort } from '@dwcp/sim'
 import { build } from 'tsup'
 import { onTestFinished } from 'vitest'
+import { openRelay, type Relay } from './relay.ts'
 import { SmallDisks } from './small-disks.ts'
 
 export interface Place {
@@ -21,6 +22,8 @@ export interface Place {
   /** The first voters of the group. */
   readonly first: readonly string[]
   readonly electionTimeoutMs: number
+  /** The operator's keys in PEM, if the group begins with PBFT. */
+  readonly pbft: { readonly publicKey: string; readonly privateKey: string } | undefined
 }
 
 export type Question =
@@ -28,6 +31,7 @@ export type Question =
   | { readonly kind: 'status' }
   | { readonly kind: 'everything' }
   | { readonly kind: 'reconfigure'; readonly changes: MemberChanges }
+  | { readonly kind: 'switch'; readonly protocol: 'raft' | 'pbft' }
   | { readonly kind: 'succeed'; readonly members: readonly string[] }
 
 /** Stands for the answer of a member that ended before it answered. */
@@ -104,6 +108,7 @@ interface FleetOptions {
   readonly later?: readonly string[]
   /** Two hosts for the members, which are placed on `a` and `b` in turn. @defaultValue all are on loopback */
   readonly hosts?: TwoHosts | undefined
+  readonly pbft?: Place['pbft']
 }
 
 /** Starts the members of a group in processes of their own. They keep their addresses and directories when they are killed. */
@@ -112,6 +117,8 @@ export class GroupFleet {
   /** The members' disks. Undefined if this process may not mount any. */
   readonly disks: SmallDisks | undefined
   readonly #members = new Map<string, Member>()
+  /** The relay over which one member dials another, by both names. */
+  readonly #relays = new Map<string, Relay>()
   readonly #program: string
   readonly #place: Omit<Place, 'id' | 'tls'>
   readonly #hosts: TwoHosts | undefined
@@ -124,12 +131,12 @@ export class GroupFleet {
     this.#hosts = hosts
   }
 
-  static async open(program: string, ids: readonly string[], { hosts, later = [] }: FleetOptions = {}): Promise<GroupFleet> {
+  static async open(program: string, ids: readonly string[], { hosts, later = [], pbft }: FleetOptions = {}): Promise<GroupFleet> {
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-group-'))
     const addresses: Record<string, { host: string; port: number }> = {}
     for (const [at, id] of [...ids, ...later].entries())
       addresses[id] = { host: hosts?.address(sideOf(at)) ?? '127.0.0.1', port: await reservePort() }
-    const place = { directory, addresses, first: ids, electionTimeoutMs: hosts ? 1000 : 300 }
+    const place = { directory, addresses, first: ids, pbft, electionTimeoutMs: hosts ? 1000 : 300 }
     const fleet = new GroupFleet(ids, program, place, hosts)
     // A paused member does not notice that its parent has ended, so it is killed.
     const end = (): void => {
@@ -144,6 +151,24 @@ export class GroupFleet {
       await rm(directory, { recursive: true })
     })
     return fleet
+  }
+
+  /** Puts a relay into each link, so that {@link setLink} can cut it. Call this before the members start. */
+  async relayLinks(): Promise<void> {
+    for (const from of this.ids) {
+      for (const [to, { port }] of Object.entries(this.#place.addresses).filter(([id]) => id !== from)) {
+        const relay = await openRelay(port, () => undefined)
+        onTestFinished(() => relay[Symbol.asyncDispose]())
+        this.#relays.set(`${from} ${to}`, relay)
+      }
+    }
+  }
+
+  setLink(one: string, other: string, state: 'up' | 'down'): void {
+    for (const relay of [`${one} ${other}`, `${other} ${one}`].flatMap((names) => this.#relays.get(names) ?? [])) {
+      relay.isDown = state === 'down'
+      if (relay.isDown) relay.cut()
+    }
   }
 
   /** Ends it, and all that it had stored. */
@@ -164,7 +189,13 @@ export class GroupFleet {
   start(id: string, first: readonly string[] = this.#place.first): Member {
     const command = [process.execPath, this.#program] as const
     const directory = join(this.#place.directory, id)
-    const place = { ...this.#place, id, first, directory, tls: this.#hosts?.certificates.get(id) }
+    const addresses = Object.fromEntries(
+      Object.entries(this.#place.addresses).map(([to, { host, port }]) => [
+        to,
+        { host, port: this.#relays.get(`${id} ${to}`)?.port ?? port },
+      ]),
+    )
+    const place = { ...this.#place, addresses, id, first, directory, tls: this.#hosts?.certificates.get(id) }
     const member = new Member(this.#hosts?.command(sideOf(this.ids.indexOf(id)), command) ?? command, place)
     this.#members.set(id, member)
     return member

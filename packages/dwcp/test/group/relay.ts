@@ -5,6 +5,8 @@ export interface Relay extends AsyncDisposable {
   readonly port: number
   readonly passedBytes: number
   cut(): void
+  /** While this is set, new connections are cut too. */
+  isDown: boolean
 }
 
 /** @param onPassed - Called after each forwarded piece. */
@@ -12,6 +14,7 @@ export async function openRelay(targetPort: number, onPassed: () => void): Promi
   const sockets = new Set<Socket>()
   let passedBytes = 0
   const server = createServer((client) => {
+    if (relay.isDown) return void client.destroy()
     const target = connect(targetPort, '127.0.0.1')
     for (const [from, to] of [
       [client, target],
@@ -45,6 +48,7 @@ export async function openRelay(targetPort: number, onPassed: () => void): Promi
       return passedBytes
     },
     cut,
+    isDown: false,
     async [Symbol.asyncDispose]() {
       cut()
       await new Promise((resolve) => server.close(resolve))

@@ -65,13 +65,29 @@ async function strike(fleet: GroupFleet, chance: Chance, hosts: FaultyHosts | un
 export async function torment(program: string, ids: readonly string[], hosts?: FaultyHosts): Promise<void> {
   const chance = openChance()
   const fleet = await GroupFleet.open(program, ids, { hosts })
+  await checkUnderFaults(fleet, chance, () => strike(fleet, chance, hosts))
+}
+
+/**
+ * Starts the members, causes faults under load, and checks the clients' history and the members' stores.
+ *
+ * @param cause - Causes one fault, ends it, and returns its name.
+ * @param isEnough - The faults go on past their time until this holds.
+ */
+export async function checkUnderFaults(
+  fleet: GroupFleet,
+  chance: Chance,
+  cause: () => Promise<string>,
+  isEnough = (): boolean => true,
+): Promise<void> {
+  const { ids } = fleet
   await Promise.all(ids.map((id) => fleet.start(id).ready))
   const clients = new Clients(fleet, chance)
   const running = clients.run(6)
   const struck: string[] = []
-  for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs || !isEnough(); ) {
     await wait(chance.fraction() * 1000)
-    struck.push(await strike(fleet, chance, hosts))
+    struck.push(await cause())
   }
   clients.stop()
   await running

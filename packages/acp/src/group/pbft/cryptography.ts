@@ -42,8 +42,13 @@ export function operatorKeyOf(pem: string): string {
   }
 }
 
-/** Makes the option `sign` of `reconfigure` from an operator's private key in PEM. */
+/** Makes the option `sign` of `reconfigure` from an operator's private key in PEM. It signs orders and nothing else. */
 export function operatorSigner(privateKey: string): (order: Uint8Array) => Uint8Array {
   const key = createPrivateKey(privateKey)
-  return (order) => sign(digestFor(key), order, key)
+  return (order) => {
+    // The key may be that of a certificate authority, and the bytes may come from another process.
+    if (!Buffer.from(order).toString('latin1').startsWith('\0\x0fdwcp pbft order'))
+      throw new RangeError('these bytes are not an order for a PBFT group')
+    return sign(digestFor(key), order, key)
+  }
 }

@@ -148,8 +148,10 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   status(): ProtocolStatus {
     const { commitIndex, id, isBegun, primary, view } = this.core
     const role = primary === id ? 'leader' : primary === undefined && isBegun ? 'candidate' : 'follower'
-    const members = votersOnly(this.#environment.signatures.configuration.members)
-    const position = { role, leader: primary, term: view, primary, view, commitIndex } as const
+    const { members: names, keys: publicKeys, operators } = this.#environment.signatures.configuration
+    const members = votersOnly(names)
+    const keys = Object.fromEntries(names.map((name, at) => [name, publicKeys[at] ?? '']))
+    const position = { role, leader: primary, term: view, primary, view, commitIndex, keys, operators: [...operators] } as const
     return { protocol: 'pbft', faultModel: 'byzantine', ...position, members, newcomers: this.#newcomers, problem: problemOf(this.core) }
   }
 

@@ -1,0 +1,74 @@
+// The keys that sign orders for a PBFT group. Only the command that gives an order reads a private one.
+import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { usageError } from '../errors.js'
+import { type IdentityFlag, identityDirectory } from '../security/identity-flag.js'
+import { readText } from '../security/text-files.js'
+import { stateRoot } from '../state-directory.js'
+
+export interface SigningFlags extends IdentityFlag {
+  readonly operatorKey?: string
+}
+
+type Sign = (order: Uint8Array) => Uint8Array
+
+const ownDirectory = (): string => join(stateRoot(), '..', 'dwcp-operator')
+
+/** The public key of this user as an operator, in PEM. The pair is made on first use. */
+export async function ownOperator(): Promise<string> {
+  const directory = ownDirectory()
+  if (!existsSync(directory)) await createPair(directory)
+  return readFile(join(directory, 'public.pem'), 'utf8')
+}
+
+/**
+ * Finds a key of one of the group's operators: the one that the flags name, or else this user's authority or own key.
+ *
+ * @returns undefined if the flags name none, and this user has none.
+ * @throws `ERR_CLI_USAGE` if the flags name another key.
+ */
+export async function findSigner(flags: SigningFlags, operators: readonly string[]): Promise<Sign | undefined> {
+  const { identity, operatorKey } = flags
+  const refuse = (flag: string): never => {
+    throw usageError(`${flag}: this key is not one of the group's operators, which "dwcp cluster status --json" lists`)
+  }
+  if (operatorKey !== undefined) return (await fileSigner(operatorKey, operators)) ?? refuse(`--operator-key ${operatorKey}`)
+  const { authoritySigner, hasAuthority } = await import('@dwcp/core/security')
+  const directory = identityDirectory(flags)
+  if (identity !== undefined) return (await authoritySigner(directory, operators)) ?? refuse(`--identity ${identity}`)
+  const byAuthority = hasAuthority(directory) ? await authoritySigner(directory, operators) : undefined
+  const own = join(ownDirectory(), 'private.pem')
+  return byAuthority ?? (existsSync(own) ? fileSigner(own, operators) : undefined)
+}
+
+/** Nodes that start at the same time get the same pair, because only the first rename succeeds. */
+async function createPair(directory: string): Promise<void> {
+  await mkdir(dirname(directory), { recursive: true })
+  const draft = await mkdtemp(`${directory}-`)
+  try {
+    const { privateKey, publicKey } = generateKeyPairSync('ed25519')
+    await writeFile(join(draft, 'private.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600, flush: true })
+    await writeFile(join(draft, 'public.pem'), publicKey.export({ type: 'spki', format: 'pem' }), { flush: true })
+    await rename(draft, directory)
+  } catch (error) {
+    await rm(draft, { recursive: true, force: true })
+    if (!existsSync(directory)) throw error
+  }
+}
+
+async function fileSigner(file: string, operators: readonly string[]): Promise<Sign | undefined> {
+  const pem = await readText(file, '--operator-key')
+  if (!operators.includes(publicKeyOf(pem, file))) return undefined
+  const { operatorSigner } = await import('@dwcp/core/consensus')
+  return operatorSigner(pem)
+}
+
+function publicKeyOf(pem: string, file: string): string {
+  try {
+    return createPublicKey(createPrivateKey(pem)).export({ type: 'spki', format: 'der' }).toString('base64')
+  } catch (cause) {
+    throw usageError(`--operator-key ${file}: this is no private key in PEM without a passphrase`, cause)
+  }
+}

@@ -1,0 +1,17 @@
+// The command knows these rules itself, so that it need not load the protocols to explain them.
+import type { GroupStatus } from '@dwcp/core/consensus'
+
+export const PBFT_MEMBERS_MIN = 4
+export const PBFT_MEMBERS_MAX = 16
+
+/** How many of the members must take part. */
+export function quorumOf(members: number, protocol: string | undefined): number {
+  const liars = protocol === 'pbft' ? Math.floor((members - 1) / 3) : 0
+  return Math.floor((members + liars) / 2) + 1
+}
+
+export function quorumText({ members, protocol }: GroupStatus): string {
+  const voters = [...new Set([...members.incoming, ...members.outgoing])]
+  const count = protocol === 'pbft' ? quorumOf(voters.length, protocol) : 'more than half'
+  return `${count} of ${voters.join(', ')} must run and reach each other`
+}

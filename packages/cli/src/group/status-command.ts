@@ -1,0 +1,54 @@
+import type { Evidence } from '@dwcp/core/consensus'
+import type { Command } from 'commander'
+import { type Output, outputFor } from '../output.js'
+import { formatTable, right } from '../table.js'
+import { evidenceText } from './evidence-command.js'
+import { addMemberFlags, type MemberFlags, type MemberStatus, reachMembers } from './members.js'
+
+export function addStatusCommand(cluster: Command): void {
+  addMemberFlags(cluster.command('status'))
+    .description('Prints the protocol, the leader and the members of the group, the progress of those that run here, and who has lied.')
+    .action(showStatus)
+}
+
+async function showStatus({ dir, json = false }: MemberFlags): Promise<void> {
+  const output = outputFor(json)
+  const reached = await reachMembers(dir)
+  for (const { caller } of reached) caller.close()
+  const statuses = reached.map(({ status }) => status)
+  // Members may disagree for a moment. The one that knows the newest epoch and term is right.
+  const latest = statuses.reduce((one, other) => ((other.epoch - one.epoch || other.term - one.term) > 0 ? other : one))
+  const evidence = [...new Map(statuses.flatMap((status) => status.evidence ?? []).map((proof) => [proof.key, proof])).values()]
+  print(latest, statuses, evidence, output)
+  const { epoch, keys, leader = null, members, operators, primary = null, problem = null, protocol, term, view = null } = latest
+  output.record({ protocol, epoch, leader, term, primary, view, members, problem, evidence, keys, operators, nodes: statuses })
+}
+
+function print(latest: MemberStatus, statuses: readonly MemberStatus[], evidence: readonly Evidence[], output: Output): void {
+  const { epoch, leader, members, protocol, term } = latest
+  const { bold, yellow } = output.palette
+  const leads = protocol === 'pbft' ? `is the primary, in view ${term}` : `leads, in term ${term}`
+  output.line(leader === undefined ? yellow('nobody leads') : `${bold(leader)} ${leads}`)
+  const { incoming, learners, outgoing } = members
+  const rows = [...new Set([...incoming, ...outgoing, ...learners, ...statuses.map(({ id }) => id)])].sort().map((name) => {
+    const status = statuses.find(({ id }) => id === name)
+    const isNew = statuses.some(({ newcomers }) => newcomers.includes(name))
+    const role = incoming.includes(name) ? 'votes' : outgoing.includes(name) ? 'leaves' : learners.includes(name) ? 'learns' : 'no member'
+    return [
+      name,
+      isNew ? 'catches up' : role,
+      status === undefined ? '—' : roleOf(status),
+      status === undefined ? '—' : `${status.appliedIndex} of ${status.commitIndex}`,
+    ]
+  })
+  for (const line of formatTable(['node', 'part', 'role', right('applied')], rows)) output.line(`  ${line}`)
+  output.line(`protocol ${protocol}, epoch ${epoch}`)
+  for (const problem of new Set(statuses.flatMap((status) => status.problem ?? []))) output.line(yellow(problem))
+  for (const proof of evidence) output.line(yellow(evidenceText(proof)))
+}
+
+function roleOf({ contact, protocol, role }: MemberStatus): string {
+  if (contact === 'cut off') return contact
+  if (protocol !== 'pbft') return role
+  return role === 'leader' ? 'primary' : role === 'follower' ? 'backup' : 'changes view'
+}

@@ -80,6 +80,16 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Linearizable reads, 64 clients', ...READS, metric: 'reads' },
     { what: 'A new leader after the former one died', suite: 'consensus', case: 'failover, election timeout 100 ms', metric: 'median' },
   ],
+  pbft: [
+    { what: 'Writes, each one signed', suite: 'pbft', case: 'each command signed', metric: 'commits' },
+    { what: 'Writes, one signature for up to 64', suite: 'pbft', case: 'one signature for 64 commands', metric: 'commits' },
+    { what: 'One write at a time: latency p50', suite: 'pbft', case: 'one command at a time', metric: 'latency p50' },
+    { what: 'Over 100 ms with 1 % lost: latency p99', suite: 'pbft', case: 'put over 100 ms, 1 % lost', metric: 'latency p99' },
+    { what: 'The primary is killed: next answer after', suite: 'pbft', case: 'the primary is killed', metric: 'next answer' },
+    { what: 'The primary freezes: next answer after', suite: 'pbft', case: 'the primary freezes', metric: 'next answer' },
+    { what: 'Switch from Raft to PBFT: a client waits for', suite: 'pbft', case: 'switch under load', metric: 'gap to PBFT' },
+    { what: '… and back', suite: 'pbft', case: 'switch under load', metric: 'gap to Raft' },
+  ],
   delta: [
     ...['vite', 'typescript', 'git', 'postgresql'].map((name) => ({
       what: `The next release of ${name}`,

@@ -16,6 +16,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   choice: () => import('../suites/choice.js'),
   chunks: () => import('../suites/chunks.js'),
   consensus: () => import('../suites/consensus.js'),
+  pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
   'delta-memories': () => import('../suites/delta-memories.js'),
   documents: () => import('../suites/documents.js'),

@@ -4,6 +4,7 @@ import { coreCase } from './consensus/core-case.js'
 import { failoverCase } from './consensus/failover-case.js'
 import { groupsCase } from './consensus/groups-case.js'
 import { loadCase } from './consensus/load-case.js'
+import { restartCase } from './consensus/restart-case.js'
 import { wanCase } from './consensus/wan-case.js'
 
 export const suite: Suite = {
@@ -18,6 +19,7 @@ export const suite: Suite = {
     loadCase('get', 64),
     loadCase('put', 64, 100),
     failoverCase,
+    restartCase,
     coreCase(1),
     coreCase(64),
     groupsCase,

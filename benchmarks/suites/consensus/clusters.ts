@@ -20,7 +20,7 @@ export async function openCluster(kind: StoreKind, options: ClusterOptions): Pro
   return program === undefined ? undefined : hashicorpCluster(program, options)
 }
 
-function dwcpCluster({ members, electionTimeoutMs }: ClusterOptions): Promise<Cluster> {
+export function dwcpCluster({ members, electionTimeoutMs }: ClusterOptions, group: MemberSettings['group'] = {}): Promise<Cluster> {
   return startCluster('dwcp', members, async ({ directory, member, ports }) => {
     const peer = startPeer(new URL('./member-process.js', import.meta.url))
     const settings: MemberSettings = {
@@ -29,6 +29,7 @@ function dwcpCluster({ members, electionTimeoutMs }: ClusterOptions): Promise<Cl
       addresses: Object.fromEntries(ports.members.map((port, at) => [nameOf(at), { host: '127.0.0.1', port }])),
       clientPort: ports.clients[member] ?? 0,
       electionTimeoutMs,
+      group,
     }
     await peer.ask({ method: 'start', argument: settings })
     return peer

@@ -1,12 +1,12 @@
 import { type ClientHttp2Stream, connect, constants } from 'node:http2'
 import { bytesField, fieldsOf } from './protobuf.js'
-import type { Store } from './store.js'
+import type { BulkStore } from './store.js'
 
 const HEAD_BYTES = 5
 const WINDOW_BYTES = 2 ** 20
 
 /** Connects to an etcd server by gRPC over one connection. The field numbers are those of rpc.proto in etcd 3.4. */
-export async function etcdStore(port: number): Promise<Store> {
+export async function etcdStore(port: number): Promise<BulkStore> {
   const session = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: WINDOW_BYTES } })
   // Each pending request fails with the error itself.
   session.on('error', () => undefined)
@@ -27,7 +27,11 @@ export async function etcdStore(port: number): Promise<Store> {
     })
   return {
     async put(key, value) {
-      await ask('/etcdserverpb.KV/Put', Buffer.concat([bytesField(1, Buffer.from(key)), bytesField(2, value)]))
+      await ask('/etcdserverpb.KV/Put', putRequest(key, value))
+    },
+    async putAll(entries) {
+      const steps = entries.map(({ key, value }) => bytesField(2, bytesField(2, putRequest(key, value))))
+      await ask('/etcdserverpb.KV/Txn', Buffer.concat(steps))
     },
     async get(key) {
       const [found] = fieldsOf(await ask('/etcdserverpb.KV/Range', bytesField(1, Buffer.from(key))), 2)
@@ -57,6 +61,8 @@ export async function etcdStore(port: number): Promise<Store> {
     },
   }
 }
+
+const putRequest = (key: string, value: Uint8Array): Buffer => Buffer.concat([bytesField(1, Buffer.from(key)), bytesField(2, value)])
 
 function framed(message: Buffer): Buffer {
   const head = Buffer.alloc(HEAD_BYTES)

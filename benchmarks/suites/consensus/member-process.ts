@@ -1,9 +1,10 @@
 import { join } from 'node:path'
-import { type Group, joinGroup, type Kv, openKv, openWal } from '@dwcp/acp'
+import { deserialize, serialize } from 'node:v8'
+import { type Group, type GroupOptions, joinGroup, type Kv, openKv, openWal, operatorSigner } from '@dwcp/acp'
 import { createTransport, listen, type Session } from '@dwcp/amst'
 import type { TlsCredentials } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
-import { decodeKeyed, encodeKeyed } from './store.js'
+import { decodeKeyed, encodeKeyed, type Keyed } from './store.js'
 
 /** The settings of one DWCP member. It serves clients as an application would, by request handlers on sessions. */
 export interface MemberSettings {
@@ -15,6 +16,13 @@ export interface MemberSettings {
   readonly electionTimeoutMs: number
   /** Members need TLS unless they talk over loopback. */
   readonly tls?: TlsCredentials
+  readonly group?: Pick<GroupOptions, 'protocol' | 'commandsPerSignature' | 'operators'>
+}
+
+export interface SwitchOrder {
+  readonly protocol: 'raft' | 'pbft'
+  /** The operator's private key, in PEM. */
+  readonly operatorKey: string
 }
 
 let joined: Group | undefined
@@ -25,7 +33,7 @@ answerParent({
     if (joined && joined.id !== id && joined.status().role === 'leader') await joined.transferLeadership(id)
   },
 
-  async start({ id, directory, addresses, clientPort, electionTimeoutMs, tls }: MemberSettings) {
+  async start({ id, directory, addresses, clientPort, electionTimeoutMs, tls, group: options }: MemberSettings) {
     const transport = await createTransport({
       self: id,
       ...(tls === undefined ? { plaintext: true } : { tls }),
@@ -35,6 +43,7 @@ answerParent({
     })
     const storage = await openWal(join(directory, id))
     const group = await joinGroup({
+      ...options,
       members: Object.keys(addresses),
       transport,
       storage,
@@ -53,6 +62,18 @@ async function serve(sessions: AsyncIterable<Session>, group: Group, kv: Kv): Pr
     session.handle('put', async (bytes) => {
       const { key, value } = decodeKeyed(bytes)
       await kv.put(key, value)
+      return undefined
+    })
+    session.handle('put all', async (bytes) => {
+      const entries: readonly Keyed[] = deserialize(bytes)
+      await kv.txn(entries.map(({ key, value }) => ({ put: key, value })))
+      return undefined
+    })
+    session.handle('list', async () => serialize((await kv.range({ prefix: '' })).entries))
+    session.handle('status', async () => serialize(group.status()))
+    session.handle('switch', async (bytes) => {
+      const { protocol, operatorKey }: SwitchOrder = deserialize(bytes)
+      await group.reconfigure({ protocol }, { sign: operatorSigner(operatorKey) })
       return undefined
     })
     session.handle('get', async (key) => (await kv.get(String(key)))?.value)

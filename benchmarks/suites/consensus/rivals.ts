@@ -23,6 +23,8 @@ const KINDS = ['dwcp', 'etcd', 'hashicorp'] as const
 export async function openRivals(
   options: ClusterOptions,
   context: SuiteContext,
+  kinds: readonly StoreKind[] = KINDS,
+  clientFile = './client-process.js',
 ): Promise<{ readonly rivals: readonly Rival[] } & AsyncDisposable> {
   const held: AsyncDisposable[] = []
   const close = async (): Promise<void> => {
@@ -30,13 +32,13 @@ export async function openRivals(
   }
   try {
     const rivals: Rival[] = []
-    for (const kind of KINDS) {
+    for (const kind of kinds) {
       const cluster = await openCluster(kind, options)
       if (cluster === undefined) {
         context.note(`without ${kind}: apt-get install -y ${PACKAGES[kind]}`)
         continue
       }
-      const clients = startPeer(new URL('./client-process.js', import.meta.url))
+      const clients = startPeer(new URL(clientFile, import.meta.url))
       held.push(cluster, clients)
       rivals.push({ kind, cluster, clients })
     }

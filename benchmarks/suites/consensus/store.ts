@@ -10,6 +10,17 @@ export interface Store extends AsyncDisposable {
   leads(): Promise<boolean>
 }
 
+/** A store that has transactions. */
+export interface BulkStore extends Store {
+  /** Writes up to 128 keys at once. */
+  putAll(entries: readonly Keyed[]): Promise<void>
+}
+
+export interface Keyed {
+  readonly key: string
+  readonly value: Uint8Array
+}
+
 /** Encodes a key and a value for our own servers: the key's length in two bytes, the key, the value. */
 export function encodeKeyed(key: string, value: Uint8Array): Buffer<ArrayBuffer> {
   const bytes = Buffer.from(new ArrayBuffer(2 + Buffer.byteLength(key) + value.byteLength))
@@ -19,7 +30,7 @@ export function encodeKeyed(key: string, value: Uint8Array): Buffer<ArrayBuffer>
   return bytes
 }
 
-export function decodeKeyed(bytes: Uint8Array): { readonly key: string; readonly value: Uint8Array } {
+export function decodeKeyed(bytes: Uint8Array): Keyed {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const end = 2 + buffer.readUInt16BE()
   return { key: buffer.toString('utf8', 2, end), value: buffer.subarray(end) }

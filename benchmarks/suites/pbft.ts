@@ -1,0 +1,19 @@
+import type { Suite } from '../harness/suite.js'
+import { labObstacle } from '../wanlab/host.js'
+import { latencyCase, primaryCase, switchCase, throughputCase } from './pbft/loopback-cases.js'
+import { wanCase } from './pbft/wan-case.js'
+
+export const suite: Suite = {
+  name: 'pbft',
+  purpose:
+    'The key-value store under PBFT on four processes of one machine, with Ed25519 signatures and each vote synced to disk, and the switch between PBFT and Raft under load.',
+  tools: [],
+  async cases(context) {
+    // Starting a group takes most of the time of a short case, so the short form has one load only.
+    if (context.short) return [throughputCase(64), primaryCase('SIGKILL'), switchCase]
+    const obstacle = await labObstacle()
+    if (obstacle !== undefined) context.note(`without the WAN lab: ${obstacle.message}`)
+    const loads = [throughputCase(1), throughputCase(64), latencyCase]
+    return [...loads, primaryCase('SIGKILL'), primaryCase('SIGSTOP'), switchCase, ...(obstacle === undefined ? [wanCase] : [])]
+  },
+}

@@ -59,8 +59,12 @@ export class KvWriter {
 export class KvReader {
   readonly #from: ByteReader
 
-  constructor(bytes: Uint8Array) {
-    this.#from = new ByteReader(bytes, malformed)
+  constructor(bytes: Uint8Array, offset = 0) {
+    this.#from = new ByteReader(bytes, malformed, offset)
+  }
+
+  get offset(): number {
+    return this.#from.offset
   }
 
   get isAtEnd(): boolean {

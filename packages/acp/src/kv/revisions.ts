@@ -1,5 +1,6 @@
 import { malformed } from './kv-codec.js'
 import { KvError } from './kv-error.js'
+import { PackedKeys } from './packed-keys.js'
 import type { KvEntry } from './reply.js'
 import { isWithin, type Span } from './selection.js'
 import { apart, Slab } from './slab.js'
@@ -17,6 +18,12 @@ interface Linked extends Version {
   isNewest: boolean
 }
 
+/** The state at `revision` while it is being read. `dropped` has its versions that were compacted meanwhile. */
+interface Capture {
+  readonly revision: number
+  readonly dropped: Map<string, Version>
+}
+
 /** What a version counts besides its key and value. It must be the same on all members, so that they refuse the same writes. */
 const VERSION_BYTES = 64
 
@@ -32,6 +39,10 @@ export class Revisions {
   readonly #newest = new Map<string, Linked>()
   /** The keys of `#newest`, sorted. Most writes change existing keys and do not touch this. */
   readonly #keys = new SortedKeys()
+  /** The keys that have not been written since the snapshot that this was read from. None of them is in `#newest`. */
+  readonly #packed = new PackedKeys()
+  /** The references are weak, because the reader of a snapshot may abandon it. */
+  readonly #captures = new Set<WeakRef<Capture>>()
   #history: Linked[] = []
   /** The first place in the history that is not compacted. */
   #start = 0
@@ -62,16 +73,13 @@ export class Revisions {
 
   /** The newest version of a key. Undefined if it does not exist. */
   get(key: string): Version | undefined {
-    const newest = this.#newest.get(key)
+    const newest = this.#newest.get(key) ?? this.#packed.get(key)
     return newest?.value === undefined ? undefined : newest
   }
 
   /** The keys that exist at `revision`, in order. It also passes over deleted keys and newer versions that are kept. */
-  *within(span: Span, revision: number = this.#revision): Generator<Version, void, undefined> {
-    for (const key of this.#keys.within(span)) {
-      const version = at(this.#newest.get(key), revision)
-      if (version?.value !== undefined) yield version
-    }
+  within(span: Span, revision: number = this.#revision): Generator<Version, void, undefined> {
+    return merged(this.#packed.within(span), this.#keys.within(span), (key) => at(this.#newest.get(key), revision))
   }
 
   /** Begins a new revision for the next writes, and returns it. */
@@ -86,7 +94,7 @@ export class Revisions {
     const revision = this.#revision
     this.append({
       key,
-      value: this.#values.copy(value),
+      value,
       revision,
       createRevision: old?.createRevision ?? revision,
       version: (old?.version ?? 0) + 1,
@@ -98,17 +106,27 @@ export class Revisions {
     this.append({ key, value: undefined, revision: this.#revision, createRevision: 0, version: 0, lease: 0 })
   }
 
+  /** The value is copied. */
   append(version: Version): void {
-    const { key, value, revision, createRevision, version: writes, lease } = version
-    const previous = this.#newest.get(key)
-    const linked: Linked = { key, value, revision, createRevision, version: writes, lease, previous, isNewest: true }
+    const { key } = version
+    const known = this.#newest.get(key)
+    const packed = known ? undefined : this.#packed.take(key)
+    const previous = packed ? linkedTo(undefined, packed) : known
+    const linked = linkedTo(previous, version)
+    if (version.value) linked.value = this.#values.copy(version.value)
     if (previous) previous.isNewest = false
     this.#bytes += Revisions.bytesOf(version.key, version.value)
     this.#newest.set(key, linked)
-    if (previous === undefined) this.#keys.add(key)
+    if (known === undefined) this.#keys.add(key)
     if (version.revision <= this.#compacted) return
     if (version.revision < (this.#history.at(-1)?.revision ?? 0)) throw malformed('a history that goes back')
     this.#history.push(linked)
+  }
+
+  /** Adds compacted versions as {@link PackedKeys.add} takes them, before any is appended. `countedBytes` is their sum by `bytesOf`. */
+  addPacked(bytes: Uint8Array, bounds: readonly number[], countedBytes: number): void {
+    this.#packed.add(bytes, bounds)
+    this.#bytes += countedBytes
   }
 
   /** The place in the history where the changes of `revision` and later start. */
@@ -164,6 +182,7 @@ export class Revisions {
       const { previous } = version
       // The bytes of a deletion were subtracted when it was compacted itself.
       if (previous?.value !== undefined) this.#bytes -= Revisions.bytesOf(previous.key, previous.value)
+      if (previous) this.#drop(previous)
       version.previous = undefined
       if (version.value !== undefined) {
         // A newest version may stay for years, so it gets memory of its own. Otherwise it would keep that of its neighbours.
@@ -172,6 +191,7 @@ export class Revisions {
       }
       this.#bytes -= Revisions.bytesOf(version.key, undefined)
       if (!version.isNewest) continue
+      this.#drop(version)
       this.#newest.delete(version.key)
       this.#keys.delete(version.key)
     }
@@ -182,6 +202,14 @@ export class Revisions {
     this.#compacted = Math.max(this.#compacted, revision)
   }
 
+  #drop(version: Version): void {
+    for (const reference of this.#captures) {
+      const capture = reference.deref()
+      if (capture === undefined) this.#captures.delete(reference)
+      else if (version.revision <= capture.revision) capture.dropped.set(version.key, version)
+    }
+  }
+
   /** Continues from a later revision, without history. */
   continueAt(revision: number): void {
     this.compact(this.#revision)
@@ -189,10 +217,22 @@ export class Revisions {
     this.#compacted = revision
   }
 
-  /** The state at `revision` and all writes since, which is enough to restore this. It copies references only. */
-  capture(revision: number = this.#compacted): { readonly base: readonly Version[]; readonly history: readonly Version[] } {
+  /**
+   * The state at `revision` and all writes since, which is enough to restore this. It copies only lists of references, and finds the
+   * versions while `base` is read, so that writes need not wait.
+   */
+  capture(revision: number = this.#compacted): { readonly base: Iterable<Version>; readonly history: readonly Version[] } {
     const everything: Span = { from: '', to: undefined }
-    return { base: [...this.within(everything, revision)], history: this.#history.slice(this.#placeOf(revision + 1)) }
+    const capture: Capture = { revision, dropped: new Map() }
+    const reference = new WeakRef(capture)
+    const captures = this.#captures.add(reference)
+    const find = (key: string): Version | undefined => at(this.#newest.get(key), revision) ?? capture.dropped.get(key)
+    const versions = merged(this.#packed.copy().within(everything), this.#keys.copy().within(everything), find)
+    function* base(): Generator<Version, void, undefined> {
+      yield* versions
+      captures.delete(reference)
+    }
+    return { base: base(), history: this.#history.slice(this.#placeOf(revision + 1)) }
   }
 
   /** An empty store at `revision`. Versions that are appended up to `compacted` become its state there, and later ones its history. */
@@ -202,6 +242,25 @@ export class Revisions {
     revisions.#compacted = compacted
     return revisions
   }
+}
+
+function linkedTo(previous: Linked | undefined, { key, value, revision, createRevision, version, lease }: Version): Linked {
+  return { key, value, revision, createRevision, version, lease, previous, isNewest: true }
+}
+
+/** Yields the packed versions and those of the other keys that exist, in the order of their keys. */
+function* merged(
+  packed: Iterator<Version, void>,
+  keys: Iterable<string>,
+  find: (key: string) => Version | undefined,
+): Generator<Version, void, undefined> {
+  let next = packed.next()
+  for (const key of keys) {
+    for (; !next.done && next.value.key < key; next = packed.next()) yield next.value
+    const version = find(key)
+    if (version?.value !== undefined) yield version
+  }
+  for (; !next.done; next = packed.next()) yield next.value
 }
 
 function at(newest: Linked | undefined, revision: number): Version | undefined {

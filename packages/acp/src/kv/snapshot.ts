@@ -4,6 +4,7 @@ import { KV_LIMITS } from './command.js'
 import { readSettings, writeSettings } from './command-codec.js'
 import { KvReader, KvWriter, malformed } from './kv-codec.js'
 import { Leases } from './leases.js'
+import { readVersion } from './packed-keys.js'
 import { Revisions, type Version } from './revisions.js'
 
 export interface KvState {
@@ -53,7 +54,7 @@ export function writeSnapshot(state: KvState, revision?: number): Generator<Uint
   const leases = state.leases.all()
   const lastId = state.leases.lastId + (revision === undefined ? 0 : LEAP)
   const [latest, compacted] = revision === undefined ? [revisions.revision, revisions.compacted] : [revision + LEAP, revision + LEAP]
-  const versions = revision === undefined ? [...base, ...history] : base.filter(({ lease }) => lease === 0 || state.leases.has(lease))
+  const living = new Set([0, ...leases.map(({ id }) => id)])
   function* records(): Generator<Record, void, undefined> {
     yield (writer) => {
       writer.number(HEADER).number(FORMAT).number(nowMs).number(lastId)
@@ -61,8 +62,9 @@ export function writeSnapshot(state: KvState, revision?: number): Generator<Uint
       writer.number(latest).number(compacted)
     }
     for (const { id, ttlMs, expiresAtMs } of leases) yield (writer) => writer.number(LEASE).number(id).number(ttlMs).number(expiresAtMs)
-    for (const version of versions) yield (writer) => writeVersion(writer, version)
+    for (const version of base) if (revision === undefined || living.has(version.lease)) yield (writer) => writeVersion(writer, version)
     if (revision !== undefined) return
+    for (const version of history) yield (writer) => writeVersion(writer, version)
     if (incoming) for (const part of incoming.parts) yield (writer) => writer.number(INCOMING).text(incoming.id).bytes(part)
     for (const [id, parts] of partial) for (const part of parts) yield (writer) => writer.number(PARTIAL).text(id).bytes(part)
     yield (writer) => writer.number(END)
@@ -99,15 +101,22 @@ export class SnapshotReader {
   #rest = new Uint8Array(0)
   #state: KvState | undefined
   #isEnded = false
+  /** Versions stay packed as long as they are compacted, and their keys ascend. */
+  #isPacking = true
+  #lastKey: string | undefined
+  /** The frame that is being read, and its versions that stay packed. */
+  #frame = { bytes: new Uint8Array(0), bounds: new Array<number>(), countedBytes: 0 }
 
   push(bytes: Uint8Array): void {
-    const all = Buffer.concat([this.#rest, bytes])
+    const all = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     let offset = 0
     while (all.length - offset >= 4) {
       const length = all.readUInt32BE(offset)
       if (length > FRAME_BYTES_MAX) throw malformed(`a frame of ${length} bytes`)
       if (all.length - offset - 4 < length) break
-      this.#read(new KvReader(all.subarray(offset + 4, offset + 4 + length)))
+      this.#frame = { bytes: new Uint8Array(all.subarray(offset + 4, offset + 4 + length)), bounds: [], countedBytes: 0 }
+      this.#read(new KvReader(this.#frame.bytes))
+      this.#keepPacked()
       offset += 4 + length
     }
     this.#rest = new Uint8Array(all.subarray(offset))
@@ -125,12 +134,39 @@ export class SnapshotReader {
       if (kind === HEADER && this.#state === undefined) this.#state = readHeader(reader)
       else if (this.#state === undefined) throw malformed('a snapshot without a header')
       else if (kind === LEASE) this.#state.leases.add({ id: reader.number(), ttlMs: reader.number(), expiresAtMs: reader.number() })
-      else if (kind === VERSION) readVersion(reader, this.#state)
+      else if (kind === VERSION) this.#readVersion(reader, this.#state)
       else if (kind === INCOMING) this.#state = readIncoming(reader, this.#state)
       else if (kind === PARTIAL) this.#state = readPartial(reader, this.#state)
       else if (kind === END) this.#isEnded = true
       else throw malformed(`a record of kind ${kind}`)
     }
+  }
+
+  #readVersion(reader: KvReader, { revisions, leases }: KvState): void {
+    const start = reader.offset
+    const key = reader.text(KV_LIMITS.keyBytes, 'key')
+    const revision = reader.number()
+    const writes = reader.number()
+    if (revision > revisions.revision) throw malformed(`revision ${revision} in a snapshot of ${revisions.revision}`)
+    const version = readVersion(reader, key, revision, writes)
+    const { lease, value } = version
+    if (this.#isPacking && value && revision <= revisions.compacted && (this.#lastKey === undefined || key > this.#lastKey)) {
+      this.#lastKey = key
+      this.#frame.bounds.push(start, reader.offset)
+      this.#frame.countedBytes += Revisions.bytesOf(key, value)
+    } else {
+      this.#keepPacked()
+      this.#isPacking = false
+      const old = leases.size > 0 ? revisions.get(key) : undefined
+      if (old !== undefined) leases.detach(old.lease, key)
+      revisions.append(version)
+    }
+    if (value) leases.attach(lease, key)
+  }
+
+  #keepPacked(): void {
+    const { bytes, bounds, countedBytes } = this.#frame
+    if (this.#isPacking) this.#state?.revisions.addPacked(bytes, bounds, countedBytes)
   }
 }
 
@@ -152,22 +188,4 @@ function readPartial(reader: KvReader, state: KvState): KvState {
   const id = reader.text(KV_LIMITS.keyBytes, 'id')
   const parts = [...(state.partial.get(id) ?? []), reader.copy(KV_LIMITS.commandBytes, 'part')]
   return { ...state, partial: new Map([...state.partial, [id, parts]]) }
-}
-
-function readVersion(reader: KvReader, { revisions, leases }: KvState): void {
-  const key = reader.text(KV_LIMITS.keyBytes, 'key')
-  const revision = reader.number()
-  const version = reader.number()
-  if (revision > revisions.revision) throw malformed(`revision ${revision} in a snapshot of ${revisions.revision}`)
-  const old = revisions.get(key)
-  if (old !== undefined) leases.detach(old.lease, key)
-  if (version === 0) {
-    revisions.append({ key, value: undefined, revision, createRevision: 0, version, lease: 0 })
-    return
-  }
-  const value = reader.copy(KV_LIMITS.valueBytes, 'value')
-  const createRevision = reader.number()
-  const lease = reader.number()
-  revisions.append({ key, value, revision, createRevision, version, lease })
-  leases.attach(lease, key)
 }

@@ -13,7 +13,13 @@ const BLOCK_LENGTH = 512
  * A million keys take about 3,000 blocks. Finding a key then takes 20 comparisons, and adding one moves two short arrays.
  */
 export class SortedKeys {
-  readonly #blocks: string[][] = []
+  #blocks: string[][] = []
+
+  copy(): SortedKeys {
+    const copy = new SortedKeys()
+    copy.#blocks = this.#blocks.map((block) => block.slice())
+    return copy
+  }
 
   add(key: string): void {
     const at = this.#blockOf(key)

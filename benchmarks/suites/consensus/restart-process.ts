@@ -62,8 +62,7 @@ answerParent({
     for (;;) {
       await wait(PAUSE_MS)
       try {
-        await using store = await begun().connectFollower()
-        return await check(store, 0)
+        return await checkFollower([0])
       } catch (error) {
         if (performance.now() > endMs) throw error
       }
@@ -73,8 +72,7 @@ answerParent({
   /** Checks a sample of the follower's keys. @returns the time that the slowest write took. */
   async endWrites({ keys }: Filling): Promise<number> {
     isWriting = false
-    await using store = await begun().connectFollower()
-    await Promise.all([keys - 1, ...Array.from({ length: CHECKED_KEYS }, () => randomInt(keys))].map((number) => check(store, number)))
+    await checkFollower([keys - 1, ...Array.from({ length: CHECKED_KEYS }, () => randomInt(keys))])
     return await begun().slowestMs
   },
 })
@@ -91,9 +89,12 @@ function entryOf(number: number): Keyed {
   return { key: `key/${scattered.toString(16).padStart(8, '0')}`, value: RANDOM.subarray(at, at + VALUE_BYTES) }
 }
 
-async function check(store: BulkStore, number: number): Promise<void> {
-  const { key, value } = entryOf(number)
-  if (Buffer.compare(await store.get(key), value) !== 0) throw new Error(`${key} has another value after the restart`)
+async function checkFollower(numbers: readonly number[]): Promise<void> {
+  await using store = await begun().connectFollower()
+  const check = async ({ key, value }: Keyed): Promise<void> => {
+    if (Buffer.compare(await store.get(key), value) !== 0) throw new Error(`${key} has another value after the restart`)
+  }
+  await Promise.all(numbers.map(entryOf).map(check))
 }
 
 /** Pauses between writes, so that they do not take the processor from the member that starts. */

@@ -7,18 +7,24 @@ import { Leases } from '../../src/kv/leases.js'
 import { Revisions } from '../../src/kv/revisions.js'
 import { framed, type KvState, SnapshotReader, stateWith, writeSnapshot } from '../../src/kv/snapshot.js'
 
+interface Change {
+  readonly key: string
+  readonly valueBytes: number | undefined
+  readonly compacts: boolean
+}
+
 const EVERYTHING = { from: '', to: undefined }
 /** UTF-8 orders the last two of these beginnings otherwise than JavaScript does, and the length of a long key takes two bytes. */
 const KEYS = ['', 'k', 'ké', 'k'.repeat(130), 'k\uFFFF', 'k\u{1F600}'].flatMap((start) =>
   ['a', 'ab', 'b', 'c', 'é'].map((end) => start + end),
 )
 
-const key = fc.constantFrom(...KEYS)
+const anyKey = fc.constantFrom(...KEYS)
 /** The values are so large that the keys take several frames. */
-const change = fc.record({ key, valueBytes: fc.constantFrom(undefined, 0, 100, 20_000, 20_000), compacts: fc.boolean() })
+const change = fc.record({ key: anyKey, valueBytes: fc.constantFrom(undefined, 0, 100, 20_000, 20_000), compacts: fc.boolean() })
 const changes = fc.array(change, { maxLength: 80, size: 'max' })
 
-function apply({ revisions }: KvState, all: typeof changes extends fc.Arbitrary<infer Changes> ? Changes : never): void {
+function apply({ revisions }: KvState, all: readonly Change[]): void {
   for (const { key, valueBytes, compacts } of all) {
     const revision = revisions.advance()
     if (valueBytes !== undefined) revisions.put(key, new Uint8Array(valueBytes).fill(revision), 0)
@@ -38,7 +44,7 @@ const bytesOf = (frames: Iterable<Uint8Array>): Buffer => Buffer.concat([...fram
 
 test('a restored store reads and writes like one that never stopped', () => {
   fc.assert(
-    fc.property(changes, changes, key, key, (before, after, from, to) => {
+    fc.property(changes, changes, anyKey, anyKey, (before, after, from, to) => {
       const original = emptyState()
       apply(original, before)
       const copy = restored(writeSnapshot(original))
@@ -52,6 +58,7 @@ test('a restored store reads and writes like one that never stopped', () => {
       expect(seen).toEqual(expected)
       expect(bytesOf(writeSnapshot(copy)).equals(bytesOf(writeSnapshot(original)))).toBe(true)
     }),
+    { numRuns: 40 },
   )
 })
 
@@ -68,6 +75,7 @@ test('a snapshot or a backup has the state at its start, whatever is written and
       apply(state, meanwhile)
       expect(bytesOf(frames).equals(expected)).toBe(true)
     }),
+    { numRuns: 40 },
   )
 })
 

@@ -7,12 +7,21 @@ import { commandNamed } from './member.ts'
 export const FALSE_DIGEST: string = digestOf('nothing')
 
 /** Replaces each batch that the liar proposes, for the receivers for which `change` gives another. */
-const rewriting = (liar: Liar, change: (batch: Batch, to: string, statement: Statement) => Batch | undefined): Tactics => ({
-  out(content, to) {
-    const batch = content.kind === 'pre-prepare' ? change(content.batch, to, content.statement) : undefined
-    return batch && content.kind === 'pre-prepare' ? liar.backed(content.statement, batch) : undefined
-  },
-})
+function rewriting(liar: Liar, change: (batch: Batch, to: string, statement: Statement) => Batch | undefined): Tactics {
+  const told = new Map<string, Batch | undefined>()
+  return {
+    out(content, to) {
+      // Its core would give it away, by showing the true proposal to those who have voted for the false one.
+      if (content.kind === 'prepare' && liar.isPrimary) return []
+      if (content.kind !== 'pre-prepare') return undefined
+      const { statement } = content
+      const place = `${to} ${statement.view} ${statement.sequence}`
+      if (!told.has(place)) told.set(place, change(content.batch, to, statement))
+      const batch = told.get(place)
+      return batch && liar.backed(statement, batch)
+    },
+  }
+}
 
 /** As primary it lets every request wait for most of a timeout. */
 function hesitating(liar: Liar): Tactics {
@@ -33,7 +42,16 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
     name: 'twins under one key',
     seats: 'first',
     hasTwins: true,
-    tactics: () => ({ out: (content) => (content.kind === 'pre-prepare' ? [content] : undefined) }),
+    tactics: ({ plot }) => ({
+      out(content) {
+        if (content.kind !== 'pre-prepare') return undefined
+        const { digest, sequence, view } = content.statement
+        const place = `${view} ${sequence}`
+        if (!plot.proposed.has(place)) plot.proposed.set(place, digest)
+        if (plot.proposed.get(place) !== digest) plot.lies += 1
+        return undefined
+      },
+    }),
   },
   {
     name: 'two proposals for one place',
@@ -169,11 +187,11 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
       },
     }),
   },
-  { name: 'a slow primary', seats: 'first', outcome: 'replaced', tactics: (liar) => hesitating(liar) },
+  { name: 'a slow primary', seats: 'first', outcome: 'found slow', tactics: (liar) => hesitating(liar) },
   {
     name: 'a slow primary that leaves gaps',
     seats: 'first',
-    outcome: 'replaced',
+    outcome: 'found slow',
     tactics: (liar) => ({
       out(content, to) {
         const isHeld = 'statement' in content && content.statement.kind === 'prepare' && content.statement.sequence % 4 === 0
@@ -184,7 +202,7 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
   {
     name: 'a slow primary that seems busy',
     seats: 'first',
-    outcome: 'replaced',
+    outcome: 'found slow',
     tactics(liar) {
       // Every 16th batch is empty and is proposed early, so that many batches seem to be open. Its requests go with the next one.
       const empty = { timeMs: 0, requests: [] }
@@ -205,7 +223,7 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
   {
     name: 'a slow primary that makes its own commit necessary',
     seats: 'first',
-    outcome: 'replaced',
+    outcome: 'found slow',
     tactics: (liar) => ({
       out(content, to) {
         if (content.kind === 'commit') return liar.tellLater(0.7 * liar.timeoutMs, content, to)

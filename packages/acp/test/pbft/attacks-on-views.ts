@@ -19,12 +19,15 @@ function changing(liar: Liar, proofsFor: (change: ViewChange) => Omit<ViewChange
   }
 }
 
-/** Replaces the view changes with which the liar begins a view. */
+/** Replaces the view changes with which the liar begins a view, and then proposes other batches where the true ones have proofs. */
 const beginning = (liar: Liar, replace: (changes: readonly ViewChange[], view: number, to: string) => readonly ViewChange[]): Tactics => ({
   out(content, to) {
     if (content.kind !== 'new-view' || content.newView.statement.signer !== liar.id) return undefined
     const { changes, statement } = content.newView
-    return [liar.newView(statement.view, replace(changes, statement.view, to))]
+    const batch = { timeMs: Math.floor(liar.node.clock.monotonicMs()), requests: [] }
+    const settled = new Set(changes.flatMap(({ prepared, stable }) => [stable, ...prepared].map(({ sequence }) => sequence)))
+    const proposals = [...settled].map((sequence) => liar.proposal({ view: statement.view, sequence }, batch))
+    return [liar.newView(statement.view, replace(changes, statement.view, to)), ...proposals]
   },
 })
 
@@ -120,15 +123,7 @@ export const ATTACKS_ON_VIEWS: readonly Attack[] = [
     name: 'a new view that does not keep its word',
     seats: 'second',
     needsFaults: true,
-    tactics: (liar) => ({
-      out(content) {
-        if (content.kind !== 'new-view' || content.newView.statement.signer !== liar.id) return undefined
-        const { changes, statement } = content.newView
-        const timeMs = Math.floor(liar.node.clock.monotonicMs())
-        const settled = new Set(changes.flatMap(({ prepared, stable }) => [stable, ...prepared].map(({ sequence }) => sequence)))
-        return [content, ...[...settled].map((sequence) => liar.proposal({ view: statement.view, sequence }, { timeMs, requests: [] }))]
-      },
-    }),
+    tactics: (liar) => beginning(liar, (changes) => changes),
   },
   {
     name: 'proposals in an old view',

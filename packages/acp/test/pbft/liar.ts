@@ -24,8 +24,11 @@ export interface Attack {
   readonly needsFaults?: boolean
   /** Whether each liar runs two cores under one key, and shows each to a part of the group (Bano and others, "Twins", 2020). */
   readonly hasTwins?: boolean
-  /** What the honest members must achieve besides progress. `evidence` is asked for only in runs without other faults. */
-  readonly outcome?: 'replaced' | 'evidence'
+  /**
+   * What the honest members must achieve besides progress. `found slow` and `evidence` are asked for only in runs without other faults,
+   * since long round trips explain a slow primary, and a lost message may hide a contradiction.
+   */
+  readonly outcome?: 'replaced' | 'found slow' | 'evidence'
   tactics(liar: Liar): Tactics
 }
 
@@ -33,6 +36,8 @@ export interface Attack {
 export interface Plot {
   readonly attack: Attack
   readonly keys: ReadonlyMap<string, MemberKey>
+  /** The first batch that a twin has proposed for each place. */
+  readonly proposed: Map<string, string>
   /** How many messages they have made up, changed or withheld. */
   lies: number
 }

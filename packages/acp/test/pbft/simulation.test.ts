@@ -32,10 +32,10 @@ test.each(shareOf('attacks', ATTACKS, 3))('the group withstands $name', LONG, ({
 
 test('with f + 1 liars the checker finds that honest members execute different things', LONG, () => {
   const { failure } = explore({
-    run: (seed) => simulate(seed, { attack: 'twins under one key', hasTooManyLiars: true, isFair: true }),
+    run: (seed) => simulate(seed, { attack: 'twins under one key', members: 4, hasTooManyLiars: true, isFair: true }),
     seeds: 10,
   })
-  expect(failure?.error.message).toMatch(/decides another batch|applies another entry|another history/)
+  expect(failure?.error.message).toMatch(/decides another batch|applies another entry/)
 })
 
 test('timeouts double when views fail, and come down again', LONG, () => {

@@ -21,6 +21,7 @@ const EVENTS_MAX = 2_000_000
 
 /** What is left out is drawn from the seed. */
 export interface Plan {
+  readonly members?: number
   /** The name of an attack, or `none`. */
   readonly attack?: string | undefined
   /** Whether the liars are the only fault. */
@@ -64,7 +65,8 @@ class Simulation {
 
   constructor(seed: number, plan: Plan) {
     const random = new SeededRandom(seed).stream('plan')
-    const members = Array.from({ length: random.pick([4, 4, 4, 4, 5, 7]) ?? 4 }, (_, at) => `m${at + 1}`)
+    const size = random.pick([4, 4, 4, 4, 5, 7]) ?? 4
+    const members = Array.from({ length: plan.members ?? size }, (_, at) => `m${at + 1}`)
     const drawn = random.chance(0.12) ? undefined : random.pick(ATTACKS)
     const attack = plan.attack === undefined ? drawn : ATTACKS.find(({ name }) => name === plan.attack)
     if (!attack && (plan.attack ?? 'none') !== 'none') throw new RangeError(`there is no attack "${plan.attack}"`)
@@ -86,7 +88,7 @@ class Simulation {
     this.#faults = new Faults(world)
     this.#checker = new Checker({ members, liars, unlucky, checksVotes: !plan.hasTooManyLiars }, () => world.nowMs)
     this.#checker.isFair = isFair && !plan.hasTooManyLiars
-    this.#plot = attack && { attack, keys: new Map(liars.map((liar) => [liar, keyNamed(liar)])), lies: 0 }
+    this.#plot = attack && { attack, keys: new Map(liars.map((liar) => [liar, keyNamed(liar)])), proposed: new Map(), lies: 0 }
     const sizes = {
       batchBytes: random.pick([200, 1000, 20_000]) ?? 0,
       commandsPerSignature: 1 + random.below(8),
@@ -135,14 +137,14 @@ class Simulation {
     this.#await('not every honest member gets answers', () =>
       voters.every(({ commands, member: { answered }, reads }) => answered.commands > commands && answered.reads > reads),
     )
-    if (attack?.outcome === 'replaced')
+    if (attack?.outcome === 'replaced' || (attack?.outcome === 'found slow' && this.#isFair))
       this.#await(
         'the liar stays primary',
         () => !keys?.has(this.#names[checker.view % this.#names.length] ?? ''),
         this.#isFair ? 0 : LIVE_MS,
       )
     if (attack?.outcome === 'evidence' && this.#isFair)
-      this.#await('not all have evidence', () => members.every(({ core }) => core.evidence.length > 0))
+      this.#await('not all have evidence', () => members.every(({ core }) => core.evidence.length > 0), TIMEOUT_MS)
     this.#group.loadRatio = 0
     const { appliedIndex } = checker
     this.#await('not every honest member gets the log', () => members.every((member) => member.appliedIndex >= appliedIndex))

@@ -79,7 +79,7 @@ test.runIf(DRAWN.includes('switches'))(
     const { members, op, parties } = await cluster('b', 'c', 'd')
     const node = await startAll(parties, () => ({ members, protocol: 'auto' }))
     const [b, c] = [node('b'), node('c')]
-    const lock = await (await b.kv).lock('turn')
+    const lock = await (await b.kv).lock('turn', { ttlMs: 30_000 })
     expect(b.group.status().protocol).toBe('raft')
     await b.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1 } })
     await b.state.map('prices').set('tea', 3, { consistency: 'strong' })

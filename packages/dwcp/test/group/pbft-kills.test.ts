@@ -1,7 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
 import { type Chance, openChance } from '../chance.ts'
+import type { Clients } from './clients.ts'
 import { bundleMember, ENDED, GroupFleet } from './fleet.ts'
 import { checkUnderFaults, SECONDS } from './torment.ts'
 
@@ -56,7 +57,9 @@ test('four processes that are killed, paused and cut off while they switch proto
     if (answer !== ENDED) reached.add(protocol)
     return answer === ENDED ? `unsure switch to ${protocol}` : `switch to ${protocol}`
   }
-  const cause = async (): Promise<string> => {
+  const cause = async (clients: Clients): Promise<string> => {
+    // The group must have recovered from the last fault, or the history would be mostly empty.
+    await expect.poll(() => clients.answers, { timeout: 60_000 }).toBeGreaterThan(clients.answers + 50)
     const [fault, isSwitching, delayMs] = [nextFault(), reached.size < 2 || chance.fraction() < 0.5, chance.fraction() * 200]
     const [switched] = await Promise.all([isSwitching && switchProtocol(), wait(delayMs).then(() => strike(fleet, chance, fault))])
     return switched ? `${fault} and ${switched}` : fault

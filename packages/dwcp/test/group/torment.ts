@@ -77,7 +77,7 @@ export async function torment(program: string, ids: readonly string[], hosts?: F
 export async function checkUnderFaults(
   fleet: GroupFleet,
   chance: Chance,
-  cause: () => Promise<string>,
+  cause: (clients: Clients) => Promise<string>,
   isEnough = (): boolean => true,
 ): Promise<void> {
   const { ids } = fleet
@@ -87,7 +87,7 @@ export async function checkUnderFaults(
   const struck: string[] = []
   for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs || !isEnough(); ) {
     await wait(chance.fraction() * 1000)
-    struck.push(await cause())
+    struck.push(await cause(clients))
   }
   clients.stop()
   await running

@@ -238,6 +238,12 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
     tactics: (liar) => rewriting(liar, (batch) => ({ ...batch, timeMs: batch.timeMs + 600_000 })),
   },
   {
+    name: 'a time that stands still',
+    seats: 'first',
+    outcome: 'replaced',
+    tactics: (liar) => rewriting(liar, (batch) => ({ ...batch, timeMs: 1 })),
+  },
+  {
     name: 'a time that jumps back and forth',
     seats: 'first',
     tactics: (liar) =>

@@ -172,6 +172,7 @@ const ROWS: readonly Row[] = [
     withFaults('none'),
   ],
   ["a proposal's time may be far ahead", 'agreement', 'aheadMs > TIME_AHEAD_MS || ', '', alone('a time far ahead')],
+  ["a proposal's time may be far behind", 'agreement', ' || aheadMs < -TIME_BEHIND_MS', '', alone('a time that stands still')],
   [
     "the log's time may go back",
     'execution',

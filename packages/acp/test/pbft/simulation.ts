@@ -17,6 +17,8 @@ export const ATTACKS: readonly Attack[] = [...ATTACKS_ON_ORDER, ...ATTACKS_ON_VI
 const TIMEOUT_MS = 500
 /** How long the group may take to answer again. Faults may have doubled the timeout six times, and f primaries in a row may lie. */
 const LIVE_MS = 300 * TIMEOUT_MS
+/** A primary may let the log's time lag by 10 s before it is at fault. */
+const REPLACED_MS = 10_000
 const EVENTS_MAX = 2_000_000
 
 /** What is left out is drawn from the seed. */
@@ -141,7 +143,7 @@ class Simulation {
       this.#await(
         'the liar stays primary',
         () => !keys?.has(this.#names[checker.view % this.#names.length] ?? ''),
-        this.#isFair ? 0 : LIVE_MS,
+        this.#isFair ? (attack.outcome === 'replaced' ? REPLACED_MS : 0) : LIVE_MS,
       )
     if (attack?.outcome === 'evidence' && this.#isFair)
       this.#await('not all have evidence', () => members.every(({ core }) => core.evidence.length > 0), TIMEOUT_MS)

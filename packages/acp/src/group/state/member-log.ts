@@ -75,7 +75,7 @@ export class MemberLog {
     await this.#log.write({
       ballot: writeHardState(hardState),
       snapshot: received && snapshotOf(received),
-      entries: entries.map(recordOf),
+      entries: recordsOf(entries),
       isRepaired,
     })
     if (isRepaired) this.#isDamaged = false
@@ -92,10 +92,15 @@ export class MemberLog {
   }
 }
 
-function recordOf(entry: Entry): LogEntry {
+/** The records share one buffer, because V8 takes microseconds to allocate and free the memory of an array. */
+function recordsOf(entries: readonly Entry[]): readonly LogEntry[] {
   const to = new ByteWriter()
-  writeEntry(to, entry)
-  return { index: entry.index, term: entry.term, data: to.finish() }
+  const ends = entries.map((entry) => {
+    writeEntry(to, entry)
+    return to.length
+  })
+  const bytes = to.finish()
+  return entries.map(({ index, term }, at) => ({ index, term, data: bytes.subarray(ends[at - 1] ?? 0, ends[at]) }))
 }
 
 function entryOf({ data, index }: LogEntry): Entry {

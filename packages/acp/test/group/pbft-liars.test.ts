@@ -1,6 +1,7 @@
 // Members that lie, against the real driver with real signatures.
 import { ByteWriter } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
+import { shareOf } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { settingsOf } from '../../src/group/epochs/group-options.ts'
 import { MessageBatcher } from '../../src/group/messages/message-batcher.ts'
@@ -161,37 +162,59 @@ describe('one member cannot lead the others to Raft', () => {
   })
 })
 
-test.each([
+const LIES = [
   { lie: 'a wrong list', frame: 1, warning: 'the list of pieces' },
   { lie: 'a wrong piece', frame: 5, warning: 'piece 1 is not' },
   { lie: 'silence', frame: undefined, warning: 'does not answer' },
-])('a member that fetches the state and gets $lie goes on with another source', async ({ frame, warning }) => {
-  const group = await groupOf(FOUR, { protocol: 'raft', electionTimeoutMs: 150 })
-  const lines = ['x', 'y', 'z'].map((letter) => letter.repeat(300_000))
-  for (const line of lines) await group.member('a').log.propose(text(line), { id: line[0] ?? '', version: 1 })
-  // Whoever is asked first is the liar.
-  let liar: string | undefined
-  for (const name of FOUR) {
-    const { transport } = group.member(name)
-    const sendObject = transport.sendObject.bind(transport)
-    transport.sendObject = async (to, channel, object, options) => {
-      liar ??= name
-      if (liar !== name) return sendObject(to, channel, object, options)
-      if (frame === undefined) throw new Error('it stays silent')
-      async function* stream(): AsyncGenerator<Uint8Array> {
-        let at = 0
-        for await (const part of (object as { stream: AsyncIterable<Uint8Array> }).stream)
-          yield at++ === frame ? part.map((byte) => ~byte) : part
+]
+
+test.each(shareOf('lies in state transfer', LIES, 1))(
+  'a member that fetches the state and gets $lie goes on with another source',
+  async ({ frame, warning }) => {
+    const group = await groupOf(FOUR, { protocol: 'raft', electionTimeoutMs: 150 })
+    const lines = ['x', 'y', 'z'].map((letter) => letter.repeat(300_000))
+    for (const line of lines) await group.member('a').log.propose(text(line), { id: line[0] ?? '', version: 1 })
+    // Whoever is asked first is the liar.
+    let liar: string | undefined
+    for (const name of FOUR) {
+      const { transport } = group.member(name)
+      const sendObject = transport.sendObject.bind(transport)
+      transport.sendObject = async (to, channel, object, options) => {
+        liar ??= name
+        if (liar !== name) return sendObject(to, channel, object, options)
+        if (frame === undefined) throw new Error('it stays silent')
+        async function* stream(): AsyncGenerator<Uint8Array> {
+          let at = 0
+          for await (const part of (object as { stream: AsyncIterable<Uint8Array> }).stream)
+            yield at++ === frame ? part.map((byte) => ~byte) : part
+        }
+        return sendObject(to, channel, { stream: stream() }, options)
       }
-      return sendObject(to, channel, { stream: stream() }, options)
     }
+    const warnings: string[] = []
+    const logger = { ...silentLogger, warn: (fields: object) => void warnings.push(JSON.stringify(fields)) }
+    const added = await group.join('e', undefined, { logger })
+    await (await group.leader()).group.reconfigure({ add: ['e'], protocol: 'pbft' })
+    expect((await linesOf(added)) === lines.join(' ')).toBe(true)
+    expect(warnings.join()).toContain(warning)
+  },
+)
+
+test('a key that is too long is not admitted', async () => {
+  const group = await groupOf()
+  const { signatures, transport } = await takeOverD(group)
+  const position = { view: 0, isActive: true, suspects: false, isBegun: true, executed: 0, stable: 0, snapshot: undefined }
+  const keyOfD = (): string | undefined => {
+    const log = [...group.member('a').disk.values()].find(({ id }) => id.epoch === 2)
+    return log && configurationIn({ ...log, isBallotKnown: true, unknownFrom: undefined })?.keys[3]
   }
-  const warnings: string[] = []
-  const logger = { ...silentLogger, warn: (fields: object) => void warnings.push(JSON.stringify(fields)) }
-  const added = await group.join('e', undefined, { logger })
-  await (await group.leader()).group.reconfigure({ add: ['e'], protocol: 'pbft' })
-  expect((await linesOf(added)) === lines.join(' ')).toBe(true)
-  expect(warnings.join()).toContain(warning)
+  const claim = (key: string): void => {
+    const status = { ...position, key, liars: [], timeMs: 0, sentMs: 0, echoMs: 0 }
+    for (const to of HONEST) MessageBatcher.of(transport).send(to, 'main#1 pbft', encodePbftMessage(signatures, { kind: 'status', status }))
+  }
+  claim('x'.repeat(257))
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  await eventually(() => keyOfD() ?? claim('x'.repeat(256))).toHaveLength(256)
 })
 
 test('two copies of a directory leave evidence that anybody can check, across restarts and epochs', async () => {

@@ -1,7 +1,8 @@
 import { ownershipCompliance } from '@dwcp/compliance'
+import { shareOf } from '@dwcp/sim'
 import { GroupLab } from './lab.ts'
 
-for (const protocol of ['raft', 'pbft'] as const)
+for (const protocol of shareOf('protocols of ownership', ['raft', 'pbft'] as const, 1))
   ownershipCompliance(`a group on ${protocol}`, async () => {
     const lab = await GroupLab.open({}, protocol)
     return {

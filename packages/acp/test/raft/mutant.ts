@@ -20,13 +20,15 @@ const PACKAGE = resolve(import.meta.dirname, '../..')
  * Builds a simulation, with a planted bug or without, and returns its function `simulate`. It runs faster than the modules of a test.
  *
  * @param entry - The simulation's path in the package.
+ * @param adapt - Changes each source file, which it gets with its path in the package.
  * @throws if the file does not have the text exactly once.
  */
 export async function simulateWith<Simulate = (seed: number) => unknown>(
   mutation: Mutation | undefined,
   entry = 'test/raft/simulation.ts',
+  adapt = (_file: string, source: string): string => source,
 ): Promise<Simulate> {
-  const mutated = mutation && { contents: await mutate(mutation), loader: 'ts' as const }
+  const mutated = mutation && (await mutate(mutation))
   const outDir = await mkdtemp(join(tmpdir(), 'dwcp-mutant-'))
   try {
     await build({
@@ -47,7 +49,10 @@ export async function simulateWith<Simulate = (seed: number) => unknown>(
         {
           name: 'mutation',
           setup: ({ onLoad }) =>
-            onLoad({ filter: /\.ts$/ }, ({ path }) => (relative(PACKAGE, path) === mutation?.file ? mutated : undefined)),
+            onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+              const file = relative(PACKAGE, path)
+              return { contents: adapt(file, (file === mutation?.file && mutated) || (await readFile(path, 'utf8'))), loader: 'ts' }
+            }),
         },
       ],
     })

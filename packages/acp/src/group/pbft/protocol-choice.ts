@@ -1,8 +1,7 @@
 // The rules by which a group may run PBFT.
-import type { NodeId } from '@dwcp/interface'
+import type { Logger, NodeId } from '@dwcp/interface'
 import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../../pbft/data/configuration.js'
 import type { EpochEnd } from '../epoch-environment.js'
-import type { GroupSettings } from '../epochs/group-options.js'
 import type { MemberChanges } from '../group.js'
 import { groupError } from '../state/group-errors.js'
 import type { Card } from './introductions.js'
@@ -38,7 +37,10 @@ export function configurationOf(members: readonly NodeId[], cards: ReadonlyMap<N
  * A leader of Raft that lies could name itself as an operator, and then order Raft. So a member drops the operators that it does not know.
  * They are part of all that it signs, so it confirms no first state of an epoch that has them.
  */
-export function withOwnOperators(end: EpochEnd, { logger, operators: own }: GroupSettings): EpochEnd {
+export function withOwnOperators(
+  end: EpochEnd,
+  { logger, operators: own }: { readonly logger: Logger; readonly operators: readonly string[] },
+): EpochEnd {
   const { pbft } = end
   const unknown = pbft?.operators.filter((key) => !own.includes(key)) ?? []
   if (!pbft || unknown.length === 0) return end

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { SeededRandom } from '@dwcp/sim'
 import type { Cryptography, MemberKey } from '../../src/pbft/signatures.ts'
 
+/** @public The product imports these, like all that it finds here in place of its own modules. */
 export { createHash, hash } from 'node:crypto'
 
 let random = new SeededRandom(1)
@@ -42,7 +43,9 @@ export const cryptography: Cryptography = {
     ((signature[0] ?? 0) | ((signature[1] ?? 0) << 8) | ((signature[2] ?? 0) << 16) | ((signature[3] ?? 0) << 24)),
 }
 
+/** @public */
 export const newPrivateKey = (): Uint8Array => Buffer.from(random.uint32().toString(36))
+/** @public */
 export const operatorKeyOf = (key: string): string => key
 
 export function memberKeyOf(privateKey: Uint8Array): MemberKey {

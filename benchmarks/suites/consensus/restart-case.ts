@@ -3,15 +3,16 @@ import type { Filling } from './restart-process.js'
 import { openRivals } from './rivals.js'
 
 const CLUSTER = { members: 3, electionTimeoutMs: 1000 } as const
-/** The last keys are written one by one, so that the logs end as they do in use. Transactions write the others, which saves minutes. */
-const KEYS = { full: { keys: 1_000_000, singleKeys: 100_000 }, short: { keys: 2000, singleKeys: 200 } } as const
+const KEYS = { full: 1_000_000, short: 2000 } as const
 
 /**
  * Kills a follower and starts it again, while one client goes on writing at the leader. The restart lasts from the kill until the member
  * answers a linearizable read. hashicorp/raft is left out, because its store would be ours.
+ *
+ * @param keysAtOnce - How many keys each write has. Both stores take 128 at most. With that many, all keys are still in the history.
  */
-export const restartCase: Case = {
-  name: 'restart with a million keys',
+export const restartCase = (keysAtOnce: number): Case => ({
+  name: keysAtOnce === 1 ? 'restart with a million keys' : 'restart after a bulk load of a million keys',
   metrics: [
     { name: 'restart', unit: 'ms', better: 'lower', exact: false },
     { name: 'slowest write meanwhile', unit: 'ms', better: 'lower', exact: false },
@@ -23,7 +24,7 @@ export const restartCase: Case = {
     try {
       const contenders = []
       for (const { clients, cluster, kind } of open.rivals) {
-        const filling: Filling = { kind, ports: cluster.ports, ...KEYS[context.short ? 'short' : 'full'] }
+        const filling: Filling = { kind, ports: cluster.ports, keys: context.short ? KEYS.short : KEYS.full, keysAtOnce }
         const fillingMs = await clients.ask<number>({ method: 'fill', argument: filling })
         const run = async () => {
           const member = await clients.ask<number>({ method: 'beginWrites', argument: filling })
@@ -41,4 +42,4 @@ export const restartCase: Case = {
       throw error
     }
   },
-}
+})

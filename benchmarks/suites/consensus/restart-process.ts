@@ -11,14 +11,11 @@ export interface Filling {
   readonly kind: StoreKind
   readonly ports: readonly number[]
   readonly keys: number
-  /** How many of the keys are written one by one. */
-  readonly singleKeys: number
+  readonly keysAtOnce: number
 }
 
 const VALUE_BYTES = 256
-const CLIENTS = { single: 64, bulk: 4 } as const
-/** This is the most that both stores take in one transaction. */
-const TRANSACTION_KEYS = 128
+const KEYS_UNDER_WAY = 256
 const CHECKED_KEYS = 1000
 const PAUSE_MS = 10
 const PATIENCE_MS = 60_000
@@ -32,17 +29,17 @@ answerParent({
   async fill(filling: Filling): Promise<number> {
     await using store = await connect(filling, await leaderOf(filling))
     let [next, slowestMs] = [0, 0]
-    const write = async (endKey: number, keysAtOnce: number): Promise<void> => {
-      while (next < endKey) {
-        const entries = Array.from({ length: Math.min(keysAtOnce, endKey - next) }, () => entryOf(next++))
+    const { keys, keysAtOnce } = filling
+    const write = async (): Promise<void> => {
+      while (next < keys) {
+        const entries = Array.from({ length: Math.min(keysAtOnce, keys - next) }, () => entryOf(next++))
         const [first] = entries
         const startMs = performance.now()
         await (first && keysAtOnce === 1 ? store.put(first.key, first.value) : store.putAll(entries))
         slowestMs = Math.max(slowestMs, performance.now() - startMs)
       }
     }
-    await Promise.all(Array.from({ length: CLIENTS.bulk }, () => write(filling.keys - filling.singleKeys, TRANSACTION_KEYS)))
-    await Promise.all(Array.from({ length: CLIENTS.single }, () => write(filling.keys, 1)))
+    await Promise.all(Array.from({ length: Math.ceil(KEYS_UNDER_WAY / keysAtOnce) }, write))
     return slowestMs
   },
 

@@ -35,17 +35,23 @@ export function readVersion(reader: KvReader, key: string, revision: number, ver
  */
 export class PackedKeys {
   readonly #pages: Page[]
+  /** The first keys once more, so that the search for a page touches less memory. */
+  readonly #firstKeys: string[]
   /** The result of the last search. A write looks for its key three times. */
   #found: Found | undefined
 
   constructor(pages: Page[] = []) {
     this.#pages = pages
+    this.#firstKeys = pages.map(({ firstKey }) => firstKey)
   }
 
   /** Adds records that were checked, and whose keys ascend from behind all others. It keeps `bytes`. */
   add(bytes: Uint8Array, bounds: readonly number[]): void {
     this.#found = undefined
-    if (bounds.length > 0) this.#pages.push(pageOf(keyAt(bytes, bounds[0] ?? 0), bytes, bounds))
+    if (bounds.length === 0) return
+    const firstKey = keyAt(bytes, bounds[0] ?? 0)
+    this.#pages.push(pageOf(firstKey, bytes, bounds))
+    this.#firstKeys.push(firstKey)
   }
 
   get(key: string): Version | undefined {
@@ -97,7 +103,7 @@ export class PackedKeys {
     let high = this.#pages.length
     while (high - low > 1) {
       const middle = (low + high) >>> 1
-      if ((this.#pages[middle]?.firstKey ?? key) <= key) low = middle
+      if ((this.#firstKeys[middle] ?? key) <= key) low = middle
       else high = middle
     }
     return low

@@ -51,7 +51,7 @@ export class SnapshotFiles {
   async find(file: number): Promise<StoredState | undefined> {
     let lengthBytes = 0
     try {
-      for await (const piece of readSnapshot(this.#pathOf(file), file)) lengthBytes += piece.length
+      for await (const piece of readSnapshot(this.#pathOf(file), file, Buffer.alloc(PIECE_BYTES))) lengthBytes += piece.length
     } catch (error) {
       if (['ENOENT', 'ERR_ACP_DAMAGED'].includes(codeOf(error))) return undefined
       throw error
@@ -114,28 +114,33 @@ export async function writeSnapshot(disk: Disk, path: string, file: number, piec
   }
 }
 
-/** Reads a state. @throws `ERR_ACP_DAMAGED` if it is damaged, which may show only at its end; errors of the file system. */
-export async function* readSnapshot(path: string, number: number): AsyncGenerator<Uint8Array, void, undefined> {
+/**
+ * Reads a state.
+ *
+ * @param reused - Memory for all pieces, each of which is then valid until the next one.
+ * @throws `ERR_ACP_DAMAGED` if it is damaged, which may show only at its end; errors of the file system.
+ */
+export async function* readSnapshot(path: string, number: number, reused?: Buffer): AsyncGenerator<Uint8Array, void, undefined> {
   const damaged = (): Error => walError('ERR_ACP_DAMAGED', `${path} is not as it was written`)
   await using file = await open(path)
-  const header = await readFully(file, HEADER_BYTES, 0)
+  const header = await readFully(file, Buffer.alloc(HEADER_BYTES), 0)
   if (header.length < HEADER_BYTES || header.toString('latin1', 0, 8) !== MAGIC) throw damaged()
   const lengthBytes = header.readUIntLE(12, 6)
   if (header.readUIntLE(18, 6) !== number || (await file.stat()).size !== HEADER_BYTES + lengthBytes) throw damaged()
   let check = 0
   for (let at = 0; at < lengthBytes; at += PIECE_BYTES) {
-    const piece = await readFully(file, Math.min(PIECE_BYTES, lengthBytes - at), HEADER_BYTES + at)
+    const pieceBytes = Math.min(PIECE_BYTES, lengthBytes - at)
+    const piece = await readFully(file, reused?.subarray(0, pieceBytes) ?? Buffer.alloc(pieceBytes), HEADER_BYTES + at)
     check = crc32(piece, check)
     yield piece
   }
   if (header.readUInt32LE(8) !== crc32(header.subarray(12, HEADER_BYTES), check)) throw damaged()
 }
 
-/** Reads so many bytes, or fewer if the file ends before. */
-async function readFully(file: FileHandle, lengthBytes: number, atBytes: number): Promise<Buffer> {
-  const bytes = Buffer.alloc(lengthBytes)
-  for (let filled = 0; filled < lengthBytes; ) {
-    const { bytesRead } = await file.read(bytes, filled, lengthBytes - filled, atBytes + filled)
+/** Fills `bytes`. The result is shorter if the file ends before. */
+async function readFully(file: FileHandle, bytes: Buffer, atBytes: number): Promise<Buffer> {
+  for (let filled = 0; filled < bytes.length; ) {
+    const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, atBytes + filled)
     if (bytesRead === 0) return bytes.subarray(0, filled)
     filled += bytesRead
   }

@@ -44,11 +44,11 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
     hasTwins: true,
     tactics: ({ plot }) => ({
       out(content) {
-        if (content.kind !== 'pre-prepare') return undefined
-        const { digest, sequence, view } = content.statement
-        const place = `${view} ${sequence}`
-        if (!plot.proposed.has(place)) plot.proposed.set(place, digest)
-        if (plot.proposed.get(place) !== digest) plot.lies += 1
+        if (content.kind !== 'pre-prepare' && content.kind !== 'request') return undefined
+        const { digest, kind, sequence, signer, view } = content.kind === 'request' ? content.request.statement : content.statement
+        const place = `${signer} ${kind} ${view} ${sequence}`
+        if (!plot.signed.has(place)) plot.signed.set(place, digest)
+        if (plot.signed.get(place) !== digest) plot.lies += 1
         return undefined
       },
     }),

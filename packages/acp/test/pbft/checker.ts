@@ -60,6 +60,8 @@ export class Checker {
   readonly #latestRun = new Map<string, number>()
   #lastSent: PbftContent | undefined
   #logTimeMs = 0
+  /** The latest time in a batch that an honest member has stored. A batch without commands moves the log's time too. */
+  #batchTimeMs = 0
   /** How far honest clocks may be ahead of the true time, through jumps and through restarts from the log's time. */
   #aheadMs = 0
 
@@ -79,7 +81,7 @@ export class Checker {
   started(author: string, recovered: PbftRecovered): string {
     const number = this.#runs.size + 1
     this.#runs.set(`${author}/${number}`, { author, number, submitted: 0, executed: 0 })
-    this.#aheadMs = Math.max(this.#aheadMs, this.#logTimeMs - this.#nowMs())
+    this.#aheadMs = Math.max(this.#aheadMs, this.#batchTimeMs - this.#nowMs())
     this.stored(author, recovered)
     return `${author}/${number}`
   }
@@ -97,6 +99,7 @@ export class Checker {
     for (const [{ signer }] of ballot?.evidence ?? [])
       ensure(this.#cast.liars.includes(signer), () => `${id} has evidence against ${signer}, which is honest`)
     for (const record of records) {
+      if (record.kind === 'batch') this.#batchTimeMs = Math.max(this.#batchTimeMs, record.batch.timeMs)
       if (record.kind !== 'decided') continue
       ensure(isSame(this.#decided, record.sequence, record.digest), () => `${id} decides another batch at ${record.sequence}`)
     }

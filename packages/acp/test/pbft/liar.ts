@@ -36,8 +36,8 @@ export interface Attack {
 export interface Plot {
   readonly attack: Attack
   readonly keys: ReadonlyMap<string, MemberKey>
-  /** The first batch that a twin has proposed for each place. */
-  readonly proposed: Map<string, string>
+  /** The first digest that a twin has signed for each place. */
+  readonly signed: Map<string, string>
   /** How many messages they have made up, changed or withheld. */
   lies: number
 }

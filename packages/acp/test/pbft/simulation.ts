@@ -90,7 +90,7 @@ class Simulation {
     this.#faults = new Faults(world)
     this.#checker = new Checker({ members, liars, unlucky, checksVotes: !plan.hasTooManyLiars }, () => world.nowMs)
     this.#checker.isFair = isFair && !plan.hasTooManyLiars
-    this.#plot = attack && { attack, keys: new Map(liars.map((liar) => [liar, keyNamed(liar)])), proposed: new Map(), lies: 0 }
+    this.#plot = attack && { attack, keys: new Map(liars.map((liar) => [liar, keyNamed(liar)])), signed: new Map(), lies: 0 }
     const sizes = {
       batchBytes: random.pick([200, 1000, 20_000]) ?? 0,
       commandsPerSignature: 1 + random.below(8),

@@ -3,7 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { type Chance, openChance } from '../chance.ts'
 import type { Clients } from './clients.ts'
-import { bundleMember, ENDED, GroupFleet } from './fleet.ts'
+import { bundleMember, GroupFleet } from './fleet.ts'
 import { checkUnderFaults, SECONDS } from './torment.ts'
 
 const IDS = ['m0', 'm1', 'm2', 'm3']
@@ -50,19 +50,19 @@ test('four processes that are killed, paused and cut off while they switch proto
     const id = chance.pick(IDS)
     const protocol = (await fleet.status(id))?.protocol === 'pbft' ? 'raft' : 'pbft'
     // A fault may interrupt the switch, which then takes place or not.
-    const answer = await fleet
-      .member(id)
-      .ask({ kind: 'switch', protocol })
-      .catch(() => ENDED)
-    if (answer !== ENDED) reached.add(protocol)
-    return answer === ENDED ? `unsure switch to ${protocol}` : `switch to ${protocol}`
+    const answer = await fleet.member(id).ask({ kind: 'switch', protocol }).catch(String)
+    if (answer !== undefined) return `unsure switch to ${protocol} (${String(answer).slice(0, 120)})`
+    reached.add(protocol)
+    return `switch to ${protocol}`
   }
   const cause = async (clients: Clients): Promise<string> => {
     // The group must have recovered from the last fault, or the history would be mostly empty.
     await expect.poll(() => clients.answers, { timeout: 60_000 }).toBeGreaterThan(clients.answers + 50)
-    const [fault, isSwitching, delayMs] = [nextFault(), reached.size < 2 || chance.fraction() < 0.5, chance.fraction() * 200]
-    const [switched] = await Promise.all([isSwitching && switchProtocol(), wait(delayMs).then(() => strike(fleet, chance, fault))])
-    return switched ? `${fault} and ${switched}` : fault
+    const [fault, isSwitching, delayMs] = [nextFault(), chance.fraction() < 0.5, chance.fraction() * 200]
+    // A switch needs all members, so faults often spoil it. The first one in each direction is left alone, which keeps a short run short.
+    const before = reached.size < 2 && (await switchProtocol())
+    const [during] = await Promise.all([!before && isSwitching && switchProtocol(), wait(delayMs).then(() => strike(fleet, chance, fault))])
+    return [before, fault, during].filter(Boolean).join(' and ')
   }
   await checkUnderFaults(fleet, chance, cause, () => reached.size === 2)
 })

@@ -51,7 +51,7 @@ test('four processes that are killed, paused and cut off while they switch proto
     const protocol = (await fleet.status(id))?.protocol === 'pbft' ? 'raft' : 'pbft'
     // A fault may interrupt the switch, which then takes place or not.
     const answer = await fleet.member(id).ask({ kind: 'switch', protocol }).catch(String)
-    if (answer !== undefined) return `unsure switch to ${protocol} (${String(answer).slice(0, 120)})`
+    if (answer !== undefined) return `unsure switch to ${protocol} (${typeof answer === 'string' ? answer : 'killed'})`
     reached.add(protocol)
     return `switch to ${protocol}`
   }

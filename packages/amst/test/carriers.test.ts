@@ -35,14 +35,14 @@ async function transfer(from: Session, to: Session, goesOn: (blocks: number) => 
   using _receiver = to.receiveObject('blocks', async ({ stream }) => {
     for await (const chunk of stream) received.update(chunk)
   })
-  async function* stream(): AsyncGenerator<Uint8Array> {
+  async function* numbered(): AsyncGenerator<Uint8Array> {
     for (let blocks = 0; goesOn(blocks); blocks += 1) {
       const block = Buffer.concat([Buffer.from(String(blocks)), BLOCK])
       sent.update(block)
       yield block
     }
   }
-  await from.send({ stream: stream() }, { name: 'blocks' })
+  await from.send({ stream: numbered() }, { name: 'blocks' })
   expect(received.digest('hex')).toBe(sent.digest('hex'))
 }
 

@@ -11,7 +11,7 @@ const MAP_ENTRIES_MAX = 800
 const TIME_AHEAD_MS = 2000
 const CLOCK_SLACK_MS = 600
 
-export class Violation extends Error {}
+class Violation extends Error {}
 
 export function ensure(isSo: boolean, what: () => string): asserts isSo {
   if (!isSo) throw new Violation(what())

@@ -43,8 +43,6 @@ export const latencyCase: Case = {
   name: 'one command at a time',
   metrics: LOAD_METRICS,
   runs: 5,
-  // V8 optimizes a function after many calls, and one run has only some hundred commands.
-  warmups: 5,
   open: (context) => openEntrants([loaded('pbft', 1, context), loaded('raft', 1, context)]),
 }
 

@@ -1,5 +1,7 @@
 import type { RaftOptions } from './options.js'
 
+const HURRIED_SHARE = 1 / 32
+
 /** Says when a member campaigns, and until when it stays with the leader that it has heard. */
 export class ElectionTimer {
   readonly #options: RaftOptions
@@ -7,6 +9,8 @@ export class ElectionTimer {
   #dueMs = 0
   #heardLeaderMs = Number.NEGATIVE_INFINITY
   #random: number
+  /** The part of the election timeout that the next wait takes. */
+  #share = 1
 
   /** @param seed - Spreads the timeouts. Each member needs its own. */
   constructor(seed: number, options: RaftOptions) {
@@ -49,7 +53,13 @@ export class ElectionTimer {
 
   heardLeader(): void {
     this.#heardLeaderMs = this.#nowMs
+    this.#share = 1
     this.reset()
+  }
+
+  /** Until a leader is heard, the waits begin short. They double, so that slow links and disks get their time too. */
+  hurry(): void {
+    this.#share = HURRIED_SHARE
   }
 
   /** The link to the leader broke. This member campaigns early. */
@@ -64,7 +74,8 @@ export class ElectionTimer {
 
   /** Sets the next campaign to a random time, one to two election timeouts from now. */
   reset(): void {
-    this.#dueMs = this.#nowMs + this.#options.electionTimeoutMs * (1 + this.#nextRandom())
+    this.#dueMs = this.#nowMs + this.#options.electionTimeoutMs * this.#share * (1 + this.#nextRandom())
+    this.#share = Math.min(1, this.#share * 2)
   }
 
   /** Returns a number from 0 up to 1. The generator of Numerical Recipes is good enough: it only has to differ between members. */

@@ -222,6 +222,11 @@ export class Raft {
     if (!this.#leader && member === this.leaderId) this.#timer.leaderLinkDown()
   }
 
+  /** Reports that the epoch has just begun. All members then campaign at once, so a split vote is likely, and is soon repeated. */
+  epochBegan(): void {
+    this.#timer.hurry()
+  }
+
   /** Tells the time. With leases, call it also right before each `step` and `ready`. @returns whether `ready` may have something new. */
   tick(timeMs: number): boolean {
     this.#timer.tick(timeMs)

@@ -193,6 +193,7 @@ export class CoreMember {
     const core = identity
       ? new Pbft(identity, { ballot, records: [...records], snapshot: { mark, digest } }, 0, OPTIONS)
       : new Raft(this.id, { ...hardState, snapshot: mark, entries: [...entries] }, randomInt(2 ** 32), OPTIONS)
+    if (core instanceof Raft && number > 1 && entries.length === 0) core.epochBegan()
     const running = Object.assign(stored, { core, hasOffered: false })
     this.epochs.set(number, running)
     this.#touch(running)

@@ -118,6 +118,7 @@ export class EpochOpener {
     const snapshot = storedSnapshot?.mark ?? { index: 0, term: 0, configuration: first }
     const appendBytes = Math.min(settings.appendBytes ?? Number.POSITIVE_INFINITY, transport.maxMessageBytes / 2)
     const raft = new Raft(id, { ...hardState, snapshot, entries, commitIndex }, seedOf(id), { ...settings, appendBytes })
+    if (end && number > 1) raft.epochBegan()
     const present = [...raft.configuration.voters.incoming]
     if (stored.isDamaged) {
       const text = `a part of what "${id}" stored cannot be read, and it knows of no other member that has it: restore a backup; or, where there are others, start it with an empty directory and no \`members\``

@@ -56,6 +56,24 @@ test('who saw the epoch before end in another state than the majority stops', ()
   expect(() => raft.step(first(5))).not.toThrow()
 })
 
+test('at the start of an epoch a campaign is soon repeated, ever more slowly, until a leader is heard', () => {
+  const snapshot = { index: 9, term: 0, configuration: group(['a', 'b', 'c']) }
+  const begin = () => {
+    const raft = new Raft('b', { term: 0, vote: undefined, recoveryNumber: 5, bootstrapId: 5, snapshot, entries: [] }, 1)
+    raft.epochBegan()
+    return raft
+  }
+  const campaignsOf = (raft: Raft) => Array.from({ length: 8000 }, (_, ms) => ms).filter((ms) => raft.tick(60_000 + ms))
+  const campaigns = campaignsOf(begin())
+  const waits = campaigns.slice(1).map((ms, at) => ms - (campaigns[at] ?? 0))
+  expect(waits[0]).toBeLessThan(64)
+  expect(Math.min(...waits.slice(5))).toBeGreaterThanOrEqual(1000)
+  const led = begin()
+  led.tick(60_000)
+  led.step({ ...append(1, [9, 0], [1], 0, { kind: 'admission', admissionNumber: 5 }), from: 'a', to: 'b' })
+  expect(campaignsOf(led)[0]).toBeGreaterThanOrEqual(1000)
+})
+
 test('who lost its disk is not admitted to an epoch that has ended: it may have taken part in the next', () => {
   const stage = sealed()
   const { raft } = stage.actor('a')

@@ -1,7 +1,10 @@
 import { randomFillSync } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDwcpError } from '@dwcp/interface'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -265,10 +268,23 @@ describe('the links of a node', () => {
     })()
     await a.migrate('w', b.address)
     await b.migrate('w', a.address)
+    await a.migrate('w', `localhost:${b.address.port}`)
+    await b.migrate('w', `localhost:${a.address.port}`)
     await a.close()
     await watching
     // The one of its close.
     expect(downs.length).toBeLessThan(2)
+  })
+
+  test('carry a migration to a connected peer that is named by another of its addresses', async () => {
+    const [a, b] = [await node('a'), await node('b')]
+    const proxy = createServer((socket) => pipeline(socket, connect(b.address.port, b.address.host), socket, () => undefined))
+    await once(proxy.listen(0, '127.0.0.1').unref(), 'listening')
+    await a.run(await loadWorkload('kv'), { id: 'w' })
+    await a.migrate('w', b.address)
+    await b.migrate('w', 'a')
+    expect(await a.migrate('w', `127.0.0.1:${(proxy.address() as AddressInfo).port}`)).toMatchObject({ to: 'b' })
+    proxy.close()
   })
 
   test('can be forced', async () => {

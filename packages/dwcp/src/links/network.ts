@@ -1,15 +1,5 @@
-import { type AmstTransport, connect, createTransport, DIRECT_CARRIERS, type DirectCarrierKind, type TransportOptions } from '@dwcp/amst'
-import { sleep } from '@dwcp/base'
-import {
-  type Address,
-  type Clock,
-  DwcpError,
-  isDwcpError,
-  type Logger,
-  type NetworkMode,
-  type NodeId,
-  type RateAdvisor,
-} from '@dwcp/interface'
+import { type AmstTransport, createTransport, DIRECT_CARRIERS, type DirectCarrierKind, type TransportOptions } from '@dwcp/amst'
+import { type Address, type Clock, DwcpError, type Logger, type NetworkMode, type NodeId, type RateAdvisor } from '@dwcp/interface'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
 import type { AddressBook } from './address-book.js'
@@ -17,6 +7,7 @@ import { chooseHost, isAnyHost, isLoopback, parseAdvertised } from './advertised
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { createLinks, type Links } from './link-monitor.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
+import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
 
 /** A node's sessions, the addresses of its peers, and what it has measured of its links. */
@@ -65,8 +56,6 @@ const V1_STREAMS = 16
 const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
 /** Gossip finds dead nodes, so a quiet stream needs pings only for the proxies and routers that drop it after a minute. */
 const REST_MS = 50_000
-const NAME_ATTEMPTS = 10
-const NAME_PAUSE_MS = 50
 
 export async function openNetwork(options: NetworkOptions, parts: NetworkParts): Promise<Network> {
   const { addresses, clock, fleet, isV1, logger, own, security } = parts
@@ -110,14 +99,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const chosen = isAnyHost(told.host) ? chooseHost([...seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]) : undefined
   const advertised = { address: { host: chosen?.host ?? told.host, port: told.port }, isGuess: chosen?.isGuess ?? false }
   const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
-  const askName: Network['resolve'] = async (address, signal) => {
-    // A known peer is not dialled for its name, since the new session would replace the present one.
-    const known = peers.nodes().find((peer) => peers.lookup(peer).some((one) => isSame(one, address)) && isConnected(peer))
-    if (known !== undefined) return known
-    await using session = await connect(address, { nodeId: options.id, streams: 1, ...security, ...(signal && { signal }) })
-    peers.set(session.peer.nodeId, address)
-    return session.peer.nodeId
-  }
+  const dialling = { nodeId: options.id, streams: 1, ...security }
   return {
     fleet,
     transport,
@@ -128,18 +110,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     advertised,
     seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
     isConnected,
-    async resolve(address, signal) {
-      for (let attempt = 1; attempt < NAME_ATTEMPTS; attempt++) {
-        try {
-          return await askName(address, signal)
-        } catch (error) {
-          // The peer refuses while it is dialling this node itself. Its greeting then tells who it is.
-          if (!isDwcpError(error, 'ERR_AMST_REFUSED') || !error.retryable) throw error
-        }
-        await sleep(clock, NAME_PAUSE_MS * attempt, signal)
-      }
-      return askName(address, signal)
-    },
+    resolve: (address, signal) => nameAt(address, { transport, peers, clock, dialling }, signal),
   }
 }
 

@@ -11,6 +11,9 @@ interface IperfReport {
   }
 }
 
+/** What the buffers of one stream may hold. */
+const BUFFERED_BYTES = 8 << 20
+
 /** Runs iperf3, the reference for what loopback can carry. It is written in C, checks no integrity and copies zeros from one buffer. */
 export function iperfContender(streams: number, bytes: number): Contender {
   const run = async (): Promise<Record<string, number>> => {
@@ -32,7 +35,7 @@ export function iperfContender(streams: number, bytes: number): Contender {
         String(streams),
         '-J',
       ])
-      return measurement(JSON.parse(stdout), bytes)
+      return measurement(JSON.parse(stdout), bytes, streams)
     } finally {
       server.kill()
       await ended
@@ -41,10 +44,11 @@ export function iperfContender(streams: number, bytes: number): Contender {
   return { name: `iperf3 ×${streams}`, ours: false, run }
 }
 
-function measurement({ end }: IperfReport, atLeast: number): Record<string, number> {
+function measurement({ end }: IperfReport, sentBytes: number, streams: number): Record<string, number> {
   const { bytes, seconds } = end.sum_received
   // iperf3 stops counting when its sender has written everything, with some megabytes still on the way.
-  if (!(bytes > atLeast / 2)) throw new Error(`iperf3 delivered ${bytes} of ${atLeast} bytes`)
+  const leastBytes = Math.max(0, Math.min(sentBytes / 2, sentBytes - streams * BUFFERED_BYTES))
+  if (!(bytes > leastBytes)) throw new Error(`iperf3 delivered ${bytes} of ${sentBytes} bytes`)
   const { host_total: here, remote_total: there } = end.cpu_utilization_percent
   return { goodput: bytes / seconds / 1e6, 'CPU of both ends': (((here + there) / 100) * seconds) / (bytes / 1e9) }
 }

@@ -5,12 +5,8 @@ import { seedOfRun } from './seed.mjs'
 import { sideBySide } from './side-by-side.mjs'
 import { capture, root, show } from './workspace.mjs'
 
-/** Suites of more than half a minute. One group runs with each commit. The longest suites come first, so that no core waits for them. */
-const SLOW_GROUPS = [
-  ['wan', 'placement'],
-  ['choice', 'forecast'],
-  ['consensus', 'migration'],
-]
+/** Suites of more than half a minute. One runs with each commit. They come first, so that no core waits for them. */
+const SLOW = ['wan', 'placement', 'choice', 'forecast', 'consensus', 'migration']
 
 const benchmarks = join(root, 'benchmarks')
 if (show('pnpm', ['--silent', 'run', 'build'], { cwd: benchmarks }) !== 0) process.exit(1)
@@ -18,7 +14,6 @@ const harness = join(benchmarks, 'dist', 'harness', 'main.js')
 const listed = capture(process.execPath, [harness, '--list'])
   .split('\n')
   .flatMap((line) => /^\S+/.exec(line) ?? [])
-const slow = SLOW_GROUPS.flat()
-const drawn = process.argv.includes('--share') ? SLOW_GROUPS[Number(seedOfRun()) % SLOW_GROUPS.length] : slow
-const suites = [...drawn, ...listed.filter((suite) => !slow.includes(suite))]
+const drawn = process.argv.includes('--share') ? [SLOW[Number(seedOfRun()) % SLOW.length]] : SLOW
+const suites = [...drawn, ...listed.filter((suite) => !SLOW.includes(suite))]
 process.exitCode = await sideBySide(suites.map((suite) => ({ name: suite, command: [process.execPath, harness, suite, '--short'] })))

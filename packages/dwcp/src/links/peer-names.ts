@@ -19,6 +19,7 @@ interface NameParts {
 
 /** The name of the node at an address. */
 export async function nameAt(address: Address, parts: NameParts, signal: AbortSignal | undefined): Promise<NodeId> {
+  // This runs until the name is known, and is bounded by NAME_ATTEMPTS.
   for (let attempt = 1; ; attempt++) {
     try {
       return (await connectedAt(address, parts, signal)) ?? (await askName(address, parts, signal))

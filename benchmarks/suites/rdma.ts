@@ -9,7 +9,7 @@ const TCP = 'tcp;ofi_rxm'
 /** What one run has taken. */
 interface Costs {
   readonly seconds: number
-  /** Of both processes, with all their threads. */
+  /** This counts both processes, with all their threads. */
   readonly cpuSeconds: number
   readonly targetCallbacks: number
 }

@@ -17,6 +17,8 @@ export class OwnRequests {
   readonly #reads: number[] = []
   /** A read sees all that was answered before it began once a request that was signed after that is executed. */
   readonly #outstanding: { readonly request: Request; readonly reads: readonly number[] }[] = []
+  /** Requests that only this member has. A primary keeps its own, because the others get them in its proposal. */
+  readonly #unsent: Request[] = []
   #outstandingBytes = 0
   #sequence = 0
   #movedMs = 0
@@ -37,7 +39,7 @@ export class OwnRequests {
 
   /** Call this only once the count of starts is on disk. Otherwise a later start could sign other requests under the same numbers. */
   sign(): void {
-    const { ballot, nowMs, others, outbox, signatures } = this.#replica
+    const { ballot, id, isActive, nowMs, others, outbox, primary, signatures } = this.#replica
     while (this.#unsigned.length + this.#reads.length > 0 && this.#hasRoom) {
       const body = encodeItems(this.#takeItems())
       this.#sequence += 1
@@ -47,8 +49,9 @@ export class OwnRequests {
       this.#outstanding.push({ request, reads: this.#reads.splice(0) })
       this.#outstandingBytes += bytesOfRequest(request)
       this.#pool.add(request)
-      outbox.send(others, { kind: 'request', request })
+      this.#unsent.push(request)
     }
+    if (primary !== id || !isActive) for (const request of this.#unsent.splice(0)) outbox.send(others, { kind: 'request', request })
   }
 
   /** Drops what was executed. @returns the reads that waited for it. */
@@ -59,6 +62,7 @@ export class OwnRequests {
     const done = this.#outstanding.splice(0, waiting < 0 ? this.#outstanding.length : waiting)
     if (done.length > 0) this.#movedMs = nowMs
     for (const { request } of done) this.#outstandingBytes -= bytesOfRequest(request)
+    this.#unsent.splice(0, this.#unsent.length - this.#outstanding.length)
     // After the seal, the latest state may belong to the next epoch.
     return execution.isSealed ? [] : done.flatMap(({ reads }) => reads.map((id) => ({ id, index: execution.index })))
   }

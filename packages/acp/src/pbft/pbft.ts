@@ -267,6 +267,13 @@ export class Pbft {
     return { write, messages: outbox.takeMessages(), committed: this.#committed.splice(0), reads: this.#reads.splice(0) }
   }
 
+  /** Whether a message may wait a moment for the next one to its receiver: it is a commit, and no client of the receiver waits for it. */
+  mayWait({ content, to }: PbftMessage): boolean {
+    if (content.kind !== 'commit' || to === this.#replica.primary) return false
+    const batch = this.#slots.find(content.sequence)?.batches.get(content.digest)
+    return batch?.requests.every(({ statement }) => statement.signer !== to) ?? false
+  }
+
   /** @throws `DivergedHistory` */
   persisted(write: PbftWrite): void {
     this.#hasWritten = true
@@ -282,7 +289,7 @@ export class Pbft {
     // Before the epoch has begun here, requests and votes are kept, but this member gives no vote.
     if (content.kind === 'request') return this.#pool.wants(content.request)
     if (content.kind === 'prepare') return this.#agreement.wantsPrepare(content.statement)
-    if (content.kind === 'commit') return true
+    if (content.kind === 'commit') return this.#slots.find(content.sequence)?.decided === undefined
     if (!this.isBegun) return false
     if (content.kind === 'pre-prepare') return this.#agreement.wantsProposal(content.statement)
     if (content.kind === 'view-change') return this.#views.wantsChange(content.change.statement)

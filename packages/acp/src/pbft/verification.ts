@@ -21,11 +21,14 @@ export function isAuthentic(
       return isWhole(signatures, content.request) && signatures.isSigned(content.request.statement)
     case 'pre-prepare': {
       const { batch, statement } = content
+      // The primary's signature of the batch covers its own requests.
+      const isGenuine = (request: Statement): boolean =>
+        request.signer === statement.signer || isVerified(request) || signatures.isSigned(request)
       return (
         statement.signer === primaryOf(configuration, statement.view) &&
         isSignedAs(signatures, 'prepare', statement) &&
         isBatch(signatures, batch, statement.digest) &&
-        batch.requests.every((request) => isVerified(request.statement) || signatures.isSigned(request.statement))
+        batch.requests.every((request) => isGenuine(request.statement))
       )
     }
     case 'prepare':

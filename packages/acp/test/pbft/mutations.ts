@@ -111,7 +111,7 @@ const ROWS: readonly Row[] = [
   [
     'the requests in a proposal are not checked',
     'verification',
-    'isVerified(request.statement) || signatures.isSigned(request.statement)',
+    'isVerified(request) || signatures.isSigned(request)',
     'true',
     alone('forged commands'),
   ],

@@ -1,4 +1,6 @@
+import { setImmediate } from 'node:timers/promises'
 import { createMemoryNetwork, type MemoryTransport } from '@dwcp/compliance'
+import { systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { text } from '../../../test/group/journal.ts'
 import { MessageBatcher } from './message-batcher.ts'
@@ -36,6 +38,25 @@ test('what groups say in one turn goes to a member in one message', async () => 
   const mail = MessageBatcher.of(here)
   for (const address of ['one', 'two', 'one']) mail.send('there', address, text('hello'))
   expect(await came).toEqual([3 * (2 + 3 + 4 + 5)])
+})
+
+test('a part that can wait goes with the next message, or alone after a moment', async () => {
+  const [here, there] = link()
+  const came = messages(there, 3)
+  let fire = (): void => undefined
+  const after = (_: number, callback: () => void): Disposable => {
+    fire = callback
+    return { [Symbol.dispose]: () => undefined }
+  }
+  const clock = { ...systemClock, after }
+  const mail = MessageBatcher.of(here)
+  mail.sendLater('there', 'one', text('a'), clock)
+  await setImmediate()
+  mail.send('there', 'two', text('b'))
+  await setImmediate()
+  mail.sendLater('there', 'one', text('last'), clock)
+  fire()
+  expect(await came).toEqual([2 * (9 + 1), 9 + 4])
 })
 
 test('a message has as many parts as it may hold', async () => {

@@ -1,5 +1,5 @@
 import { ByteWriter, disposable } from '@dwcp/base'
-import type { MessageTransport, NodeId, Principal } from '@dwcp/interface'
+import type { Clock, MessageTransport, NodeId, Principal } from '@dwcp/interface'
 import { wireReader } from '../../wire/wire-reader.js'
 import { scheduleAfterTurns } from './turns.js'
 
@@ -8,12 +8,15 @@ export type Receiver = (from: Principal, bytes: Uint8Array) => void
 /** The length fields of a message: 2 bytes for its address, 4 for its content. */
 const MESSAGE_HEAD_BYTES = 6
 const CHANNEL = 'acp'
+/** How long a message that is not urgent waits for company. */
+const DELAY_MS = 5
 const OPTIONS = { class: 'consensus' } as const
 const batchers = new WeakMap<MessageTransport, MessageBatcher>()
 
 interface Batch {
   readonly messages: { readonly address: string; readonly bytes: Uint8Array }[]
   lengthBytes: number
+  timer?: Disposable
 }
 
 /** Collects what all groups on one transport send in one turn, and sends it to each member in as few transport messages as possible. */
@@ -21,6 +24,8 @@ export class MessageBatcher {
   readonly #transport: MessageTransport
   readonly #receivers = new Map<string, Receiver>()
   readonly #batches = new Map<NodeId, Batch>()
+  /** The members whose batches go out after this turn. */
+  readonly #due = new Set<NodeId>()
   readonly #linkDownListeners = new Set<(member: NodeId) => void>()
   #receiving: Disposable | undefined
   #linkWatch: AbortController | undefined
@@ -69,24 +74,38 @@ export class MessageBatcher {
 
   /** Sends with the current or next turn. Messages may be lost; the protocol repeats them. */
   send(to: NodeId, address: string, bytes: Uint8Array): void {
+    this.#add(to, address, bytes)
+    this.#due.add(to)
+    scheduleAfterTurns(this.#sendDue)
+  }
+
+  /** Sends with the next message to this member, or after 5 ms. */
+  sendLater(to: NodeId, address: string, bytes: Uint8Array, clock: Clock): void {
+    this.#add(to, address, bytes).timer ??= clock.after(DELAY_MS, () => this.#sendBatch(to))
+  }
+
+  #add(to: NodeId, address: string, bytes: Uint8Array): Batch {
     const lengthBytes = MESSAGE_HEAD_BYTES + Buffer.byteLength(address) + bytes.byteLength
+    if ((this.#batches.get(to)?.lengthBytes ?? 0) + lengthBytes > this.#transport.maxMessageBytes) this.#sendBatch(to)
     const batch = this.#batches.get(to) ?? { messages: [], lengthBytes: 0 }
-    if (batch.lengthBytes + lengthBytes > this.#transport.maxMessageBytes) this.#sendBatch(to, batch)
     batch.messages.push({ address, bytes })
     batch.lengthBytes += lengthBytes
     this.#batches.set(to, batch)
-    scheduleAfterTurns(this.#sendAll)
+    return batch
   }
 
-  readonly #sendAll = (): void => {
-    for (const [to, batch] of this.#batches) this.#sendBatch(to, batch)
-    this.#batches.clear()
+  readonly #sendDue = (): void => {
+    for (const to of this.#due) this.#sendBatch(to)
+    this.#due.clear()
   }
 
-  #sendBatch(to: NodeId, batch: Batch): void {
+  #sendBatch(to: NodeId): void {
+    const batch = this.#batches.get(to)
+    if (batch === undefined) return
+    this.#batches.delete(to)
+    batch.timer?.[Symbol.dispose]()
     const message = new ByteWriter()
-    for (const { address, bytes } of batch.messages.splice(0)) message.text16(address).u32(bytes.length).raw(bytes)
-    batch.lengthBytes = 0
+    for (const { address, bytes } of batch.messages) message.text16(address).u32(bytes.length).raw(bytes)
     this.#transport.send(to, CHANNEL, message.finish(), OPTIONS)
   }
 

@@ -77,9 +77,12 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
     return this.#environment.signatures.configuration.members.filter((member) => member !== id && !statuses.has(member))
   }
 
-  send({ content, to }: PbftMessage): void {
-    if (this.#lastSent?.content !== content) this.#lastSent = { content, bytes: encodePbftMessage(this.#environment.signatures, content) }
-    this.#batcher.send(to, this.#environment.name, this.#lastSent.bytes)
+  send(message: PbftMessage): void {
+    const { clock, name, signatures } = this.#environment
+    const { content, to } = message
+    if (this.#lastSent?.content !== content) this.#lastSent = { content, bytes: encodePbftMessage(signatures, content) }
+    if (this.core.mayWait(message)) this.#batcher.sendLater(to, name, this.#lastSent.bytes, clock)
+    else this.#batcher.send(to, name, this.#lastSent.bytes)
   }
 
   prepareWrite(write: PbftWrite, received: StoredSnapshot | undefined): () => Promise<void> {

@@ -163,7 +163,8 @@ export class FileWal implements Wal {
   }
 
   async #readAgain(log: LogState): Promise<void> {
-    if (!this.#found.logs.has(log.number)) return
+    // A log that has only its snapshot, such as that of a new epoch, is not worth holding up the others.
+    if (!this.#found.logs.has(log.number) || log.lastIndex === log.snapshotIndex) return
     const numbers = Array.from({ length: this.#writer.number + 1 - this.#firstSegment }, (_, at) => this.#firstSegment + at)
     const { replay } = await readSegments(this.#found.directory, numbers)
     const read = replay.logs.get(log.number)
@@ -339,11 +340,12 @@ class FileLog implements WalLog {
     }
   }
 
-  async write({ snapshot, entries = [], ...others }: LogWrite): Promise<void> {
+  async write({ ballot, entries = [], isRepaired = false, snapshot }: LogWrite): Promise<void> {
     this.#wal.checkOpen()
     this.#state.forgetEntries()
     const file = snapshot && { index: snapshot.index, term: snapshot.term, file: this.#wal.snapshots.fileOf(snapshot.state) }
-    return this.#wal.commit(this.#state, { ...others, snapshot: file, entries })
+    // The fields that are set later are here already, because V8 is slow at copies that add one.
+    return this.#wal.commit(this.#state, { ballot, snapshot: file, entries, isRepaired, isAnew: false, mayBeShort: false })
   }
 
   async store(pieces: AsyncIterable<Uint8Array>): Promise<StoredState> {

@@ -23,7 +23,7 @@ export interface Keyed {
 
 /** Encodes a key and a value for our own servers: the key's length in two bytes, the key, the value. */
 export function encodeKeyed(key: string, value: Uint8Array): Buffer<ArrayBuffer> {
-  const bytes = Buffer.from(new ArrayBuffer(2 + Buffer.byteLength(key) + value.byteLength))
+  const bytes = Buffer.allocUnsafe(2 + Buffer.byteLength(key) + value.byteLength)
   bytes.writeUInt16BE(bytes.byteLength - 2 - value.byteLength)
   bytes.write(key, 2)
   bytes.set(value, bytes.byteLength - value.byteLength)

@@ -1,10 +1,13 @@
 import type { Clock } from '@dwcp/interface'
 
+const NOT_LISTENING: Disposable = { [Symbol.dispose]: () => undefined }
+
 /** Calls `listener` once when `signal` aborts, at once if it has aborted already. Dispose of the result to stop listening. */
 export function onAbort(signal: AbortSignal | undefined, listener: () => void): Disposable {
-  if (signal?.aborted) listener()
-  else signal?.addEventListener('abort', listener, { once: true })
-  return { [Symbol.dispose]: () => signal?.removeEventListener('abort', listener) }
+  if (signal === undefined) return NOT_LISTENING
+  if (signal.aborted) listener()
+  else signal.addEventListener('abort', listener, { once: true })
+  return { [Symbol.dispose]: () => signal.removeEventListener('abort', listener) }
 }
 
 /** Settles like `promise`, or rejects with the reason of `signal` if that aborts first. */

@@ -1,5 +1,7 @@
 /** Node replaces bytes that are not UTF-8 by this character. A valid text may contain it, too. */
 const REPLACEMENT = '\uFFFD'
+/** An array for each length of a short text. Such a text is made of its codes faster than Node decodes it. */
+const SHORT_TEXTS = Array.from({ length: 33 }, (_, length) => Array.from({ length }, () => 0))
 const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Makes the error for bytes that cannot be read. */
@@ -108,6 +110,8 @@ export class ByteReader {
   /** Reads the next bytes as text, and refuses what is not UTF-8. */
   utf8(lengthBytes: number): string {
     const at = this.#advance(lengthBytes)
+    const codes = SHORT_TEXTS[lengthBytes]
+    if (codes !== undefined && this.#readAscii(at, codes)) return String.fromCharCode(...codes)
     const text = this.#asBuffer().toString('utf8', at, at + lengthBytes)
     if (!text.includes(REPLACEMENT)) return text
     try {
@@ -135,6 +139,17 @@ export class ByteReader {
   /** Makes the error that this reader throws, for the present offset. */
   error(reason: string): Error {
     return this.#errorFor(reason, this.#offset)
+  }
+
+  /** Fills `codes`. @returns whether all of them are ASCII. */
+  #readAscii(offset: number, codes: number[]): boolean {
+    let bits = 0
+    for (let at = 0; at < codes.length; at += 1) {
+      const code = this.#byteAt(offset + at)
+      codes[at] = code
+      bits |= code
+    }
+    return bits < 0x80
   }
 
   #byteAt(offset: number): number {

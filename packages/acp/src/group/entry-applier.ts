@@ -6,9 +6,12 @@ export interface EntryApplierEvents {
   /** An entry that ends the epoch comes next. Entries behind it have no effect. */
   readonly sealed: (index: number, seal: Entry['payload'] & { readonly kind: 'seal' }) => void
   readonly applied: (entry: Entry, outcome: Outcome | 'nothing') => void
-  /** The state machines are free again, so that entries can be applied. */
+  /** Entries may wait, and the state machines are free for them. */
   readonly idle: () => void
 }
+
+/** After so many entries their answers go out, so that clients and other members work while the next ones are applied. */
+const ENTRIES_PER_TURN = 128
 
 /** Applies committed entries to the state machines, in order. It waits while another task needs the machines to stand still. */
 export class EntryApplier {
@@ -16,6 +19,8 @@ export class EntryApplier {
   readonly #epoch: number
   readonly #events: EntryApplierEvents
   #committed: Entry[] = []
+  /** The place in `#committed` of the entry that is applied next. */
+  #next = 0
   #appliedIndex: number
   readonly #tasks = new SerialQueue()
   /** How many tasks are running or waiting. */
@@ -48,25 +53,29 @@ export class EntryApplier {
     this.#isEnded = true
   }
 
-  /** Applies these entries and all that wait, as far as possible now. @throws errors of the state machines. */
+  /** Adds entries to those that wait, and applies one turn's share as far as possible now. @throws errors of the state machines. */
   apply(committed: readonly Entry[]): void {
-    this.#committed.push(...committed)
-    let applied = 0
-    for (const entry of this.#committed) {
+    for (const entry of committed) this.#committed.push(entry)
+    const end = this.#next + ENTRIES_PER_TURN
+    for (const entry of this.#committed.slice(this.#next, end)) {
       if (!this.isIdle) break
       if (entry.payload.kind === 'seal') this.#events.sealed(entry.index, entry.payload)
       const outcome = this.#machines.apply(entry, this.#epoch)
       if (outcome === undefined) break
-      applied += 1
+      this.#next += 1
       this.#appliedIndex = entry.index
       this.#events.applied(entry, outcome)
     }
-    this.#committed.splice(0, applied)
+    if (this.#next === end) this.#events.idle()
+    if (2 * this.#next <= this.#committed.length) return
+    this.#committed = this.#committed.slice(this.#next)
+    this.#next = 0
   }
 
   /** The state machines were restored from a snapshot at `index`. */
   restored(index: number): void {
-    this.#committed = this.#committed.filter((entry) => entry.index > index)
+    this.#committed = this.#committed.slice(this.#next).filter((entry) => entry.index > index)
+    this.#next = 0
     this.#appliedIndex = index
   }
 

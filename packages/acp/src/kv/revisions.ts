@@ -245,7 +245,8 @@ export class Revisions {
 }
 
 function linkedTo(previous: Linked | undefined, { key, value, revision, createRevision, version, lease }: Version): Linked {
-  return { key, value, revision, createRevision, version, lease, previous, isNewest: true }
+  // The versions of a key share one string.
+  return { key: previous?.key ?? key, value, revision, createRevision, version, lease, previous, isNewest: true }
 }
 
 /** Yields the packed versions and those of the other keys that exist, in the order of their keys. */

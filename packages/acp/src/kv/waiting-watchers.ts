@@ -16,16 +16,18 @@ export class WaitingWatchers {
   }
 
   /** Resolves with the revision to continue from, or when the signal aborts. */
-  async wait(selection: Selection, signal: AbortSignal): Promise<number> {
-    let wake: Wake = () => undefined
-    const woken = new Promise<number>((resolve) => (wake = resolve))
-    const abort = (): void => wake(0)
-    signal.addEventListener('abort', abort, { once: true })
-    this.#add(selection, wake)
-    const from = await woken
-    signal.removeEventListener('abort', abort)
-    this.#delete(selection, wake)
-    return from
+  wait(selection: Selection, signal: AbortSignal): Promise<number> {
+    return new Promise((resolve) => {
+      // A woken watcher leaves at once, so that the other writes of this turn take no time for it.
+      const wake: Wake = (from) => {
+        signal.removeEventListener('abort', abort)
+        this.#delete(selection, wake)
+        resolve(from)
+      }
+      const abort = (): void => wake(0)
+      signal.addEventListener('abort', abort)
+      this.#add(selection, wake)
+    })
   }
 
   wake(key: string, from: number): void {

@@ -16,7 +16,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     kind: 'driver',
     finding: /doubled/,
     file: MACHINES,
-    text: 'results: [...this.#results]',
+    text: 'results: this.#results.entries()',
     by: 'results: []',
   },
   ...(['driver', 'cores'] as const).map((kind) => ({
@@ -24,7 +24,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     kind,
     finding: /doubled/,
     file: MACHINES,
-    text: 'author !== undefined || this.#untrustedResults > 0',
+    text: 'author !== undefined || this.#untrustedIndex > this.#results.forgottenIndex',
     by: 'author !== undefined',
   })),
   {

@@ -5,12 +5,7 @@ import type { StoredState } from '../../wal/wal.js'
 import { readMark, writeMark } from '../../wire/entry-codec.js'
 import { FrameReader, frame, framed } from '../../wire/frames.js'
 import { wireReader } from '../../wire/wire-reader.js'
-
-/** The result of an applied command, for when the command is repeated. */
-export interface RememberedResult {
-  readonly index: number
-  readonly result: Uint8Array
-}
+import type { RememberedResult } from './remembered-results.js'
 
 /** The part of a group's state that belongs to no single machine. */
 interface Shared {
@@ -20,7 +15,7 @@ interface Shared {
   readonly agreed: Map<string, number>
   /** Machines that must still be told that the log was recovered from one member: see `skipAhead` of `StateMachine`. */
   readonly behind: Set<string>
-  readonly results: readonly (readonly [CommandId, RememberedResult])[]
+  readonly results: Iterable<readonly [CommandId, RememberedResult]>
 }
 
 /** Results are collected in frames of about this size. */
@@ -63,8 +58,7 @@ export async function readShared(state: StoredState): Promise<Shared & { readonl
   const results: [CommandId, RememberedResult][] = []
   for (let bytes = await frames.next(); bytes.length > 0; bytes = await frames.next()) {
     const from = wireReader(bytes)
-    // Each result is copied, because a view would keep the whole frame in memory. slice() does not copy if the frame is a Buffer of Node.
-    while (!from.isAtEnd) results.push([from.text16(), { index: from.u64(), result: new Uint8Array(from.take(from.u32())) }])
+    while (!from.isAtEnd) results.push([from.text16(), { index: from.u64(), result: from.take(from.u32()) }])
   }
   return { ...head, results }
 }

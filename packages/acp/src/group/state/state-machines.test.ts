@@ -32,7 +32,7 @@ test('a command that may have been applied and forgotten is not applied again', 
     [12, 'new'],
   ] as const) {
     const outcome = machines.apply(entry(index, id, index - 3), 1)
-    expect(typeof outcome === 'object' && outcome.result).toBe(LARGE)
+    expect(typeof outcome === 'object' && outcome.result).toEqual(LARGE)
   }
   expect(journal.lines).toEqual(['1', '2', '3', '4', '5', '6', '7', '8', '9', 'new'])
 })

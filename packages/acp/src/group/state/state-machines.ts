@@ -3,13 +3,11 @@ import type { CommandId, StateMachine } from '@dwcp/interface'
 import type { Entry, SnapshotMark } from '../../raft/entry.js'
 import type { StoredState } from '../../wal/wal.js'
 import { groupError } from './group-errors.js'
-import { partOf, type RememberedResult, readShared, writeState } from './machine-state.js'
+import { partOf, readShared, writeState } from './machine-state.js'
 import { decodeTimestamped } from './proposal.js'
+import { RememberedResults } from './remembered-results.js'
 import type { MachineVersions } from './version-tracker.js'
 
-/** How many results are remembered, so that a repeated command is not applied again. All members remember the same ones. */
-const REMEMBERED = 65_536
-const REMEMBERED_BYTES = 67_108_864
 const FIRST_VERSION = 1
 const SEPARATOR = '\0'
 const ID_LENGTH_MAX = 256
@@ -31,15 +29,9 @@ export class StateMachines {
   readonly #unmountedStates = new Map<string, StoredState>()
   /** Unmounted machines that must still be told that the log was recovered from one member. */
   #recoveredUnmounted = new Set<string>()
-  /** The remembered results, in the order in which the commands were applied. */
-  readonly #results = new Map<CommandId, RememberedResult>()
-  /** An iterator that stays at the oldest result. A new one would first skip all entries that were deleted since the map last grew. */
-  #oldest = this.#results.entries()
-  #resultBytes = 0
-  /** How many of them are of untrusted commands, which Raft must find after a switch. */
-  #untrustedResults = 0
-  /** The index of the last command whose result was forgotten. */
-  #forgottenIndex = 0
+  #results = new RememberedResults()
+  /** The index of the last untrusted command. As long as its result is remembered, Raft must find such results after a switch. */
+  #untrustedIndex = 0
   #timeMs = 0
   /** The highest command version that each machine may get. The log sets it before the first such command. */
   #agreed = new Map<string, number>()
@@ -97,11 +89,11 @@ export class StateMachines {
     const [min, max] = machine.versions
     if (version < min || version > max) throw unknownVersion(partition, machine, version)
     // A liar could use another member's id first, for a command of its own. So the result of an untrusted command is kept under its digest too.
-    const key = author !== undefined || this.#untrustedResults > 0 ? keyOf(id, partition, command) : undefined
+    const key = author !== undefined || this.#untrustedIndex > this.#results.forgottenIndex ? keyOf(id, partition, command) : undefined
     const known = this.#results.get(id) ?? (key === undefined ? undefined : this.#results.get(key))
-    if (known) return { id, author, result: known.result }
+    if (known) return { id, author, result: known }
     // The command may have been applied already, and its result forgotten.
-    if (sinceIndex < this.#forgottenIndex) return { id, author, result: undefined }
+    if (sinceIndex < this.#results.forgottenIndex) return { id, author, result: undefined }
     // A new leader's clock may be slightly behind. The log's time never goes back.
     this.#timeMs = Math.max(this.#timeMs, timeMs)
     this.#used.add(partition)
@@ -112,21 +104,8 @@ export class StateMachines {
   }
 
   #remember(id: CommandId, index: number, result: Uint8Array): void {
-    this.#results.set(id, { index, result })
-    this.#resultBytes += result.byteLength
-    if (id.includes(SEPARATOR)) this.#untrustedResults += 1
-    while (this.#results.size > REMEMBERED || this.#resultBytes > REMEMBERED_BYTES) {
-      const next = this.#oldest.next()
-      if (next.done) {
-        this.#oldest = this.#results.entries()
-        continue
-      }
-      const [oldest, known] = next.value
-      this.#results.delete(oldest)
-      if (oldest.includes(SEPARATOR)) this.#untrustedResults -= 1
-      this.#resultBytes -= known.result.byteLength
-      this.#forgottenIndex = known.index
-    }
+    this.#results.add(id, index, result)
+    if (id.includes(SEPARATOR)) this.#untrustedIndex = index
   }
 
   /** @throws RangeError if there is no such machine. */
@@ -144,11 +123,15 @@ export class StateMachines {
     const head = {
       mark,
       timeMs: this.#timeMs,
-      forgottenIndex: this.#forgottenIndex,
+      forgottenIndex: this.#results.forgottenIndex,
       agreed: new Map(this.#agreed),
       behind: new Set(this.#recoveredUnmounted),
     }
-    return writeState({ ...head, results: [...this.#results], parts: new Map([...parts].sort(([one], [other]) => (one < other ? -1 : 1))) })
+    return writeState({
+      ...head,
+      results: this.#results.entries(),
+      parts: new Map([...parts].sort(([one], [other]) => (one < other ? -1 : 1))),
+    })
   }
 
   /** @throws `ERR_ACP_MALFORMED`, `ERR_ACP_VERSION`, and errors of a machine. */
@@ -160,11 +143,8 @@ export class StateMachines {
     }
     this.#timeMs = timeMs
     this.#agreed = agreed
-    this.#results.clear()
-    this.#oldest = this.#results.entries()
-    this.#resultBytes = 0
-    this.#untrustedResults = 0
-    this.#forgottenIndex = forgottenIndex
+    this.#results = new RememberedResults(forgottenIndex)
+    this.#untrustedIndex = 0
     for (const [id, { index, result }] of results) this.#remember(id, index, result)
     this.#unmountedStates.clear()
     this.#used = new Set(names)

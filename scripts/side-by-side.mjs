@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { text } from 'node:stream/consumers'
-import { root, toolEnv } from './workspace.mjs'
+import { offlineEnv, root } from './workspace.mjs'
 
 /**
  * Prints the output of each job when it ends, and a line for each job in the end.
@@ -31,7 +31,11 @@ export async function sideBySide(jobs) {
 }
 
 async function run(command) {
-  const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...command], { cwd: root, env: toolEnv, stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...command], {
+    cwd: root,
+    env: offlineEnv,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
   const ended = new Promise((resolve) => child.once('close', (code) => resolve(code ?? 1)))
   const output = await text(child.stdout)
   return { code: await ended, output }

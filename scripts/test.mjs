@@ -7,7 +7,7 @@ import { coverageByPackage, coverageTable, packagesBelowFloor } from './coverage
 import { linesRunElsewhere } from './process-coverage.mjs'
 import { seedOfRun } from './seed.mjs'
 import { slowestFiles } from './slowest-files.mjs'
-import { readJson, root, show, toolEnv } from './workspace.mjs'
+import { offlineEnv, readJson, root, show } from './workspace.mjs'
 
 /** How long a run may take on two cores. A longer one prints a warning. */
 const LIMIT_MINUTES = 10
@@ -28,8 +28,8 @@ rmSync(elsewhere, { recursive: true, force: true })
 const seed = seedOfRun()
 // Tests that start `node` from PATH must start this one.
 const env = {
-  ...toolEnv,
-  PATH: [dirname(process.execPath), toolEnv.PATH].join(delimiter),
+  ...offlineEnv,
+  PATH: [dirname(process.execPath), offlineEnv.PATH].join(delimiter),
   DWCP_SEED: seed,
   ...(measured ? { DWCP_COVERAGE_DIRECTORY: elsewhere } : {}),
 }

@@ -15,6 +15,9 @@ export const toolEnv = {
   DO_NOT_TRACK: '1',
 }
 
+/** For tests and gates, which download nothing. With extra certificates, Node would take 70 ms longer for each of their many processes. */
+export const offlineEnv = { ...toolEnv, NODE_EXTRA_CA_CERTS: undefined }
+
 /** Returns every folder under packages/ that has a manifest, sorted by name. */
 export function packages() {
   return readdirSync(join(root, 'packages'))

@@ -1,5 +1,5 @@
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import {
   chmodSync,
@@ -69,7 +69,7 @@ function plant(directory: string): void {
   symlinkSync('d/f1', join(directory, 'link'))
 }
 
-/** Gives the modification time and the content of each file by its path. */
+/** Gives the modification time and a digest of the content of each file by its path. */
 function contents(directory: string): Readonly<Record<string, string>> {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => !name.startsWith('.dwcp'))
@@ -77,7 +77,7 @@ function contents(directory: string): Readonly<Record<string, string>> {
   return Object.fromEntries(
     names.map((name) => {
       const found = statSync(join(directory, name))
-      return [name, found.isFile() ? `${Math.trunc(found.mtimeMs)} ${readFileSync(join(directory, name)).toString('base64')}` : 'directory']
+      return [name, found.isFile() ? `${Math.trunc(found.mtimeMs)} ${hash('sha256', readFileSync(join(directory, name)))}` : 'directory']
     }),
   )
 }
@@ -213,17 +213,19 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
   const from = ground()
   plant(from)
   const whole = contents(from)
+  let latestMs = 150
   for (let kill = 0; kill < KILLS; ) {
     const to = ground()
     const first = await serve(to)
     const sender = start('send', `${from}/`, first.at, '--retry-for', '0', '--json')
     const ended = once(sender, 'close')
     await Promise.race([staged(to), ended])
-    await new Promise((resolve) => setTimeout(resolve, Math.random() * 150))
+    await new Promise((resolve) => setTimeout(resolve, Math.random() * latestMs))
     const victim = kill % 2 === 0 ? sender : first.child
     victim.kill('SIGKILL')
     // A kill after the end of the transfer does not count.
     if ((await ended)[0] !== 0) kill += 1
+    else latestMs *= 0.7
     const there = contents(to)
     const missing = Object.keys(whole).filter((name) => whole[name] !== 'directory' && there[name] !== whole[name])
     // A file appears under its name only with the right content.

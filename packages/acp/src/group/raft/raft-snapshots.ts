@@ -100,9 +100,8 @@ export class RaftSnapshots {
     if (appliedIndex < newestIndex + snapshotEntries && this.#appliedBytes < LONG_BYTES) return false
     const stateBytes = stored?.state.lengthBytes ?? 0
     if (stateBytes < SMALL_STATE_BYTES) return true
-    // A member that is being sent a snapshot needs the log behind it, until that is as long as the state.
-    if (this.#receivers.size > 0) return this.#appliedBytes > stateBytes
-    // This bounds what snapshots write: about as much as the log, and four times that where the log would take long to replay.
-    return this.#appliedBytes > Math.max(stateBytes / 4, Math.min(stateBytes, LONG_BYTES))
+    // For a large state the log must have grown by a quarter of its size, which bounds what snapshots write. A member that is being sent
+    // one needs the log behind it, until that is as long as the state.
+    return this.#appliedBytes > stateBytes * (this.#receivers.size > 0 ? 1 : 0.25)
   }
 }

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { DwcpError, type IncomingObject, type MessageTransport, type NodeId } from '@dwcp/interface'
 import { MAX_MESSAGE_BYTES } from './messages.js'
 import type { SyncCore } from './sync-core.js'
@@ -15,6 +16,7 @@ export class SyncChannel implements Disposable {
 
   constructor(transport: MessageTransport, core: Pick<SyncCore, 'hears' | 'receive'>) {
     this.#transport = transport
+    setMaxListeners(0, this.#closed.signal)
     this.#receivers = [
       transport.receive(SYNC_CHANNEL, ({ nodeId }, bytes) => core.receive(nodeId, bytes)),
       transport.receiveObject(SYNC_CHANNEL, ({ nodeId }, object) =>

@@ -1,4 +1,5 @@
 import { randomFillSync } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import type { AmstTransport, SessionStats } from '@dwcp/amst'
 import { LinkedAbort, Notifier, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { Clock, LinkSample, Logger, NetworkMode, NodeId } from '@dwcp/interface'
@@ -70,6 +71,7 @@ export function createLinks(parts: {
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
   const closing = new AbortController()
+  setMaxListeners(0, closing.signal)
   /** Notified when the class of a link has become certain. */
   const certainty = new Notifier()
   let watched: AmstTransport | undefined

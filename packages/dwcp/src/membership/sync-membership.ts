@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { type Clock, type Logger, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { openIdentity, openTrustStore } from '@dwcp/security'
 import { CertificateRenewal } from './certificate-renewal.js'
@@ -54,6 +55,7 @@ export async function keepMembership({
   const trust = await openTrustStore(directory, { clock, logger })
   const closing = new AbortController()
   const { signal } = closing
+  setMaxListeners(0, signal)
   const tasks = new PeerTasks()
   const context = { transport, tasks, clock, logger, signal }
   const exchange = new StatementExchange(context, trust)

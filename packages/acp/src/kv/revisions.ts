@@ -26,6 +26,7 @@ interface Capture {
 
 /** What a version counts besides its key and value. It must be the same on all members, so that they refuse the same writes. */
 const VERSION_BYTES = 64
+const ABSENT: Version = { key: '', value: undefined, revision: 0, createRevision: 0, version: 0, lease: 0 }
 
 /**
  * All keys in all kept revisions. The newest version of each key links to the older ones. The history is in the order of the writes.
@@ -219,7 +220,7 @@ export class Revisions {
 
   /**
    * The state at `revision` and all writes since, which is enough to restore this. It copies only lists of references, and finds the
-   * versions while `base` is read, so that writes need not wait.
+   * versions while `base` is read, so that writes need not wait. For a key that did not exist at `revision`, `base` has one without a value.
    */
   capture(revision: number = this.#compacted): { readonly base: Iterable<Version>; readonly history: readonly Version[] } {
     const everything: Span = { from: '', to: undefined }
@@ -227,7 +228,7 @@ export class Revisions {
     const reference = new WeakRef(capture)
     const captures = this.#captures.add(reference)
     const find = (key: string): Version | undefined => at(this.#newest.get(key), revision) ?? capture.dropped.get(key)
-    const versions = merged(this.#packed.copy().within(everything), this.#keys.copy().within(everything), find)
+    const versions = merged(this.#packed.copy().within(everything), this.#keys.copy().within(everything), find, ABSENT)
     function* base(): Generator<Version, void, undefined> {
       yield* versions
       captures.delete(reference)
@@ -249,17 +250,19 @@ function linkedTo(previous: Linked | undefined, { key, value, revision, createRe
   return { key: previous?.key ?? key, value, revision, createRevision, version, lease, previous, isNewest: true }
 }
 
-/** Yields the packed versions and those of the other keys that exist, in the order of their keys. */
+/** Yields the packed versions and those of the other keys, in the order of their keys. `absent` stands for each key that does not exist. */
 function* merged(
   packed: Iterator<Version, void>,
   keys: Iterable<string>,
   find: (key: string) => Version | undefined,
+  absent?: Version,
 ): Generator<Version, void, undefined> {
   let next = packed.next()
   for (const key of keys) {
     for (; !next.done && next.value.key < key; next = packed.next()) yield next.value
     const version = find(key)
     if (version?.value !== undefined) yield version
+    else if (absent) yield absent
   }
   for (; !next.done; next = packed.next()) yield next.value
 }

@@ -39,10 +39,14 @@ export const END = 4
 /** Written only if there are incomplete commands, so that older software can read all other states. */
 const PARTIAL = 5
 
-type Record = (writer: KvWriter) => void
+/** After a bulk load most keys are newer than the oldest kept revision. Passing over so many of them takes some milliseconds. */
+const ABSENT_KEYS_PER_PAUSE = 4096
+
+type Record = ((writer: KvWriter) => void) | 'pause'
 
 /**
- * Writes the state at the time of the call, even if it changes while the stream is read.
+ * Writes the state at the time of the call, even if it changes while the stream is read. An empty piece says that the reader should let
+ * other work run.
  *
  * With `revision` it writes a backup, except for its digest: the state at that revision, without history. Keys whose lease has ended since
  * are left out, because nothing would ever delete them. Revisions and lease ids are raised by {@link LEAP}, because clients of a lost
@@ -62,7 +66,13 @@ export function writeSnapshot(state: KvState, revision?: number): Generator<Uint
       writer.number(latest).number(compacted)
     }
     for (const { id, ttlMs, expiresAtMs } of leases) yield (writer) => writer.number(LEASE).number(id).number(ttlMs).number(expiresAtMs)
-    for (const version of base) if (revision === undefined || living.has(version.lease)) yield (writer) => writeVersion(writer, version)
+    let absentKeys = 0
+    for (const version of base) {
+      if (version.value === undefined) {
+        absentKeys += 1
+        if (revision === undefined && absentKeys % ABSENT_KEYS_PER_PAUSE === 0) yield 'pause'
+      } else if (revision === undefined || living.has(version.lease)) yield (writer) => writeVersion(writer, version)
+    }
     if (revision !== undefined) return
     for (const version of history) yield (writer) => writeVersion(writer, version)
     if (incoming) for (const part of incoming.parts) yield (writer) => writer.number(INCOMING).text(incoming.id).bytes(part)
@@ -75,7 +85,8 @@ export function writeSnapshot(state: KvState, revision?: number): Generator<Uint
 function* frames(all: Iterable<Record>): Generator<Uint8Array, void, undefined> {
   let writer = new KvWriter()
   for (const write of all) {
-    write(writer)
+    if (write === 'pause') yield new Uint8Array(0)
+    else write(writer)
     if (writer.length < FRAME_BYTES) continue
     yield framed(writer.finish())
     writer = new KvWriter()

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { StateMachine } from '@dwcp/interface'
 import { assertAccess, assertAdministrator, KV_DEFAULTS } from './access.js'
 import { type Command, FIRST_VERSION, KV_LIMITS, PARTS_VERSION } from './command.js'
@@ -194,5 +195,8 @@ function answered(answer: () => Reply): Uint8Array {
 }
 
 async function* streamed(frames: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-  yield* frames
+  for (const frame of frames) {
+    if (frame.length > 0) yield frame
+    else await setImmediate()
+  }
 }

@@ -6,6 +6,7 @@ import { KvWriter } from '../../src/kv/kv-codec.js'
 import { Leases } from '../../src/kv/leases.js'
 import { Revisions } from '../../src/kv/revisions.js'
 import { framed, type KvState, SnapshotReader, stateWith, writeSnapshot } from '../../src/kv/snapshot.js'
+import { KvStore } from '../../src/kv/store.js'
 
 interface Change {
   readonly key: string
@@ -90,4 +91,19 @@ test('a snapshot whose keys are out of order or repeated is read like any other'
   // The last byte of the empty snapshot is its end record.
   const { revisions } = restored([empty.subarray(4, -1), versions.finish(), empty.subarray(-1)].map(framed))
   expect([...revisions.within(EVERYTHING)].map(({ key, value }) => `${key}${value?.[0]}`)).toEqual(['a2', 'b0', 'c4', 'd3'])
+})
+
+test('other work runs while a snapshot passes over the keys of a bulk load', async () => {
+  const store = new KvStore()
+  const { revisions } = store.state
+  revisions.advance()
+  for (let key = 0; key < 10_000; key += 1) revisions.put(`${key}`, Uint8Array.of(key), 0)
+  let hasRun = false
+  setImmediate(() => (hasRun = true))
+  const frames: Uint8Array[] = []
+  for await (const frame of store.snapshot()) {
+    expect(hasRun).toBe(true)
+    frames.push(frame)
+  }
+  expect([...restored(frames).revisions.within(EVERYTHING)]).toEqual([...revisions.within(EVERYTHING)])
 })

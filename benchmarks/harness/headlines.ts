@@ -15,6 +15,7 @@ const TLS = { suite: 'transport', case: 'loopback, TLS 1.3, amst ×4' } as const
 const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost' } as const
 const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
 const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
+const RESTART = { suite: 'consensus', case: 'restart with a million keys' } as const
 const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ in 100' } as const
 const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, membership' } as const
 const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
@@ -77,8 +78,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Writes, 1 client', suite: 'consensus', case: 'put, 1 client', metric: 'commits' },
     { what: 'Writes, 64 clients', ...WRITES, metric: 'commits' },
     { what: 'Writes, 64 clients: latency p99', ...WRITES, metric: 'latency p99' },
+    { what: 'Writes, 256 clients', ...WRITES, case: 'put, 256 clients', metric: 'commits' },
     { what: 'Linearizable reads, 64 clients', ...READS, metric: 'reads' },
     { what: 'A new leader after the former one died', suite: 'consensus', case: 'failover, election timeout 100 ms', metric: 'median' },
+    { what: 'A member with a million keys restarts', ...RESTART, metric: 'restart' },
+    { what: '… and the slowest write meanwhile takes', ...RESTART, metric: 'slowest write meanwhile' },
+    { what: 'The same restart after a bulk load', ...RESTART, case: 'restart after a bulk load of a million keys', metric: 'restart' },
   ],
   pbft: [
     { what: 'Writes, each one signed', suite: 'pbft', case: 'each command signed', metric: 'commits' },

@@ -19,8 +19,6 @@ export class EntryApplier {
   readonly #epoch: number
   readonly #events: EntryApplierEvents
   #committed: Entry[] = []
-  /** The place in `#committed` of the entry that is applied next. */
-  #next = 0
   #appliedIndex: number
   readonly #tasks = new SerialQueue()
   /** How many tasks are running or waiting. */
@@ -56,26 +54,25 @@ export class EntryApplier {
   /** Adds entries to those that wait, and applies one turn's share as far as possible now. @throws errors of the state machines. */
   apply(committed: readonly Entry[]): void {
     for (const entry of committed) this.#committed.push(entry)
-    const end = this.#next + ENTRIES_PER_TURN
-    for (const entry of this.#committed.slice(this.#next, end)) {
-      if (!this.isIdle) break
+    // With a fixed share, a slow member would take entries faster than it applies them, until it has no memory left.
+    const share = Math.max(ENTRIES_PER_TURN, Math.ceil(this.#committed.length / 2))
+    let applied = 0
+    for (const entry of this.#committed) {
+      if (!this.isIdle || applied === share) break
       if (entry.payload.kind === 'seal') this.#events.sealed(entry.index, entry.payload)
       const outcome = this.#machines.apply(entry, this.#epoch)
       if (outcome === undefined) break
-      this.#next += 1
+      applied += 1
       this.#appliedIndex = entry.index
       this.#events.applied(entry, outcome)
     }
-    if (this.#next === end) this.#events.idle()
-    if (2 * this.#next <= this.#committed.length) return
-    this.#committed = this.#committed.slice(this.#next)
-    this.#next = 0
+    this.#committed.splice(0, applied)
+    if (applied === share) this.#events.idle()
   }
 
   /** The state machines were restored from a snapshot at `index`. */
   restored(index: number): void {
-    this.#committed = this.#committed.slice(this.#next).filter((entry) => entry.index > index)
-    this.#next = 0
+    this.#committed = this.#committed.filter((entry) => entry.index > index)
     this.#appliedIndex = index
   }
 

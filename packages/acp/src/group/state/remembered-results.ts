@@ -19,7 +19,7 @@ const SEED = randomInt(2 ** 32)
 
 /**
  * The results of the latest commands, as a hash table over one array of records. In a `Map` each would be several objects that live just
- * long enough to be copied by the garbage collector, which took a fifth of a member's time.
+ * long enough to be copied by the garbage collector.
  *
  * Records are only appended. A full array is replaced by a new one without the forgotten records, so a reader of the old one is not disturbed.
  */

@@ -4,7 +4,8 @@ import { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { isInstalled } from '../../harness/machine.js'
 
-const EVENTS = ['fsync', 'fdatasync'].map((call) => `syscalls:sys_enter_${call}`).join(',')
+/** The write-ahead log of DWCP asks for the sync of a small write by `io_submit`, and uses that call for nothing else. */
+const EVENTS = ['fsync', 'fdatasync', 'io_submit'].map((call) => `syscalls:sys_enter_${call}`).join(',')
 
 /**
  * Counts the fsyncs of processes and all their threads by the kernel's tracepoints. Returns undefined if `perf` is missing or not

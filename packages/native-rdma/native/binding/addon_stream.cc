@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include <algorithm>
 #include <array>
@@ -14,6 +13,7 @@
 
 #include "addon_carrier.h"
 #include "arguments.h"
+#include "loop_reader.h"
 #include "../carrier/socket_carrier.h"
 #include "../stream/stream_link.h"
 #include "../stream/stream_thread.h"
@@ -24,47 +24,13 @@ namespace {
 // Below this a copy is cheaper than the finalizer of an external buffer.
 constexpr size_t kMinExternalBytes = 64 << 10;
 
-struct HeldLink;
-
-// Reads a link that carries little data on the event loop of its environment. It may outlive the link, because libuv must close the handle
-// first.
-struct LoopReader {
-  uv_poll_t poll;
-  napi_async_cleanup_hook_handle hook = nullptr;
-  HeldLink* held = nullptr;
-  bool is_reading = false;
-
-  void Read(bool wants) {
-    if (wants == is_reading) return;
-    is_reading = wants;
-    if (wants) {
-      uv_poll_start(&poll, UV_READABLE, OnReadable);
-    } else {
-      uv_poll_stop(&poll);
-    }
-  }
-
-  static void OnReadable(uv_poll_t* poll, int status, int events);
-  static void OnCleanup(napi_async_cleanup_hook_handle, void* data);
-
-  void Close() {
-    held = nullptr;
-    if (uv_is_closing(reinterpret_cast<uv_handle_t*>(&poll)) != 0) return;
-    uv_close(reinterpret_cast<uv_handle_t*>(&poll), [](uv_handle_t* handle) {
-      auto* reader = static_cast<LoopReader*>(handle->data);
-      // The hook has kept the environment alive until the handle was closed.
-      napi_remove_async_cleanup_hook(reader->hook);
-      delete reader;
-    });
-  }
-};
-
 // The functions that may run while the environment is torn down use plain Node-API. node-addon-api would abort when a call fails.
-struct HeldLink {
+struct HeldLink final : LoopReader::Owner {
   napi_env env = nullptr;
   napi_threadsafe_function notify = nullptr;
   napi_ref hear = nullptr;
   std::shared_ptr<StreamLink> link;
+  // Reads the link while it carries little data.
   LoopReader* reader = nullptr;
   // While the event loop reads the link, its notification is kept in has_news. It is delivered after reading.
   std::atomic<bool> is_loop_at_it{false};
@@ -107,7 +73,7 @@ struct HeldLink {
     }
   }
 
-  void OnReadable() {
+  void OnReadable() override {
     is_loop_at_it = true;
     const bool is_bulk = link->OnReady(true, false);
     is_loop_at_it = false;
@@ -116,21 +82,13 @@ struct HeldLink {
     } else {
       Follow();
     }
-    if (std::exchange(has_news, false)) Hear();
+    if (std::exchange(has_news, false)) CallFromLoop(env, hear, 0);
   }
 
-  // Calls the listener in JavaScript. The caller must do this last, because the listener may close the link.
-  void Hear() const {
-    const napi_env env = this->env;
-    napi_handle_scope scope;
-    if (napi_open_handle_scope(env, &scope) != napi_ok) return;
-    napi_value global, function, error;
-    if (napi_get_global(env, &global) == napi_ok && napi_get_reference_value(env, hear, &function) == napi_ok &&
-        napi_make_callback(env, nullptr, global, function, 0, nullptr, nullptr) == napi_pending_exception &&
-        napi_get_and_clear_last_exception(env, &error) == napi_ok) {
-      napi_fatal_exception(env, error);
-    }
-    napi_close_handle_scope(env, scope);
+  void OnCleanup() override {
+    Close();
+    // The function and its reference are freed with the environment.
+    notify = nullptr;
   }
 
   ~HeldLink() { Release(); }
@@ -142,22 +100,6 @@ struct HeldLink {
     napi_delete_reference(env, hear);
   }
 };
-
-void LoopReader::OnReadable(uv_poll_t* poll, int status, int) {
-  auto* reader = static_cast<LoopReader*>(poll->data);
-  // libuv stops polling by itself after an error. Reading then returns the cause.
-  if (status < 0) reader->is_reading = false;
-  if (reader->held != nullptr) reader->held->OnReadable();
-}
-
-void LoopReader::OnCleanup(napi_async_cleanup_hook_handle, void* data) {
-  auto* reader = static_cast<LoopReader*>(data);
-  if (reader->held == nullptr) return;
-  HeldLink& held = *reader->held;
-  held.Close();
-  // The function and its reference are freed with the environment.
-  held.notify = nullptr;
-}
 
 Bytes BytesOf(const Napi::Value& value) {
   const auto array = value.As<Napi::Uint8Array>();
@@ -192,8 +134,6 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
     if (options.sealing == nullptr || options.opening == nullptr) return Napi::String::New(env, "OpenSSL refuses AES-256-GCM");
   }
   if (StreamThread::Get() == nullptr) return problem("no thread");
-  uv_loop_t* loop = nullptr;
-  if (napi_get_uv_event_loop(env, &loop) != napi_ok) return Napi::String::New(env, "the environment has no loop");
   auto held = std::make_unique<HeldLink>();
   held->env = env;
   if (napi_create_threadsafe_function(env, info[8], nullptr, Napi::String::New(env, "dwcp.stream"), 0, 1, nullptr, nullptr, nullptr, nullptr,
@@ -205,13 +145,9 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
   if (carrier == nullptr) return problem("the descriptor cannot be taken over");
   const int fd = carrier->Await(false, false).fd;
   held->link = std::make_shared<StreamLink>(std::move(carrier), std::move(options), [held = held.get()] { held->Tell(); });
-  auto reader = std::make_unique<LoopReader>();
-  if (uv_poll_init(loop, &reader->poll, fd) != 0) return Napi::String::New(env, "the loop does not take the descriptor");
-  reader->poll.data = reader.get();
-  reader->held = held.get();
-  // Cleanup hooks run in reverse order. This one must run before that of the thread-safe function, so it is added later.
-  napi_add_async_cleanup_hook(env, LoopReader::OnCleanup, reader.get(), &reader->hook);
-  held->reader = reader.release();
+  // This comes after the thread-safe function, so that its cleanup runs first.
+  held->reader = LoopReader::Open(env, fd, held.get());
+  if (held->reader == nullptr) return Napi::String::New(env, "the loop does not take the descriptor");
   held->link->Begin(BytesOf(info[4]));
   held->Follow();
   return Hold(env, held.release());

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <condition_variable>
 #include <cstring>
 #include <memory>
@@ -15,12 +16,23 @@
 #include <vector>
 
 #include "arguments.h"
+#include "loop_reader.h"
+#include "../system/kernel_sync.h"
 
 namespace dwcp {
 namespace {
 
-// Does one write at a time, on a thread of its own. The functions that may run while the environment is torn down use plain Node-API.
-class Writer {
+using Clock = std::chrono::steady_clock;
+
+constexpr size_t kSmallBytes = 16 << 10;
+// A write to the page cache that takes longer than this has waited for something, such as the kernel's limit on dirty pages.
+constexpr auto kSlowWrite = std::chrono::milliseconds(1);
+// After a slow write the thread takes over for this many times as long, so that such waits cost the event loop 1 % of its time at most.
+constexpr int kRestFactor = 100;
+
+// Does one write at a time. A small one goes to the page cache at once and is synced by the kernel, which spares waking a thread on another
+// core and being woken by it. All others go to a thread. The functions that may run while the environment is torn down use plain Node-API.
+class Writer final : LoopReader::Owner {
  public:
   ~Writer() { Release(); }
 
@@ -39,11 +51,16 @@ class Writer {
     const int error = pthread_create(&thread_, nullptr, run, this);
     if (error != 0) return std::string("no thread: ") + std::strerror(error);
     is_running_ = true;
-    napi_add_env_cleanup_hook(env, OnCleanup, this);
+    napi_add_env_cleanup_hook(env, OnEnvironmentEnd, this);
+    kernel_ = KernelSync::Open();
+    if (kernel_ != nullptr && napi_create_reference(env, done, 1, &done_here_) == napi_ok)
+      reader_ = LoopReader::Open(env, kernel_->descriptor(), this);
+    if (reader_ != nullptr) reader_->Read(true);
     return "";
   }
 
   void Write(int file, const uint8_t* data, size_t length, uint64_t at) {
+    if (WriteHere(file, data, length, at)) return;
     {
       const std::lock_guard lock(mutex_);
       // The bytes are copied, because a terminated environment may free its memory before the write is over.
@@ -59,13 +76,40 @@ class Writer {
   void Release() {
     if (done_ == nullptr) return;
     Stop();
-    if (env_ != nullptr) napi_remove_env_cleanup_hook(env_, OnCleanup, this);
+    if (env_ != nullptr) napi_remove_env_cleanup_hook(env_, OnEnvironmentEnd, this);
+    if (done_here_ != nullptr) napi_delete_reference(env_, done_here_);
     napi_release_threadsafe_function(std::exchange(done_, nullptr), napi_tsfn_abort);
   }
 
  private:
+  // Returns false if the thread must do the write. It repeats one that has failed here, and reports the error.
+  bool WriteHere(int file, const uint8_t* data, size_t length, uint64_t at) {
+    const Clock::time_point began = Clock::now();
+    if (reader_ == nullptr || length > kSmallBytes || began < rests_until_) return false;
+    const bool is_written = pwrite(file, data, length, static_cast<off_t>(at)) == static_cast<ssize_t>(length);
+    const Clock::duration took = Clock::now() - began;
+    if (took > kSlowWrite) rests_until_ = began + kRestFactor * took;
+    if (!is_written) return false;
+    if (kernel_->Begin(file)) return true;
+    // Kernels before 4.18 and some sandboxes refuse every time.
+    CloseReader();
+    return false;
+  }
+
+  void OnReadable() override {
+    if (const std::optional<int> error = kernel_->Finish(false)) CallFromLoop(env_, done_here_, *error);
+  }
+
+  void OnCleanup() override { CloseReader(); }
+
+  void CloseReader() {
+    if (reader_ != nullptr) std::exchange(reader_, nullptr)->Close();
+    kernel_.reset();
+  }
+
   // Waits for a running write, and ends the thread.
   void Stop() {
+    CloseReader();
     if (!std::exchange(is_running_, false)) return;
     {
       const std::lock_guard lock(mutex_);
@@ -75,10 +119,10 @@ class Writer {
     pthread_join(thread_, nullptr);
   }
 
-  static void OnCleanup(void* data) {
+  static void OnEnvironmentEnd(void* data) {
     auto* writer = static_cast<Writer*>(data);
     writer->Stop();
-    // The function is freed with the environment.
+    // The function and its reference are freed with the environment.
     writer->done_ = nullptr;
   }
 
@@ -120,6 +164,11 @@ class Writer {
   napi_threadsafe_function done_ = nullptr;
   pthread_t thread_{};
   bool is_running_ = false;
+
+  std::unique_ptr<KernelSync> kernel_;
+  LoopReader* reader_ = nullptr;
+  napi_ref done_here_ = nullptr;
+  Clock::time_point rests_until_;
 
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -2,7 +2,7 @@ import { getSystemErrorName } from 'node:util'
 import { loadAddon, type NativeHandle } from './addon.js'
 import { closed } from './errors.js'
 
-/** Writes to files and waits for the disk, on a native thread of its own. @public */
+/** Writes to files and waits for the disk, outside the event loop. @public */
 export interface SyncWriter {
   /**
    * Resolves when all bytes are on the disk. Only one write may run at a time. `file` is a descriptor that must stay open until then.
@@ -16,6 +16,10 @@ export interface SyncWriter {
 /**
  * Opens a writer for data that must be durable, such as a commit log. It does not wait behind other jobs of libuv's pool, such as a slow
  * name look-up, and costs less than a worker. It keeps the process alive until it is closed.
+ *
+ * On Linux, up to 16 KiB are copied to the page cache during the call, and the kernel syncs them by its asynchronous I/O. A process that has
+ * opened a writer therefore takes some tens of milliseconds longer to end. Longer writes go to a native thread, and so do all for a while
+ * after such a copy has had to wait.
  *
  * @returns undefined without the addon.
  * @example

@@ -1,5 +1,6 @@
 export { LinkedAbort, onAbort, unlessAborted } from './abort.js'
 export { readAddress, writeAddress } from './address.js'
+export { afterPromises } from './after-promises.js'
 export { AsyncQueue, type QueueLimit } from './async-queue.js'
 export { Backoff, type BackoffOptions } from './backoff.js'
 export { ByteReader, type ReadErrorFactory } from './byte-reader.js'

@@ -345,7 +345,7 @@ class FileLog implements WalLog {
     this.#state.forgetEntries()
     const file = snapshot && { index: snapshot.index, term: snapshot.term, file: this.#wal.snapshots.fileOf(snapshot.state) }
     // The fields that are set later are here already, because V8 is slow at copies that add one.
-    return this.#wal.commit(this.#state, { ballot, snapshot: file, entries, isRepaired, isAnew: false, mayBeShort: false })
+    await this.#wal.commit(this.#state, { ballot, snapshot: file, entries, isRepaired, isAnew: false, mayBeShort: false })
   }
 
   async store(pieces: AsyncIterable<Uint8Array>): Promise<StoredState> {

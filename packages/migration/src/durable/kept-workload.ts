@@ -108,18 +108,8 @@ export class KeptWorkload implements DurableWorkload {
     this.#review()
   }
 
-  async request(request: WorkloadRequest, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
-    signal?.throwIfAborted()
-    this.#ending.signal.throwIfAborted()
-    if (LONE_SURROGATE.test(request.client)) throw new RangeError('client must be well-formed Unicode')
-    // A request that is repeated while it waits for the disk will be carried out, so it must not be refused.
-    const key = `${request.sequence} ${request.client}`
-    if (this.#full !== undefined && !this.#unanswered.has(key)) throw this.#full
-    this.#unanswered.add(key)
-    return unlessAborted(
-      signal,
-      this.#answer(request).finally(() => this.#unanswered.delete(key)),
-    )
+  request(request: WorkloadRequest, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
+    return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#answer(request))
   }
 
   stats(): Promise<WasmStats> {
@@ -290,19 +280,33 @@ export class KeptWorkload implements DurableWorkload {
   /** Remembered answers and final refusals pass the gate too, since they show what the program has done. */
   async #answer(request: WorkloadRequest): Promise<Uint8Array> {
     const { client, sequence } = request
-    if (!this.#open.has(client)) this.#open.set(client, sequence)
-    let answer: Uint8Array
+    this.#ending.signal.throwIfAborted()
+    if (LONE_SURROGATE.test(client)) throw new RangeError('client must be well-formed Unicode')
+    // A request that is repeated while it waits for the disk will be carried out, so it must not be refused.
+    const key = `${sequence} ${client}`
+    if (this.#full !== undefined && !this.#unanswered.has(key)) throw this.#full
+    this.#unanswered.add(key)
     try {
-      answer = await this.#use(({ workload }) => workload.request(request))
+      const answer = await this.#carryOut(request)
+      await this.#disks.safe()
+      this.#answers++
+      return answer
+    } finally {
+      this.#unanswered.delete(key)
+    }
+  }
+
+  async #carryOut(request: WorkloadRequest): Promise<Uint8Array> {
+    const { client, sequence } = request
+    if (!this.#open.has(client)) this.#open.set(client, sequence)
+    try {
+      return await this.#use(({ workload }) => workload.request(request))
     } catch (error) {
       if (isDwcpError(error) && !error.retryable) await this.#disks.safe()
       throw error
     } finally {
       if (this.#open.get(client) === sequence) this.#open.delete(client)
     }
-    await this.#disks.safe()
-    this.#answers++
-    return answer
   }
 
   async #use<Result>(call: (instance: Instance) => Promise<Result>): Promise<Result> {

@@ -4,9 +4,16 @@ const BATCH_BYTES = 1 << 20
 /** What a record takes in a message beside its data, generously. */
 const FRAMING_BYTES = 32
 
-/** The last position of each term in a log. */
+/** The last position of each term in a log. It searches by halves, since it is asked several times a second and logs are long. */
 export function endsOf(checkpoint: LogPosition, records: readonly LogPosition[]): readonly LogPosition[] {
-  return [checkpoint, ...records].filter(({ term }, at) => records[at]?.term !== term).map(({ index, term }) => ({ index, term }))
+  const between = (first: number, last: number): readonly LogPosition[] => {
+    const { index, term } = records[first] ?? checkpoint
+    if (term === (records[last] ?? checkpoint).term) return []
+    const middle = Math.floor((first + last) / 2)
+    return middle === first ? [{ index, term }] : [...between(first, middle), ...between(middle, last)]
+  }
+  const { index, term } = records.at(-1) ?? checkpoint
+  return [...between(-1, records.length - 1), { index, term }]
 }
 
 /** The index up to which two logs are known to be equal, or -1. */

@@ -1,4 +1,4 @@
-import { Notifier } from '@dwcp/base'
+import { afterPromises, Notifier } from '@dwcp/base'
 import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
 import { unavailable } from '../addon/errors.js'
 import { endError, type FrameStream, STREAM_END, type StreamSettings } from './stream-contract.js'
@@ -83,7 +83,7 @@ export class NativeFrameStream implements FrameStream {
     if (!this.#isFlushing) {
       this.#isFlushing = true
       // The flush runs after the promises of this turn, so that the frames which they write are sent by the same system call.
-      queueMicrotask(() => process.nextTick(() => this.#flush()))
+      afterPromises(() => this.#flush())
     }
     return this.writable
   }

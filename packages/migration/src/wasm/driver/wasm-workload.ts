@@ -1,5 +1,3 @@
-import { setMaxListeners } from 'node:events'
-import { LinkedAbort } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, Logger, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
@@ -76,8 +74,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
   /** The state in which it was exported, while it is stopped. */
   #exported: ExportedState | undefined
   #isParked = false
-  /** Aborted when this node can no longer answer requests. After a `resume` there is a new one. */
-  #serving = servingPeriod()
+  /** Why this node does not answer requests now. */
+  #refusal: Error | undefined
 
   constructor(options: WasmWorkloadOptions) {
     this.id = options.id
@@ -118,10 +116,9 @@ export class WorkerWasmWorkload implements WasmWorkload {
 
   async request(request: WorkloadRequest, options: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
     checkRequest(request)
-    this.#serving.signal.throwIfAborted()
+    if (this.#refusal !== undefined) throw this.#refusal
     const { client, sequence, payload } = request
-    using linked = new LinkedAbort(options.signal, this.#serving.signal)
-    return await this.#thread.call('request', { client, sequence, payload: payload.slice() }, { signal: linked.signal })
+    return await this.#thread.call('request', { client, sequence, payload: payload.slice() }, options)
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
@@ -158,7 +155,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     this.#exported = undefined
     if (this.#phase !== 'stopped' && this.#phase !== 'stopping') return
     if (this.#started) await this.#thread.call('run', undefined)
-    this.#serving = servingPeriod()
+    this.#refusal = undefined
     this.#phase = this.#started ? 'running' : 'new'
   }
 
@@ -198,7 +195,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     const timeout = AbortSignal.timeout(stopTimeoutMs)
     const before = this.#phase
     this.#phase = 'stopping'
-    this.#serving.abort(
+    this.#refuse(
       wasmError('ERR_WORKLOAD_STOPPED', `"${this.id}" has stopped to move; ask again, here or on its new node`, { workload: this.id }),
     )
     try {
@@ -210,7 +207,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
       if (!timeout.aborted) throw error
       // The stop is withdrawn, so that further slices follow the one in progress.
       if (this.#started) void this.#thread.call('run', undefined).catch(() => undefined)
-      this.#serving = servingPeriod()
+      this.#refusal = undefined
       this.#phase = before
       throw wasmError(
         'ERR_WORKLOAD_UNRESPONSIVE',
@@ -223,21 +220,18 @@ export class WorkerWasmWorkload implements WasmWorkload {
   #leave(phase: Phase, reason: DwcpError<WasmErrorCode>): void {
     this.#phase = phase
     this.#failure ??= reason
-    // Requests must be rejected with this reason, also if a stop has already aborted the signal with another one.
-    if (this.#serving.signal.aborted) this.#serving = servingPeriod()
-    this.#serving.abort(reason)
+    this.#refuse(reason)
     this.#exporting?.abort(reason)
+  }
+
+  #refuse(reason: Error): void {
+    this.#refusal = reason
+    this.#thread.refuseRequests(reason)
   }
 
   #checkHere(): void {
     if (this.#failure !== undefined) throw this.#failure
   }
-}
-
-function servingPeriod(): AbortController {
-  const period = new AbortController()
-  setMaxListeners(0, period.signal)
-  return period
 }
 
 function checkRequest({ client, sequence, payload }: WorkloadRequest): void {

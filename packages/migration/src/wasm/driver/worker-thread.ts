@@ -1,6 +1,5 @@
-import { EventEmitter, once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { messageOf } from '@dwcp/base'
+import { afterPromises, messageOf, onAbort } from '@dwcp/base'
 import type { DwcpError, Logger } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { SliceInput } from '../worker/slice-input.js'
@@ -26,10 +25,17 @@ export interface WorkerThreadOptions {
   readonly stackSizeMb?: number
 }
 
+interface OpenCall {
+  readonly name: CommandName
+  readonly abortListener: Disposable
+  resolve(result: unknown): void
+  reject(reason: unknown): void
+}
+
 /** The main thread's side of a worker. Each command is one call, which settles once even if the worker dies. */
 export class WorkerThread {
   readonly #worker: Worker
-  readonly #replies = new EventEmitter()
+  readonly #calls = new Map<number, OpenCall>()
   readonly #options: WorkerThreadOptions
   readonly #exited: Promise<void>
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
@@ -42,7 +48,6 @@ export class WorkerThread {
 
   constructor(options: WorkerThreadOptions) {
     this.#options = options
-    this.#replies.setMaxListeners(0)
     // The worker is built code and needs none of the flags with which a process runs from source.
     this.#worker = new Worker(options.file ?? workerFile(), {
       name: `dwcp ${options.workload}`,
@@ -63,25 +68,24 @@ export class WorkerThread {
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */
-  async call<Name extends CommandName>(
+  call<Name extends CommandName>(
     name: Name,
     value: Commands[Name]['takes'],
-    options: { readonly signal?: AbortSignal; readonly transfer?: readonly ArrayBuffer[] } = {},
+    { signal, transfer }: { readonly signal?: AbortSignal | undefined; readonly transfer?: readonly ArrayBuffer[] } = {},
   ): Promise<Commands[Name]['gives']> {
-    options.signal?.throwIfAborted()
-    if (this.#dead !== undefined) throw this.#dead
-    const id = ++this.#lastId
-    const reply = once(this.#replies, String(id), options.signal === undefined ? {} : { signal: options.signal })
-    const command: Command<Name> = { id, name, value }
-    this.#worker.postMessage(command, options.transfer)
-    try {
-      const [result, error] = await reply
-      if (error !== undefined) throw error
-      return result
-    } catch (error) {
-      options.signal?.throwIfAborted()
-      throw error
-    }
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      if (this.#dead !== undefined) throw this.#dead
+      const id = ++this.#lastId
+      const command: Command<Name> = { id, name, value }
+      this.#worker.postMessage(command, transfer)
+      this.#calls.set(id, { name, resolve, reject, abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)) })
+    })
+  }
+
+  /** Rejects the open calls of the command `request`. This spares each of them an abort signal, which costs more than the call. */
+  refuseRequests(reason: unknown): void {
+    for (const [id, { name }] of this.#calls) if (name === 'request') this.#settle(id)?.reject(reason)
   }
 
   /** Ends the run, and keeps the worker and its memory. They do not keep the process alive. */
@@ -107,15 +111,17 @@ export class WorkerThread {
   #take(message: WorkerMessage): void {
     switch (message.kind) {
       case 'done':
-        return void this.#replies.emit(String(message.id), message.value)
+        return this.#settle(message.id)?.resolve(message.value)
       case 'refused':
-        return void this.#replies.emit(String(message.id), undefined, restoreError(message.error))
+        return this.#settle(message.id)?.reject(restoreError(message.error))
       case 'record':
         return this.#options.onInput(message.input)
       case 'slices':
         this.onRecord?.(message.data, message.busyMs)
-        for (const [id, payload] of message.replies) this.#replies.emit(String(id), payload)
-        return
+        // The answers must wait for the disks anyway, so the record sets out first.
+        return afterPromises(() => {
+          for (const [id, payload] of message.replies) this.#settle(id)?.resolve(payload)
+        })
       case 'log':
         return this.#options.logger.info({ workload: this.#options.workload }, message.text)
       case 'finished':
@@ -125,11 +131,18 @@ export class WorkerThread {
     }
   }
 
+  #settle(id: number): OpenCall | undefined {
+    const call = this.#calls.get(id)
+    this.#calls.delete(id)
+    call?.abortListener[Symbol.dispose]()
+    return call
+  }
+
   #die(error: DwcpError<WasmErrorCode>): void {
     if (this.#dead !== undefined) return
     this.#dead = error
     this.#end({ kind: 'failed', error })
-    if (this.#replies.listenerCount('error') > 0) this.#replies.emit('error', error)
+    for (const id of this.#calls.keys()) this.#settle(id)?.reject(error)
   }
 }
 

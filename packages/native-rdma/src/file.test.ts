@@ -20,7 +20,7 @@ function temporaryFile(): { readonly path: string; readonly file: number } {
   return { path, file }
 }
 
-describe.skipIf('problem' in loadAddon())('a writer of its own thread', () => {
+describe.skipIf('problem' in loadAddon())('a writer', () => {
   test('puts bytes where they belong, also once their file is closed here', async () => {
     const writer = open()
     const { file, path } = temporaryFile()
@@ -42,6 +42,20 @@ describe.skipIf('problem' in loadAddon())('a writer of its own thread', () => {
     await writer.write(file, Uint8Array.of(9), 0)
     closeSync(file)
     expect([...readFileSync(path)]).toEqual([9])
+  })
+
+  test('tells each of several writers only the end of its own write, also after another was closed in the middle of one', async () => {
+    const { file, path } = temporaryFile()
+    const closing = open()
+    const cut = closing.write(file, Uint8Array.of(1), 0)
+    closing.close()
+    await expect(cut).rejects.toMatchObject({ code: 'ERR_NATIVE_CLOSED' })
+    const fill = async (writer: SyncWriter, first: number): Promise<void> => {
+      for (let at = first; at < 40; at += 2) await writer.write(file, Uint8Array.of(at), at)
+    }
+    await Promise.all([fill(open(), 0), fill(open(), 1)])
+    closeSync(file)
+    expect([...readFileSync(path)]).toEqual(Array.from({ length: 40 }, (_, at) => at))
   })
 
   test('takes one write at a time, and none once it is closed', async () => {

@@ -51,6 +51,7 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       }
     },
     import: (chunks) => target.import(chunks),
+    memory: async (region, lengthBytes) => target.memory?.(region, lengthBytes),
     sync: () => target.sync(),
     async start(grant) {
       const workload = await target.start(grant)

@@ -127,8 +127,9 @@ export class DurableWorkloads implements AsyncDisposable {
       (error: unknown) => turn.reject(error),
     )
     await turn.promise
+    const target = this.#store.target({ isKeeper: this.#parts.group?.ownership.known(id)?.keepers?.includes(this.#parts.self) === true })
     return durableArrival(
-      { ...this.#parts, target: this.#store.target(), run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
+      { ...this.#parts, target, run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
       source,
     )
   }

@@ -4,12 +4,14 @@ import type { StateChunk } from '@dwcp/interface'
 import { createWasmDriver, kv } from '@dwcp/migration'
 import { type DurableStore, type DurableTarget, type DurableWorkload, type StateDisk, settingsOf } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Counter, KV, MOVED, NEXT_KV, openStore, putLarge, run, started } from './store-lab.ts'
 
 async function keep(workload: DurableWorkload, name: string, store: DurableStore, changes: Partial<StateDisk> = {}): Promise<void> {
   await workload.addDisk(name, { ...store.disk('w'), ...changes }, { content: (await store.find('w'))?.content })
 }
+const TRACKERS = [{}, { dirtyTracking: 'compare' }] as const
+const STEERING = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
 const cutOff = (): Promise<never> => Promise.reject(new Error('cut off'))
 
 test('another disk follows through checkpoints and an upgrade, and replaces what only the former owner had', async () => {
@@ -93,9 +95,9 @@ test('a disk refuses a broken checkpoint and a gap, ignores a record that it has
   await expect(b.recover('w', 2)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DIVERGED' })
 })
 
-test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
+test.each([true, false].flatMap((isKeeper) => shareOf('trackers', TRACKERS, 1).map((options) => ({ isKeeper, options }))))(
   'a workload moves to its keeper between checkpoints, and its log goes on: %o',
-  async (options) => {
+  async ({ isKeeper, options }) => {
     await using a = await openStore(undefined, options)
     await using b = await openStore(undefined, options)
     const source = await run(a, KV, { note: 'mine' })
@@ -106,8 +108,7 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     await expect(createWasmDriver().target().prepare(manifest)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED' })
     const exported = async function* (name: string, to: DurableTarget): AsyncGenerator<StateChunk> {
       const stop = new AbortController()
-      const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
-      for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
+      for await (const chunk of source.export({ steering: STEERING, stop: stop.signal, signal: new AbortController().signal })) {
         yield chunk
         if (chunk.kind !== 'round') continue
         await to.sync()
@@ -123,7 +124,7 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     await abandoned.import(exported('first', abandoned))
     await abandoned.discard()
     await source.resume()
-    const target = b.target()
+    const target = b.target({ isKeeper })
     await target.prepare(await source.describe())
     await target.import(exported('second', target))
     const digest = await source.digest()
@@ -141,3 +142,31 @@ test.each(shareOf('trackers', [{}, { dirtyTracking: 'compare' } as const], 1))(
     await counter.raise(await started(b.recover('w', 3)))
   },
 )
+
+test('a keeper takes a workload over without an image, unless it has missed a record', async () => {
+  await using a = await openStore()
+  await using b = await openStore()
+  const source = await run(a)
+  const counter = new Counter()
+  const move = async (): Promise<DurableTarget> => {
+    await counter.raise(source, 3)
+    const target = b.target({ isKeeper: true })
+    onTestFinished(() => target.discard())
+    await target.prepare(await source.describe())
+    await target.import(source.export({ steering: STEERING, stop: AbortSignal.abort(), signal: new AbortController().signal }))
+    return target
+  }
+  await keep(source, 'b', b)
+  source.removeDisk('b')
+  await expect(move()).rejects.toThrow('has stopped keeping "w"')
+  await source.resume()
+  await keep(source, 'b', b)
+  const { checkpointIndex } = (await b.find('w'))?.content ?? {}
+  const arrived = await (await move()).start(MOVED)
+  await source.release(MOVED)
+  await counter.raise(arrived)
+  expect((await b.find('w'))?.content).toMatchObject({ checkpointIndex })
+  // This takes no checkpoint, so the records of both owners are replayed.
+  await arrived.release(MOVED)
+  await counter.raise(await started(b.recover('w', 3)))
+})

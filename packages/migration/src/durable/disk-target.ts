@@ -1,21 +1,22 @@
-import type { Digest, Grant, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, Grant, LentMemory, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { maxHostStateBytes, WasmTarget } from '../wasm/driver/wasm-target.js'
 import type { WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState, unsupported, wasmError } from '../wasm/errors.js'
 import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import { isOpaquePart, PartJoiner } from '../wasm/state-parts.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
-import { type CheckpointState, decodeLogEnd } from './checkpoint-format.js'
+import { decodeLogEnd } from './checkpoint-format.js'
 import { type Profile, profileOf } from './durable-settings.js'
 import type { DurableTarget, DurableWorkload } from './durable-types.js'
 import { Instance, newThread, type Runtime } from './instance.js'
-import type { LocalDisk, NewImage } from './local-disk.js'
+import type { LocalDisk, LogEnd, NewImage } from './local-disk.js'
 import { MemoryDigest } from './memory-digest.js'
 
 interface DiskTargetOptions {
+  readonly isKeeper: boolean
   /** The disk of a workload that is not loaded here. The signal aborts when it is loaded or removed. */
   borrow(id: string): { readonly disk: LocalDisk; readonly signal: AbortSignal }
-  adopt(instance: Instance, state: CheckpointState, epoch: number): Promise<DurableWorkload>
+  adopt(instance: Instance, place: LogEnd, epoch: number): Promise<DurableWorkload>
 }
 
 interface Prepared {
@@ -40,7 +41,7 @@ interface Received {
 
 /**
  * Receives a workload into a worker and into a new image at the same time. A copy that this node keeps stays valid until the image is
- * committed as a checkpoint of the same log.
+ * committed as a checkpoint of the same log. A keeper needs no image, because its copy gets every record up to the stop.
  */
 export class DiskTarget implements DurableTarget {
   readonly #runtime: Runtime
@@ -48,7 +49,7 @@ export class DiskTarget implements DurableTarget {
   readonly #digest: MemoryDigest
   #prepared: Prepared | undefined
   #thread: WorkerThread | undefined
-  #arrived: { readonly instance: Instance; readonly state: CheckpointState } | undefined
+  #arrived: { readonly instance: Instance; readonly place: LogEnd } | undefined
   readonly #received: Received = {}
 
   constructor(runtime: Runtime, options: DiskTargetOptions) {
@@ -90,37 +91,41 @@ export class DiskTarget implements DurableTarget {
       // The migration reports the difference. Nothing of such a state is kept.
       if (digest !== received.digest) return digest
       const { instance, image, host, logEnd } = received
-      if (!instance || !image || !host || !logEnd) throw invalidState('it does not say where its log ends')
+      if (!instance || !host || !logEnd) throw invalidState('it does not say where its log ends')
       const end = decodeLogEnd(logEnd)
-      const memoryBytes = decodeHostState(host, this.#runtime.limits).memoryPages * WASM_PAGE_BYTES
-      const state = {
-        ...end,
-        profile,
-        host,
-        memoryBytes,
-        maxMemoryBytes,
-        program: instance.program,
-        memoryDigest: this.#digest.of(memoryBytes),
-      }
       const recording = Promise.all([instance.thread.call('record', end), instance.thread.call('untrack', undefined)])
       recording.catch(() => undefined)
-      await received.writing
-      await image.commit(state, () => {
+      const check = (): void => {
         signal.throwIfAborted()
         if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
         const { content } = disk
         if (content?.life === profile.life && content.ends.some(({ term }) => term > end.term))
           throw invalidState('this node has a copy from a later owner')
-      })
+      }
+      if (image !== undefined) {
+        const memoryBytes = decodeHostState(host, this.#runtime.limits).memoryPages * WASM_PAGE_BYTES
+        const digests = { program: instance.program, memoryDigest: this.#digest.of(memoryBytes) }
+        await received.writing
+        await image.commit({ ...end, ...digests, profile, host, memoryBytes, maxMemoryBytes }, check)
+      }
       await recording
+      check()
+      const place = { life: profile.life, index: end.index, term: end.term }
+      if (!disk.endsAt(place))
+        throw wasmError('ERR_WORKLOAD_STATE', `this node has stopped keeping "${id}" during the migration; try again`)
       instance.failure = end.failure
-      if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
-      this.#arrived = { instance, state }
+      instance.hasBase = image !== undefined
+      this.#arrived = { instance, place }
       return digest
     } finally {
       await received.writing?.catch(() => undefined)
       if (this.#arrived === undefined) await this.#closeImage()
     }
+  }
+
+  async memory(region: number, lengthBytes: number): Promise<LentMemory | undefined> {
+    // Pages that are placed in the memory do not pass here, so an image would lack them.
+    return this.#received.image === undefined ? this.#prepared?.target.memory(region, lengthBytes) : undefined
   }
 
   async sync(): Promise<void> {
@@ -135,7 +140,7 @@ export class DiskTarget implements DurableTarget {
     if (this.#arrived === undefined || grant.workload !== this.#prepared?.id) {
       throw wasmError('ERR_WORKLOAD_STATE', `start needs a target that has received the whole state of "${grant.workload}"`)
     }
-    const workload = await this.#options.adopt(this.#arrived.instance, this.#arrived.state, grant.epoch)
+    const workload = await this.#options.adopt(this.#arrived.instance, this.#arrived.place, grant.epoch)
     this.#prepared = undefined
     // Deleting the copy that the image has replaced takes time, so it begins after the pause.
     await workload.start().finally(() => void this.#closeImage().catch(() => undefined))
@@ -165,11 +170,12 @@ export class DiskTarget implements DurableTarget {
     const hostParts = new PartJoiner('host', maxHostStateBytes(limits))
     const logParts = new PartJoiner('log', maxHostStateBytes(limits))
     const takeOpaque = async (bytes: Uint8Array): Promise<void> => {
-      if (received.image !== undefined) return void (received.host = hostParts.add(bytes))
+      if (received.instance !== undefined) return void (received.host = hostParts.add(bytes))
       const module = moduleParts.add(bytes)
       if (module === undefined || this.#thread === undefined) return
       received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest: this.#digest })
-      received.image = await prepared.disk.newImage(module)
+      const isKept = this.#options.isKeeper && prepared.disk.content?.life === prepared.profile.life
+      if (!isKept) received.image = await prepared.disk.newImage(module)
     }
     const takePages = async (pages: Uint32Array, bytes: Uint8Array): Promise<void> => {
       this.#digest.update(pages, bytes)
@@ -188,7 +194,7 @@ export class DiskTarget implements DurableTarget {
       if (chunk.kind === 'opaque') await takeOpaque(chunk.bytes)
       else if (chunk.kind === 'stopped') received.isStopped = true
       else if (chunk.kind === 'final') received.digest = chunk.digest
-      else if (chunk.kind === 'pages') await takePages(chunk.pages, chunk.bytes)
+      else if (chunk.kind === 'pages' && received.image !== undefined) await takePages(chunk.pages, chunk.bytes)
     }
   }
 }

@@ -134,13 +134,14 @@ class FileStore implements DurableStore {
     })
   }
 
-  target(): DurableTarget {
+  target({ isKeeper = false } = {}): DurableTarget {
     return new DiskTarget(this.#runtime, {
+      isKeeper,
       borrow: (id) => this.#borrow(id),
       adopt: (instance, arrived, epoch) =>
-        this.#load(instance.workload.id, epoch, async ({ id, state }) => {
-          if (state.index === arrived.index && state.memoryDigest === arrived.memoryDigest) return [instance, []]
-          throw wasmError('ERR_WORKLOAD_STATE', `the copy of "${id}" on this disk was replaced after the workload had arrived`)
+        this.#load(instance.workload.id, epoch, async (disk) => {
+          if (disk.endsAt(arrived)) return [instance, disk.records]
+          throw wasmError('ERR_WORKLOAD_STATE', `the copy of "${disk.id}" on this disk was replaced after the workload had arrived`)
         }),
     })
   }

@@ -115,8 +115,12 @@ export interface DurableStore extends AsyncDisposable {
    * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`
    */
   recover(id: string, epoch: number): Promise<DurableWorkload>
-  /** A target for a workload whose manifest has `requires.durable`. */
-  target(): DurableTarget
+  /**
+   * A target for a workload whose manifest has `requires.durable`.
+   *
+   * @param options - `isKeeper` says that the owner writes to this node's disk, so that the target need not.
+   */
+  target(options?: { readonly isKeeper?: boolean }): DurableTarget
   /** Deletes a workload from the disk. If it is loaded, it is closed first. */
   remove(id: string): Promise<void>
   /** Closes the loaded workloads and the write-ahead log. */

@@ -60,6 +60,8 @@ export class Instance {
   failure: string | null = null
   /** How long the replay took with which it was loaded. */
   replayMs = 0
+  /** Whether it knows which pages differ from the checkpoint on this node's disk. One that was moved to a keeper does not. */
+  hasBase = true
 
   constructor(runtime: Runtime, options: InstanceOptions) {
     const { hash, logger, limits } = runtime

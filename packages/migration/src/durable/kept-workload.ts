@@ -29,7 +29,7 @@ interface KeptWorkloadOptions {
   readonly runtime: Runtime
   readonly disk: LocalDisk
   readonly epoch: number
-  /** The records behind the disk's checkpoint that the instance has replayed. */
+  /** The records behind the disk's checkpoint that the instance has carried out. */
   readonly records: readonly LogRecord[]
   onClosed(): void
 }
@@ -37,6 +37,8 @@ interface KeptWorkloadOptions {
 const CHECKPOINT_RETRY_MS = 500
 /** Freeing a memory holds up the whole process. After a migration it waits this long, so that it does not lengthen the pause. */
 const FREE_DELAY_MS = 50
+/** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
+const UNKNOWN_WORK_SHARE = 0.75
 /** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
 const LONE_SURROGATE = /\p{Surrogate}/u
 
@@ -76,7 +78,7 @@ export class KeptWorkload implements DurableWorkload {
     this.settings = this.#profile.settings
     this.finished = this.#finished.promise
     this.#instance = instance
-    this.#replayedRecords = records.length
+    this.#replayedRecords = instance.hasBase ? records.length : 0
     this.#schedule = new CheckpointSchedule(this.settings)
     this.#disks = new DiskSet(options.disk, {
       term: options.epoch,
@@ -334,7 +336,7 @@ export class KeptWorkload implements DurableWorkload {
   #adopt(instance: Instance): void {
     this.#instance = instance
     this.#isHeld = false
-    this.#schedule.restart(instance.replayMs)
+    this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
     instance.startIndex = this.#disks.index
     instance.watch()
     instance.thread.onRecord = (data, busyMs) => {
@@ -381,8 +383,10 @@ export class KeptWorkload implements DurableWorkload {
     const { disk, epoch, runtime } = this.#options
     return this.#schedule.take(async (cost, isRepeated) => {
       // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
-      const base = isDamage(this.#schedule.error) ? undefined : disk.state.memoryDigest
-      await this.#disks.checkpoint(this.#instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+      const instance = this.#instance
+      const base = instance.hasBase && !isDamage(this.#schedule.error) ? disk.state.memoryDigest : undefined
+      await this.#disks.checkpoint(instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+      instance.hasBase = true
       runtime.logger.debug(
         { workload: this.id, pages: cost.pages, pausedMs: cost.pauseMsLongest, pausedMsTotal: cost.pauseMsTotal },
         'a checkpoint was taken',

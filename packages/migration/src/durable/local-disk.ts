@@ -31,6 +31,11 @@ export interface NewImage extends AsyncDisposable {
   commit(state: CheckpointState, check: () => void): Promise<void>
 }
 
+/** The last position in the log of one life of a workload. */
+export interface LogEnd extends LogPosition {
+  readonly life: string
+}
+
 interface Stored {
   readonly state: CheckpointState
   readonly image: ImageLayout
@@ -87,6 +92,12 @@ export class LocalDisk {
       checkpointDigest: state.memoryDigest,
       ends: endsOf(state, this.#records),
     }
+  }
+
+  endsAt({ life, index, term }: LogEnd): boolean {
+    const { content } = this
+    const last = content?.ends.at(-1)
+    return content?.life === life && last?.index === index && last.term === term
   }
 
   /** Reads what an earlier process has left. The memory is verified only when the workload is loaded. */

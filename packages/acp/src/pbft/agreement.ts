@@ -1,11 +1,12 @@
 import type { MemberId } from '../raft/quorum.js'
 import { primaryOf } from './data/configuration.js'
 import type { Batch, Digest, Statement } from './data/message.js'
+import { FastPath } from './fast-path.js'
 import { CHECKPOINT_BATCHES, OPEN_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Peers } from './peers.js'
 import type { Replica } from './replica.js'
 import type { RequestPool } from './request-pool.js'
-import type { Slot, Slots, Vote } from './slots.js'
+import { countVote, type Slot, type Slots, type Vote } from './slots.js'
 
 /** While a batch is open, the primary gathers requests for this long, so that they share the signatures of the next one. */
 const GATHER_MS = 5
@@ -13,12 +14,16 @@ const GATHER_MS = 5
 const TIME_AHEAD_MS = 2000
 const TIME_BEHIND_MS = 10_000
 
-/** The three phases in which the members of one view agree on the batch of each sequence number (Castro and Liskov, § 4.2). */
+/**
+ * The three phases in which the members of one view agree on the batch of each sequence number (Castro and Liskov, § 4.2), and the fast
+ * path on which the votes of all members take the place of the last two.
+ */
 export class Agreement {
   readonly #replica: Replica
   readonly #slots: Slots
   readonly #pool: RequestPool
   readonly #peers: Peers
+  readonly #fastPath: FastPath
   /** What the view change has put into this view, as far as this member has not voted for it yet. */
   #plan = new Map<number, Digest>()
   /** The last sequence number that the view change has settled. The primary chooses only behind it. */
@@ -32,6 +37,7 @@ export class Agreement {
     this.#slots = slots
     this.#pool = pool
     this.#peers = peers
+    this.#fastPath = new FastPath(replica, peers)
   }
 
   /** How many batches wait for their execution. Those behind a gap do not count, or a primary could seem busy at no cost. */
@@ -66,13 +72,15 @@ export class Agreement {
       if (!this.#slots.isInWindow(sequence)) continue
       this.#plan.delete(sequence)
       const slot = this.#slots.at(sequence)
-      if (slot.accepted?.view !== this.#replica.view) this.#accept(slot, digest)
+      if (slot.accepted?.view === this.#replica.view) continue
+      this.#accept(slot, digest, false)
+      this.#prepare(slot, digest)
     }
   }
 
   /** Proposes batches, if this member is the primary. It leaves a checkpoint's room for members whose window lags behind its own. */
   propose(): void {
-    const { executed, id, nowMs, options, others, outbox, primary, signatures, stable } = this.#replica
+    const { executed, id, nowMs, options, others, outbox, primary, signatures, stable, view } = this.#replica
     if (primary !== id || !this.#mayVote) return
     const last = Math.min(executed + OPEN_BATCHES, stable.sequence + WINDOW_BATCHES - CHECKPOINT_BATCHES)
     for (let sequence = Math.max(this.highest, executed, stable.sequence) + 1; sequence <= last; sequence += 1) {
@@ -83,7 +91,9 @@ export class Agreement {
       const digest = signatures.ofBatch(batch)
       const slot = this.#slots.at(sequence)
       this.#slots.record({ kind: 'batch', sequence, digest, batch })
-      outbox.sendWhenStored(others, { kind: 'pre-prepare', statement: this.#accept(slot, digest, []), batch })
+      const isFast = this.#fastPath.suits(sequence)
+      this.#accept(slot, digest, isFast)
+      outbox.sendWhenStored(others, { kind: 'pre-prepare', statement: this.#vote(slot, { view, digest }), batch, isFast })
     }
   }
 
@@ -93,7 +103,7 @@ export class Agreement {
     return slot?.accepted?.view !== view || this.wantsPrepare({ digest, sequence, view, signer: this.#replica.primary })
   }
 
-  takeProposal(statement: Statement, batch: Batch): void {
+  takeProposal(statement: Statement, batch: Batch, isFast: boolean): void {
     if (!this.wantsProposal(statement)) return
     const { digest, sequence, view } = statement
     const slot = this.#slots.at(sequence)
@@ -102,13 +112,16 @@ export class Agreement {
     if (slot.accepted?.view === view || aheadMs > TIME_AHEAD_MS || aheadMs < -TIME_BEHIND_MS) return
     this.#slots.record({ kind: 'batch', sequence, digest, batch })
     this.#pool.proposed(batch)
-    this.#accept(slot, digest)
+    // Besides the proposal, a prepare may have come from a member that has left the fast path.
+    this.#accept(slot, digest, isFast && slot.prepares.size <= 1)
+    if (!slot.isFast) this.#prepare(slot, digest)
   }
 
   /** A vote that changes nothing is not worth the check of its signature. */
   wantsPrepare({ digest, sequence, signer, view }: Pick<Statement, 'digest' | 'sequence' | 'signer' | 'view'>): boolean {
     if (view < this.#replica.view || !this.#slots.isInWindow(sequence)) return false
     const slot = this.#slots.find(sequence)
+    if (view === this.#replica.view && this.#isFast(slot)) return true
     const known = slot?.prepares.get(signer)
     if (known && known.view >= view) return known.view === view && known.digest !== digest && !this.#replica.isLiar(signer)
     return !(slot?.prepared?.view === view && slot.prepared.digest === digest)
@@ -118,6 +131,8 @@ export class Agreement {
     if (!this.wantsPrepare(statement)) return
     const { digest, sequence, signer, view } = statement
     const slot = this.#slots.at(sequence)
+    if (view === this.#replica.view) this.#fallBack(slot)
+    if (!this.wantsPrepare(statement)) return
     const known = slot.prepares.get(signer)
     if (known?.view === view) return this.#replica.compare([known, statement])
     slot.prepares.set(signer, statement)
@@ -129,25 +144,47 @@ export class Agreement {
   }
 
   /** A quorum of commits decides, in whatever view this member is: f + 1 honest members then have the proof for every later view. */
-  takeCommit(from: MemberId, sequence: number, { digest, view }: Vote): void {
+  takeCommit(from: MemberId, sequence: number, vote: Vote): void {
     if (!this.#slots.isKept(sequence)) return
     const slot = this.#slots.at(sequence)
-    if (slot.decided !== undefined || (slot.commits.get(from)?.view ?? -1) >= view) return
-    slot.commits.set(from, { view, digest })
-    let count = 0
-    for (const vote of slot.commits.values()) if (vote.view === view && vote.digest === digest) count += 1
-    if (count >= this.#replica.quorum) this.#slots.decide(slot, digest)
+    if (countVote(slot.commits, from, vote) >= this.#replica.quorum) this.#slots.decide(slot, vote.digest)
+  }
+
+  /** The votes of all members decide too: every honest one then reports its vote for every later view. */
+  takeAccept(from: MemberId, sequence: number, vote: Vote): void {
+    if (!this.#slots.isKept(sequence)) return
+    const slot = this.#slots.at(sequence)
+    if (countVote(slot.accepts, from, vote) < this.#replica.members.length) return
+    this.#slots.decide(slot, vote.digest)
+    this.#fastPath.succeeded()
+  }
+
+  /** Whether a client of this member waits for the batch. The primary waits for each, before it proposes the next on the fast path. */
+  isAwaitedBy(member: MemberId, sequence: number, digest: Digest): boolean {
+    const batch = this.#slots.find(sequence)?.batches.get(digest)
+    return member === this.#replica.primary || (batch?.requests.some(({ statement }) => statement.signer === member) ?? true)
+  }
+
+  /** Leaves the fast path for the batches that have not got the votes of all in time. */
+  fallBackWhenLate(): void {
+    for (let sequence = this.#replica.executed + 1; sequence <= this.highest; sequence += 1) {
+      const slot = this.#slots.find(sequence)
+      if (!slot?.isFast || !slot.accepted || slot.decided !== undefined) continue
+      if (this.#fastPath.isLate(slot, this.isAwaitedBy(this.#replica.id, sequence, slot.accepted.digest))) this.#fallBack(slot)
+    }
   }
 
   /** Sends this member's votes again to one that has executed only so much. */
   repeat(to: MemberId, executed: number): void {
     const { id, nowMs, outbox, primary, view } = this.#replica
     for (const slot of this.#mayVote ? this.#slots.behind(executed).slice(0, OPEN_BATCHES) : []) {
+      if (nowMs - slot.acceptedMs < this.#peers.resendMs) continue
+      this.#fallBack(slot)
       const statement = slot.prepares.get(id)
-      if (statement?.view !== view || nowMs - slot.acceptedMs < this.#peers.resendMs) continue
+      if (statement?.view !== view) continue
       const { digest, sequence } = statement
       const batch = primary === id && sequence > this.#settled ? slot.batches.get(digest) : undefined
-      outbox.sendWhenStored([to], batch ? { kind: 'pre-prepare', statement, batch } : { kind: 'prepare', statement })
+      outbox.sendWhenStored([to], batch ? { kind: 'pre-prepare', statement, batch, isFast: false } : { kind: 'prepare', statement })
       if (slot.prepared?.view === view || slot.decided === digest) outbox.sendWhenStored([to], { kind: 'commit', view, sequence, digest })
     }
   }
@@ -156,14 +193,32 @@ export class Agreement {
     return this.#replica.hasKey && this.#replica.isActive
   }
 
-  #accept(slot: Slot, digest: Digest, receivers = this.#replica.others): Statement {
-    const { nowMs, outbox, view } = this.#replica
-    this.#slots.record({ kind: 'accepted', sequence: slot.sequence, view, digest })
+  #accept(slot: Slot, digest: Digest, isFast: boolean): void {
+    const { members, nowMs, outbox, view } = this.#replica
+    const { sequence } = slot
+    this.#slots.record({ kind: 'accepted', sequence, view, digest })
     slot.acceptedMs = nowMs
-    this.highest = Math.max(this.highest, slot.sequence)
+    slot.isFast = isFast
+    this.highest = Math.max(this.highest, sequence)
+    if (isFast) outbox.sendWhenStored(members, { kind: 'accept', view, sequence, digest })
+  }
+
+  #prepare(slot: Slot, digest: Digest): void {
+    const { others, outbox, view } = this.#replica
     const statement = this.#vote(slot, { view, digest })
-    outbox.sendWhenStored(receivers, { kind: 'prepare', statement })
-    return statement
+    outbox.sendWhenStored(others, { kind: 'prepare', statement })
+  }
+
+  #isFast(slot: Slot | undefined): boolean {
+    return slot?.isFast === true && slot.accepted?.view === this.#replica.view && this.#mayVote
+  }
+
+  /** Goes through the three phases after all. Its prepare makes the others do the same, also those that have decided already. */
+  #fallBack(slot: Slot): void {
+    if (!this.#isFast(slot) || !slot.accepted) return
+    slot.isFast = false
+    this.#fastPath.failed()
+    this.#prepare(slot, slot.accepted.digest)
   }
 
   #vote(slot: Slot, { digest, view }: Vote): Statement {

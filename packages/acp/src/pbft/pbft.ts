@@ -209,7 +209,7 @@ export class Pbft {
     this.#clockMs = clockMs
     this.#peers.timeMs += elapsedMs
     replica.nowMs += Math.min(elapsedMs, Math.max(replica.options.heartbeatMs, STALL_RATIO * replica.options.electionTimeoutMs))
-    return replica.nowMs >= this.#statusMs || this.#suspects || this.#pool.longestWaitMs > 0
+    return replica.nowMs >= this.#statusMs || this.#suspects || this.#pool.longestWaitMs > 0 || this.#agreement.highest > replica.executed
   }
 
   /** Whether the message is of use and authentic. Only such a one may be given to {@link Pbft.step}. */
@@ -223,9 +223,11 @@ export class Pbft {
       case 'request':
         return this.#pool.add(content.request)
       case 'pre-prepare':
-        return this.#agreement.takeProposal(content.statement, content.batch)
+        return this.#agreement.takeProposal(content.statement, content.batch, content.isFast)
       case 'prepare':
         return this.#agreement.takePrepare(content.statement)
+      case 'accept':
+        return this.#agreement.takeAccept(from, content.sequence, content)
       case 'commit':
         return this.#agreement.takeCommit(from, content.sequence, content)
       case 'checkpoint':
@@ -267,11 +269,9 @@ export class Pbft {
     return { write, messages: outbox.takeMessages(), committed: this.#committed.splice(0), reads: this.#reads.splice(0) }
   }
 
-  /** Whether a message may wait a moment for the next one to its receiver: it is a commit, and no client of the receiver waits for it. */
+  /** Whether a message may wait a moment for the next one to its receiver: it helps to decide a batch for which nobody waits there. */
   mayWait({ content, to }: PbftMessage): boolean {
-    if (content.kind !== 'commit' || to === this.#replica.primary) return false
-    const batch = this.#slots.find(content.sequence)?.batches.get(content.digest)
-    return batch?.requests.every(({ statement }) => statement.signer !== to) ?? false
+    return (content.kind === 'commit' || content.kind === 'accept') && !this.#agreement.isAwaitedBy(to, content.sequence, content.digest)
   }
 
   /** @throws `DivergedHistory` */
@@ -289,7 +289,7 @@ export class Pbft {
     // Before the epoch has begun here, requests and votes are kept, but this member gives no vote.
     if (content.kind === 'request') return this.#pool.wants(content.request)
     if (content.kind === 'prepare') return this.#agreement.wantsPrepare(content.statement)
-    if (content.kind === 'commit') return this.#slots.find(content.sequence)?.decided === undefined
+    if (content.kind === 'commit' || content.kind === 'accept') return this.#slots.find(content.sequence)?.decided === undefined
     if (!this.isBegun) return false
     if (content.kind === 'pre-prepare') return this.#agreement.wantsProposal(content.statement)
     if (content.kind === 'view-change') return this.#views.wantsChange(content.change.statement)
@@ -304,6 +304,7 @@ export class Pbft {
     this.#execute()
     this.#catchUp.fetch()
     this.#agreement.followPlan()
+    this.#agreement.fallBackWhenLate()
     if (replica.nowMs > this.#watchedMs && replica.hasKey) {
       const hasQuorum = replica.members.filter((member) => this.#views.viewOf(member) >= replica.view).length >= replica.quorum
       const suspects = this.#watch.suspects(replica.nowMs - this.#watchedMs, hasQuorum)

@@ -1,6 +1,6 @@
 import { ByteWriter } from '@dwcp/base'
 import type { MemberId } from '../raft/quorum.js'
-import { writeCertificate, writeDigest, writeNextEpoch, writePbftConfiguration } from '../wire/pbft-parts.js'
+import { writeDigest, writeNextEpoch, writePbftConfiguration, writeReports } from '../wire/pbft-parts.js'
 import { keyOf, type PbftConfiguration } from './data/configuration.js'
 import { type Batch, type Digest, type NextEpoch, STATEMENT_KINDS, type Statement, type ViewChange } from './data/message.js'
 
@@ -69,10 +69,8 @@ export class Signatures {
     return this.cryptography.hash(to.finish())
   }
 
-  ofViewChange({ prepared, stable }: Omit<ViewChange, 'statement'>): Digest {
-    const to = new ByteWriter().u8(1)
-    for (const certificate of [stable, ...prepared]) writeCertificate(to, certificate, this.configuration.members)
-    return this.cryptography.hash(to.finish())
+  ofViewChange(reports: Omit<ViewChange, 'statement'>): Digest {
+    return this.cryptography.hash(writeReports(new ByteWriter().u8(1), reports, this.configuration.members).finish())
   }
 
   ofNewView(changes: readonly ViewChange[]): Digest {

@@ -9,6 +9,15 @@ export interface Vote {
   readonly digest: Digest
 }
 
+/** Notes a member's vote, unless a later one is known. @returns how many members have given the same one. */
+export function countVote(votes: Map<MemberId, Vote>, from: MemberId, { digest, view }: Vote): number {
+  if ((votes.get(from)?.view ?? -1) >= view) return 0
+  votes.set(from, { view, digest })
+  let count = 0
+  for (const vote of votes.values()) if (vote.view === view && vote.digest === digest) count += 1
+  return count
+}
+
 /** What a member knows of one sequence number. */
 export class Slot {
   readonly sequence: number
@@ -16,12 +25,15 @@ export class Slot {
   readonly batches: Map<Digest, Batch> = new Map()
   /** The latest vote of each member. */
   readonly prepares: Map<MemberId, Statement> = new Map()
+  readonly accepts: Map<MemberId, Vote> = new Map()
   readonly commits: Map<MemberId, Vote> = new Map()
   /** What members say that they have executed here. */
   readonly reports: Map<MemberId, Digest> = new Map()
   /** This member's latest vote, and when it gave it. */
   accepted: Vote | undefined
   acceptedMs = 0
+  /** Whether it has sent that vote only as an `accept`, or as a proposal that asks for those. */
+  isFast = false
   prepared: Certificate | undefined
   decided: Digest | undefined
 

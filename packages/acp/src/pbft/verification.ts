@@ -1,6 +1,6 @@
 // The checks that a message must pass before the protocol sees it.
 import { primaryOf, quorumOf } from './data/configuration.js'
-import type { Batch, Certificate, Contradiction, NewView, PbftMessage, Request, Statement, ViewChange } from './data/message.js'
+import type { Acceptance, Batch, Certificate, Contradiction, NewView, PbftMessage, Request, Statement, ViewChange } from './data/message.js'
 import { CHECKPOINT_BATCHES, WINDOW_BATCHES } from './options.js'
 import type { Signatures } from './signatures.js'
 
@@ -80,12 +80,13 @@ function isStable(signatures: Signatures, certificate: Certificate): boolean {
 }
 
 function isViewChange(signatures: Signatures, change: ViewChange): boolean {
-  const { prepared, stable, statement } = change
-  const isInPlace = ({ sequence, view }: Certificate, at: number): boolean =>
-    view < statement.view && sequence > (prepared[at - 1] ?? stable).sequence && sequence <= stable.sequence + WINDOW_BATCHES
+  const { accepted, prepared, stable, statement } = change
+  const isInPlace = ({ sequence, view }: Acceptance, at: number, all: readonly Acceptance[]): boolean =>
+    view < statement.view && sequence > (all[at - 1] ?? stable).sequence && sequence <= stable.sequence + WINDOW_BATCHES
   return (
     statement.sequence === 0 &&
     prepared.every(isInPlace) &&
+    accepted.every(isInPlace) &&
     signatures.ofViewChange(change) === statement.digest &&
     isSignedAs(signatures, 'view-change', statement) &&
     isStable(signatures, stable) &&

@@ -1,9 +1,10 @@
 import type { MemberId } from '../raft/quorum.js'
 import type { Agreement } from './agreement.js'
 import type { Checkpoints } from './checkpoints.js'
-import { type Certificate, FIRST_CHECKPOINT, type NewView, type Statement, type Status, type ViewChange } from './data/message.js'
+import { FIRST_CHECKPOINT, type NewView, type Statement, type Status, type ViewChange } from './data/message.js'
 import type { Replica } from './replica.js'
 import type { Slots } from './slots.js'
+import { mayBeDecided } from './view-plan.js'
 
 /** Replaces the primary without losing a batch that any member may have executed (Castro and Liskov, § 4.4). */
 export class ViewChanges {
@@ -35,12 +36,14 @@ export class ViewChanges {
     return this.#changes.get(member)?.statement.view ?? 0
   }
 
-  /** Leaves the present view for good. From now on this member commits nothing in it, so its proofs are complete. */
+  /** Leaves the present view for good. From now on this member gives no vote in it, so its reports are complete. */
   changeTo(view: number): void {
     const { others, outbox, signatures, stable } = this.#replica
-    const prepared = this.#slots.behind(stable.sequence).flatMap((slot) => slot.prepared ?? [])
-    const digest = signatures.ofViewChange({ stable, prepared })
-    const change = { statement: this.#replica.sign({ kind: 'view-change', view, sequence: 0, digest }), stable, prepared }
+    const open = this.#slots.behind(stable.sequence)
+    const prepared = open.flatMap((slot) => slot.prepared ?? [])
+    const accepted = open.flatMap(({ accepted: vote, sequence }) => (vote ? [{ ...vote, sequence }] : []))
+    const digest = signatures.ofViewChange({ stable, prepared, accepted })
+    const change = { statement: this.#replica.sign({ kind: 'view-change', view, sequence: 0, digest }), stable, prepared, accepted }
     this.#replica.store({ view, change, newView: undefined })
     outbox.sendWhenStored(others, { kind: 'view-change', change })
     this.takeChange(change)
@@ -99,19 +102,14 @@ export class ViewChanges {
     return known.digest !== digest && !this.#replica.isLiar(signer)
   }
 
-  /** Each sequence number behind the latest checkpoint gets the batch that was prepared in the latest view, or an empty one. */
+  /** Each sequence number behind the latest checkpoint gets the batch that may have been decided there, or an empty one. */
   #begin(changes: readonly ViewChange[]): void {
     const stable = changes.reduce((latest, change) => (change.stable.sequence > latest.sequence ? change.stable : latest), FIRST_CHECKPOINT)
-    const latest = new Map<number, Certificate>()
-    for (const certificate of changes.flatMap(({ prepared }) => prepared))
-      if (certificate.view > (latest.get(certificate.sequence)?.view ?? -1)) latest.set(certificate.sequence, certificate)
+    const latest = mayBeDecided(changes, this.#replica.quorum - this.#replica.faults)
     const settled = Math.max(stable.sequence, ...latest.keys())
     const sequences = Array.from({ length: settled - stable.sequence }, (_, at) => stable.sequence + 1 + at)
     this.#checkpoints.adopt(stable)
-    this.#agreement.begin(
-      settled,
-      new Map(sequences.map((sequence) => [sequence, latest.get(sequence)?.digest ?? this.#slots.emptyDigest])),
-    )
+    this.#agreement.begin(settled, new Map(sequences.map((sequence) => [sequence, latest.get(sequence) ?? this.#slots.emptyDigest])))
     this.#onBegun()
   }
 }

@@ -22,14 +22,14 @@ const signed = (kind: Statement['kind']): Statement => ({ kind, signer: 'c', vie
 const request = { statement: signed('request'), body: Uint8Array.of(1, 2, 3) }
 const batch = { timeMs: 1234, requests: [request, request] }
 const certificate = { view: 3, ...place, signatures: ['a', 'b', 'd'].map((signer) => ({ signer, signature })) }
-const change = { statement: signed('view-change'), stable: certificate, prepared: [certificate] }
+const change = { statement: signed('view-change'), stable: certificate, prepared: [certificate], accepted: [{ view: 4, ...place }] }
 const newView = { statement: signed('new-view'), changes: [change] }
 const contradiction = [signed('prepare'), signed('prepare')] as const
 const position = { view: 1, isActive: true, suspects: false, isBegun: true, executed: 40, stable: 32 }
 
 const MESSAGES: readonly PbftContent[] = [
   { kind: 'request', request },
-  { kind: 'pre-prepare', statement: signed('prepare'), batch },
+  { kind: 'pre-prepare', statement: signed('prepare'), batch, isFast: true },
   { kind: 'prepare', statement: signed('prepare') },
   { kind: 'commit', view: 5, ...place },
   { kind: 'checkpoint', statement: signed('checkpoint') },
@@ -42,6 +42,7 @@ const MESSAGES: readonly PbftContent[] = [
   { kind: 'fetch', ...place },
   { kind: 'batch', ...place, batch },
   { kind: 'evidence', contradiction },
+  { kind: 'accept', view: 5, ...place },
 ]
 const RECORDS: readonly PbftRecord[] = [
   { kind: 'batch', ...place, batch },

@@ -51,6 +51,7 @@ const KINDS = [
   'fetch',
   'batch',
   'evidence',
+  'accept',
 ] as const
 const RECORD_KINDS = ['batch', 'accepted', 'decided', 'prepared', 'stable'] as const
 
@@ -107,6 +108,7 @@ function writeFields(to: ByteWriter, fields: PbftContent | PbftRecord, members: 
   if ('digest' in fields) writeDigest(to, fields.digest)
   if ('digests' in fields) writeList(to, fields.digests, (digest) => writeDigest(to, digest))
   if ('batch' in fields) writeBatch(to, fields.batch, members)
+  if ('isFast' in fields) to.flag(fields.isFast)
   if ('request' in fields) writeRequest(to, fields.request, members)
   if ('certificate' in fields) writeCertificate(to, fields.certificate, members)
   if ('change' in fields) writeViewChange(to, fields.change, members)
@@ -126,10 +128,11 @@ function readContent(from: ByteReader, kind: PbftContent['kind'], members: Membe
     case 'request':
       return { kind, request: readRequest(from, members) }
     case 'pre-prepare':
-      return { kind, statement: readStatement(from, members), batch: readBatch(from, members) }
+      return { kind, statement: readStatement(from, members), batch: readBatch(from, members), isFast: from.flag() }
     case 'prepare':
     case 'checkpoint':
       return { kind, statement: readStatement(from, members) }
+    case 'accept':
     case 'commit':
       return { kind, view: readCount(from), sequence: readCount(from), digest: readDigest(from) }
     case 'stable':

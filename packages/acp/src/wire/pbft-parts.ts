@@ -121,15 +121,20 @@ export const readBatch = (from: ByteReader, members: Members): Batch => ({
   requests: readList(from, () => readRequest(from, members)),
 })
 
-export function writeViewChange(to: ByteWriter, { prepared, stable, statement }: ViewChange, members: Members): ByteWriter {
-  writeCertificate(writeStatement(to, statement, members), stable, members)
-  return writeList(to, prepared, (certificate) => writeCertificate(to, certificate, members))
+/** A view change without its statement. */
+export function writeReports(to: ByteWriter, { accepted, prepared, stable }: Omit<ViewChange, 'statement'>, members: Members): ByteWriter {
+  writeList(writeCertificate(to, stable, members), prepared, (certificate) => writeCertificate(to, certificate, members))
+  return writeList(to, accepted, ({ digest, sequence, view }) => writeDigest(to.varint(view).varint(sequence), digest))
 }
+
+export const writeViewChange = (to: ByteWriter, change: ViewChange, members: Members): ByteWriter =>
+  writeReports(writeStatement(to, change.statement, members), change, members)
 
 export const readViewChange = (from: ByteReader, members: Members): ViewChange => ({
   statement: readStatement(from, members),
   stable: readCertificate(from, members),
   prepared: readList(from, () => readCertificate(from, members)),
+  accepted: readList(from, () => ({ view: readCount(from), sequence: readCount(from), digest: readDigest(from) })),
 })
 
 export const writeNewView = (to: ByteWriter, { changes, statement }: NewView, members: Members): ByteWriter =>

@@ -142,6 +142,14 @@ export const ATTACKS_ON_ORDER: readonly Attack[] = [
     }),
   },
   {
+    name: 'a vote for one member only',
+    seats: 'last',
+    tactics: (liar) => ({
+      out: ({ kind }, to) =>
+        (kind === 'accept' && to !== liar.honest[1]) || ['prepare', 'commit', 'decided'].includes(kind) ? [] : undefined,
+    }),
+  },
+  {
     name: 'forged commands',
     seats: 'first',
     outcome: 'replaced',

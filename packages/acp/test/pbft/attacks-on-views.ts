@@ -4,17 +4,17 @@ import { FALSE_DIGEST } from './attacks-on-order.ts'
 import type { Attack, Liar, Tactics } from './liar.ts'
 import { snapshotOf } from './storage.ts'
 
-const NO_PROOFS = { stable: FIRST_CHECKPOINT, prepared: [] }
+const NO_PROOFS = { stable: FIRST_CHECKPOINT, prepared: [], accepted: [] }
 
 /** Answers the first honest view change for each view with its own, so that the next primary is likely to use that. */
-function changing(liar: Liar, proofsFor: (change: ViewChange) => Omit<ViewChange, 'statement'>): Tactics {
+function changing(liar: Liar, proofsFor: (change: ViewChange) => Partial<Omit<ViewChange, 'statement'>>): Tactics {
   let view = 0
   return {
     out: ({ kind }) => (kind === 'view-change' ? [] : undefined),
     hear(content) {
       if (content.kind !== 'view-change' || content.change.statement.view <= view) return
       view = content.change.statement.view
-      liar.tell({ kind: 'view-change', change: liar.change(view, proofsFor(content.change)) })
+      liar.tell({ kind: 'view-change', change: liar.change(view, { ...NO_PROOFS, ...proofsFor(content.change) }) })
     },
   }
 }
@@ -63,6 +63,19 @@ export const ATTACKS_ON_VIEWS: readonly Attack[] = [
         return { stable, prepared: prepared.map((one) => oldest.get(one.sequence) ?? one) }
       })
     },
+  },
+  {
+    name: 'false votes in a view change',
+    seats: 'last',
+    needsFaults: true,
+    tactics: (liar) =>
+      changing(liar, ({ accepted, stable, statement }) => ({
+        stable,
+        accepted: accepted.flatMap(({ sequence }) => {
+          const vote = { view: statement.view - 1, sequence, digest: FALSE_DIGEST }
+          return statement.view % 2 === 0 ? [vote] : liar.members.map(() => vote)
+        }),
+      })),
   },
   {
     name: 'a forged checkpoint in a view change',

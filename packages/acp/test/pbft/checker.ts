@@ -1,5 +1,5 @@
 import { decodeTimestamped } from '../../src/group/state/proposal.ts'
-import type { PbftContent, Statement, Status, ViewChange } from '../../src/pbft/data/message.ts'
+import type { Acceptance, PbftContent, Statement, Status, ViewChange } from '../../src/pbft/data/message.ts'
 import type { PbftRecovered, PbftWrite } from '../../src/pbft/data/stored.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { MACHINE, type Member } from './member.ts'
@@ -32,6 +32,8 @@ interface Promises {
   storedView: number
   /** The latest view in which it has proven each sequence number to itself. */
   readonly prepared: Map<number, number>
+  /** The same for its votes. */
+  readonly accepted: Map<number, number>
   readonly stored: Set<string>
 }
 
@@ -52,7 +54,7 @@ export class Checker {
   readonly #states = new Map<number, string>()
   readonly #decided = new Map<number, string>()
   readonly #said = new Map<string, string>()
-  readonly #commits = new Map<string, Set<string>>()
+  readonly #senders = new Map<string, Set<string>>()
   readonly #locked = new Map<number, { readonly view: number; readonly digest: string }>()
   readonly #promises = new Map<string, Promises>()
   /** The commands of each start of each member, by the name that they begin with. */
@@ -107,12 +109,13 @@ export class Checker {
 
   stored(id: string, { ballot, records }: Omit<PbftWrite, 'snapshot'>): void {
     const promises = this.#promisesOf(id)
-    const { prepared, stored } = promises
+    const { accepted, prepared, stored } = promises
     promises.storedView = ballot?.view ?? promises.storedView
     if (ballot) stored.add(`request ${ballot.starts}`).add(`${ballot.change ? 'view-change' : 'new-view'} ${ballot.view}`)
     if (ballot?.newView) stored.add(`view-change ${ballot.view}`)
     for (const record of records) {
       if (record.kind === 'accepted') stored.add(`prepare ${record.view} ${record.sequence} ${record.digest}`)
+      if (record.kind === 'accepted') accepted.set(record.sequence, record.view)
       if (record.kind === 'decided') stored.add(`decided ${record.sequence} ${record.digest}`)
       if (record.kind !== 'prepared') continue
       const { digest, sequence, view } = record.certificate
@@ -128,6 +131,7 @@ export class Checker {
     if (content.kind === 'status') return this.#status(member, content.status)
     if (!this.#cast.checksVotes || !member.core.hasKey) return
     if (content.kind === 'commit') this.#commit(id, content)
+    if (content.kind === 'accept') this.#accept(id, content)
     if (content.kind === 'request') this.#signed(id, content.request.statement)
     if (content.kind === 'view-change') this.#change(id, content.change)
     if (content.kind === 'new-view') this.#signed(id, content.newView.statement)
@@ -175,7 +179,7 @@ export class Checker {
   }
 
   #promisesOf(id: string): Promises {
-    const promises = this.#promises.get(id) ?? { view: 0, storedView: 0, prepared: new Map(), stored: new Set() }
+    const promises = this.#promises.get(id) ?? { view: 0, storedView: 0, prepared: new Map(), accepted: new Map(), stored: new Set() }
     this.#promises.set(id, promises)
     return promises
   }
@@ -190,7 +194,7 @@ export class Checker {
     this.statuses.set(id, status)
   }
 
-  #signed(id: string, { digest, kind, sequence, signer, view }: Statement): void {
+  #signed(id: string, { digest, kind, sequence, signer, view }: Omit<Statement, 'signature'>): void {
     if (signer !== id) return
     const place = `${kind} ${view} ${sequence}`
     const isNew = !this.#said.has(`${id} ${place}`)
@@ -208,25 +212,41 @@ export class Checker {
     ensure(!lock || view <= lock.view || digest === lock.digest, () => `${id} votes at ${place} against a batch that may be executed`)
   }
 
-  #commit(id: string, { digest, sequence, view }: Pick<Statement, 'digest' | 'sequence' | 'view'>): void {
+  #accept(id: string, vote: Acceptance): void {
+    const { liars, members, unlucky } = this.#cast
+    this.#signed(id, { ...vote, kind: 'prepare', signer: id })
+    this.#lockAt(members.length - liars.length - Number(unlucky !== undefined), id, 'accept', vote)
+  }
+
+  #commit(id: string, vote: Acceptance): void {
+    const { digest, sequence, view } = vote
     const { stored } = this.#promisesOf(id)
     const place = `commit ${view} ${sequence} ${digest}`
     ensure(stored.has(place) || stored.has(`decided ${sequence} ${digest}`), () => `${id} sends ${place} without a proof on its disk`)
+    this.#lockAt(this.#enough, id, 'commit', vote)
+  }
+
+  /** Notes that a batch may be decided once so many sound members have sent such a message. */
+  #lockAt(enough: number, id: string, kind: string, { digest, sequence, view }: Acceptance): void {
     if (id === this.#cast.unlucky) return
-    const senders = (this.#commits.get(place) ?? new Set<string>()).add(id)
-    this.#commits.set(place, senders)
-    if (senders.size < this.#enough) return
+    const place = `${kind} ${view} ${sequence} ${digest}`
+    const senders = (this.#senders.get(place) ?? new Set<string>()).add(id)
+    this.#senders.set(place, senders)
+    if (senders.size < enough) return
     const lock = this.#locked.get(sequence) ?? { view, digest }
-    ensure(lock.digest === digest, () => `two batches have enough commits at ${sequence}`)
+    ensure(lock.digest === digest, () => `two batches have enough votes at ${sequence}`)
     this.#locked.set(sequence, lock)
   }
 
-  #change(id: string, { prepared, stable, statement }: ViewChange): void {
+  #change(id: string, change: ViewChange): void {
+    const { stable, statement } = change
     this.#signed(id, statement)
-    for (const [sequence, view] of this.#promisesOf(id).prepared) {
-      if (sequence <= stable.sequence || view >= statement.view) continue
-      const isShown = prepared.some((one) => one.sequence === sequence && one.view === view)
-      ensure(isShown, () => `${id} leaves its proof for ${sequence} out of its change to view ${statement.view}`)
+    for (const part of ['prepared', 'accepted'] as const) {
+      for (const [sequence, view] of this.#promisesOf(id)[part]) {
+        if (sequence <= stable.sequence || view >= statement.view) continue
+        const isShown = change[part].some((one) => one.sequence === sequence && one.view === view)
+        ensure(isShown, () => `${id} leaves what it has ${part} at ${sequence} out of its change to view ${statement.view}`)
+      }
     }
   }
 }

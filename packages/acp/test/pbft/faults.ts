@@ -13,6 +13,8 @@ const MUTED_KINDS = [
   ['commit', 'new-view'],
   ['checkpoint', 'stable'],
   ['commit', 'view-change'],
+  ['accept'],
+  ['accept', 'prepare', 'decided'],
 ]
 
 /** The faults that are aimed at PBFT, beside the weather of the simulator. */

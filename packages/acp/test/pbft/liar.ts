@@ -111,6 +111,7 @@ export class Liar extends Member {
       kind: 'pre-prepare',
       statement: this.sign({ kind: 'prepare', view, sequence, digest: this.group.signatures.ofBatch(batch) }),
       batch,
+      isFast: sequence % 2 === 0,
     }
   }
 
@@ -121,7 +122,7 @@ export class Liar extends Member {
     const prepares = [...this.plot.keys.keys()].map(
       (liar) => ({ kind: 'prepare', statement: this.sign(proposal.statement, liar) }) as const,
     )
-    return [proposal, ...prepares, { kind: 'commit', view, sequence, digest }]
+    return [proposal, ...prepares, { kind: 'accept', view, sequence, digest }, { kind: 'commit', view, sequence, digest }]
   }
 
   /** A certificate with too few signatures, with the liar's own several times, or with false ones of honest members. */
@@ -146,7 +147,8 @@ export class Liar extends Member {
   }
 
   protected override hear(from: string, content: PbftContent): void {
-    if (content.kind === 'commit' && this.honest.includes(from)) this.sequence = Math.max(this.sequence, content.sequence)
+    if ((content.kind === 'commit' || content.kind === 'accept') && this.honest.includes(from))
+      this.sequence = Math.max(this.sequence, content.sequence)
     // A liar does not turn against itself.
     if (this.#tactics.hear?.(content, from) !== false && content.kind !== 'evidence') super.hear(from, content)
   }

@@ -84,6 +84,7 @@ export function lie(id: string, content: PbftContent, signatures: Signatures): P
     case 'prepare':
     case 'checkpoint':
       return { ...content, statement: other(content.statement) }
+    case 'accept':
     case 'commit':
       return { ...content, digest: WRONG }
     case 'decided':

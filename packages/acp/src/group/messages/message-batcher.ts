@@ -9,7 +9,7 @@ export type Receiver = (from: Principal, bytes: Uint8Array) => void
 const MESSAGE_HEAD_BYTES = 6
 const CHANNEL = 'acp'
 /** How long a message that is not urgent waits for company. */
-const DELAY_MS = 5
+const DELAY_MS = 10
 const OPTIONS = { class: 'consensus' } as const
 const batchers = new WeakMap<MessageTransport, MessageBatcher>()
 
@@ -79,7 +79,7 @@ export class MessageBatcher {
     scheduleAfterTurns(this.#sendDue)
   }
 
-  /** Sends with the next message to this member, or after 5 ms. */
+  /** Sends with the next message to this member, or after 10 ms. */
   sendLater(to: NodeId, address: string, bytes: Uint8Array, clock: Clock): void {
     this.#add(to, address, bytes).timer ??= clock.after(DELAY_MS, () => this.#sendBatch(to))
   }

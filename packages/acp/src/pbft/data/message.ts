@@ -23,6 +23,9 @@ export interface Statement {
 /** Two statements that no honest member makes both. */
 export type Contradiction = readonly [Statement, Statement]
 
+/** A member's word that it has voted for a batch. */
+export type Acceptance = Pick<Statement, 'view' | 'sequence' | 'digest'>
+
 /** The equal statements of a quorum. The checkpoint at sequence number 0 needs none. */
 export interface Certificate {
   readonly view: number
@@ -61,6 +64,8 @@ export interface ViewChange {
   readonly stable: Certificate
   /** For each batch behind the checkpoint, the latest proof that the sender has of a quorum's prepares. In ascending order. */
   readonly prepared: readonly Certificate[]
+  /** The sender's latest vote for each batch behind the checkpoint, in ascending order. */
+  readonly accepted: readonly Acceptance[]
 }
 
 /** Begins a view. Each member works out from the view changes what the view must order first. */
@@ -98,9 +103,10 @@ export interface Status {
 /** What needs no signature is believed only of its sender, whom the transport has authenticated. */
 export type PbftContent =
   | { readonly kind: 'request'; readonly request: Request }
-  | { readonly kind: 'pre-prepare'; readonly statement: Statement; readonly batch: Batch }
+  /** `isFast` asks for an `accept` in place of a `prepare`. */
+  | { readonly kind: 'pre-prepare'; readonly statement: Statement; readonly batch: Batch; readonly isFast: boolean }
   | { readonly kind: 'prepare' | 'checkpoint'; readonly statement: Statement }
-  | { readonly kind: 'commit'; readonly view: number; readonly sequence: number; readonly digest: Digest }
+  | { readonly kind: 'accept' | 'commit'; readonly view: number; readonly sequence: number; readonly digest: Digest }
   | { readonly kind: 'stable'; readonly certificate: Certificate }
   | { readonly kind: 'view-change'; readonly change: ViewChange }
   | { readonly kind: 'new-view'; readonly newView: NewView }

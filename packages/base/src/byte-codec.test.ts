@@ -62,3 +62,8 @@ test('a result keeps its bytes when the next writer reuses the memory', () => {
   new ByteWriter().raw(Uint8Array.of(9, 9, 9)).finish()
   expect(first).toEqual(Uint8Array.of(1, 2, 3))
 })
+
+test('pooled results of any length keep their bytes while others are written', () => {
+  const wanted = [0, 1, 100, 5000, 100, 70_000].map((length, at) => new Uint8Array(length).fill(at))
+  expect(wanted.map((bytes) => new ByteWriter().raw(bytes).finishPooled())).toEqual(wanted)
+})

@@ -118,7 +118,18 @@ export class ByteWriter {
 
   /** Returns a copy of what was written. The writer cannot be used afterwards. */
   finish(): Uint8Array {
-    const written = this.#bytes.slice(0, this.#length)
+    return this.#end(this.#bytes.slice(0, this.#length))
+  }
+
+  /** The same, but a small copy is in Node's pool, which is much cheaper. Use it for bytes that are soon dropped and never transferred. */
+  finishPooled(): Uint8Array {
+    const { buffer, byteOffset } = Buffer.allocUnsafe(this.#length)
+    const written = new Uint8Array(buffer, byteOffset, this.#length)
+    written.set(this.view())
+    return this.#end(written)
+  }
+
+  #end(written: Uint8Array): Uint8Array {
     if (this.#bytes.length <= MAX_SPARE_BYTES) spare = this.#bytes
     this.#bytes = NO_MEMORY
     this.#length = 0

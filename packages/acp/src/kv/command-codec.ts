@@ -18,7 +18,7 @@ export function encodeCommand(command: Command, roles: readonly string[]): Uint8
         .list(command.conditions, (condition) => writeCondition(writer, condition))
         .list(command.steps, (operation) => writeOperation(writer, operation))
         .list(command.otherwise, (operation) => writeOperation(writer, operation))
-        .finish()
+        .finishPooled()
     case 'grant':
       return writer.number(command.ttlMs).finish()
     case 'renew':

@@ -50,6 +50,11 @@ export class KvWriter {
   finish(): Uint8Array {
     return this.#to.finish()
   }
+
+  /** The same for bytes that are soon dropped and never transferred. */
+  finishPooled(): Uint8Array {
+    return this.#to.finishPooled()
+  }
 }
 
 /**

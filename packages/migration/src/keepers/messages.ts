@@ -48,7 +48,7 @@ export function encodeMessage({ epoch, link, workload }: LinkId, body: Body): Ui
     to.flag(body.content !== undefined)
     if (body.content !== undefined) writeContent(to, body.content)
   }
-  return to.finish()
+  return to.finishPooled()
 }
 
 /** Returns undefined for bytes that are no message. Records are views of `bytes`. */

@@ -106,7 +106,7 @@ export class MessageBatcher {
     batch.timer?.[Symbol.dispose]()
     const message = new ByteWriter()
     for (const { address, bytes } of batch.messages) message.text16(address).u32(bytes.length).raw(bytes)
-    this.#transport.send(to, CHANNEL, message.finish(), OPTIONS)
+    this.#transport.send(to, CHANNEL, message.finishPooled(), OPTIONS)
   }
 
   #receive(from: Principal, bytes: Uint8Array): void {

@@ -13,7 +13,7 @@ export interface Proposal {
 }
 
 export function encodeProposal({ command, id, partition, sinceIndex, version }: Proposal): Uint8Array {
-  return new ByteWriter().text16(partition).text16(id).u32(version).u64(sinceIndex).raw(command).finish()
+  return new ByteWriter().text16(partition).text16(id).u32(version).u64(sinceIndex).raw(command).finishPooled()
 }
 
 /** An entry that allows commands of `version` for a machine from here on. */

@@ -67,9 +67,8 @@ export class LogEngine implements Engine {
     const limit = KV_LIMITS.commandBytes
     if (bytes.length > limit) throw new KvError('ERR_KV_LIMIT', `a command of ${bytes.length} bytes: at most ${limit}`, { limit })
     const { commandBytesMax = limit } = this.#partition
-    return bytes.length <= commandBytesMax
-      ? this.#propose(bytes, FIRST_VERSION, signal)
-      : this.#proposeInParts(bytes, commandBytesMax, signal)
+    if (bytes.length > commandBytesMax) return this.#proposeInParts(bytes, commandBytesMax, signal)
+    return await this.#propose(bytes, FIRST_VERSION, signal)
   }
 
   /** Proposes a command that is too long for one log entry. */
@@ -116,11 +115,12 @@ export class LogEngine implements Engine {
     const either = this.#either(signal)
     either.throwIfAborted()
     const options = { id, version, clock: this.#clock, signal: either, repeatsRefused: false }
-    const result = await proposeUntilKnown(this.#partition, command, options).catch((error: unknown) => {
+    try {
+      return decodeReply(await proposeUntilKnown(this.#partition, command, options))
+    } catch (error) {
       if (isDwcpError(error, 'ERR_LOG_OUTCOME_UNKNOWN')) either.throwIfAborted()
       throw error
-    })
-    return decodeReply(result)
+    }
   }
 
   async read(query: Query, options: { readonly stale?: boolean; readonly signal?: AbortSignal }): Promise<Reply> {

@@ -128,11 +128,10 @@ export class Agreement {
   }
 
   takePrepare(statement: Statement): void {
-    if (!this.wantsPrepare(statement)) return
     const { digest, sequence, signer, view } = statement
-    const slot = this.#slots.at(sequence)
-    if (view === this.#replica.view) this.#fallBack(slot)
+    if (view === this.#replica.view) this.#fallBack(this.#slots.find(sequence))
     if (!this.wantsPrepare(statement)) return
+    const slot = this.#slots.at(sequence)
     const known = slot.prepares.get(signer)
     if (known?.view === view) return this.#replica.compare([known, statement])
     slot.prepares.set(signer, statement)
@@ -214,8 +213,8 @@ export class Agreement {
   }
 
   /** Goes through the three phases after all. Its prepare makes the others do the same, also those that have decided already. */
-  #fallBack(slot: Slot): void {
-    if (!this.#isFast(slot) || !slot.accepted) return
+  #fallBack(slot: Slot | undefined): void {
+    if (!slot?.accepted || !this.#isFast(slot)) return
     slot.isFast = false
     this.#fastPath.failed()
     this.#prepare(slot, slot.accepted.digest)

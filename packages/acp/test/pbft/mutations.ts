@@ -104,8 +104,8 @@ const ROWS: readonly Row[] = [
   [
     'the fast path is never left',
     'agreement',
-    'if (!this.#isFast(slot) || !slot.accepted) return',
-    'if (slot.isFast || !slot.isFast) return',
+    'if (!slot?.accepted || !this.#isFast(slot)) return',
+    'if (!slot?.accepted || slot.sequence > 0) return',
     alone('a vote for one member only'),
   ],
   [

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { ViewChange } from './data/message.ts'
-import { mayBeDecided } from './view-plan.ts'
+import type { ViewChange } from '../../src/pbft/data/message.ts'
+import { mayBeDecided } from '../../src/pbft/view-plan.ts'
 
 /** A digest and a view, such as `a2`, or nothing. */
 type Vote = string
@@ -10,7 +10,7 @@ type Reports = { readonly accepted: Vote; readonly prepared: Vote }
 interface State {
   readonly honest: readonly Reports[]
   readonly certificates: readonly Vote[]
-  readonly decided: string
+  readonly decided: readonly string[]
 }
 
 const DIGESTS = ['a', 'b']
@@ -38,18 +38,22 @@ function* successorsOf(state: State, view: number, plan: typeof mayBeDecided): G
     // With the liar, all honest members but one are a quorum.
     const proven = votes.filter((vote) => lacking('accepted', vote) <= 1)
     if (honest.some(({ prepared }) => votes.includes(prepared) && !proven.includes(prepared))) continue
-    const decided = votes.filter((vote) => lacking('accepted', vote) === 0 || lacking('prepared', vote) <= 1).map((vote) => vote[0])
+    const decided = votes
+      .filter((vote) => lacking('accepted', vote) === 0 || lacking('prepared', vote) <= 1)
+      .map((vote) => vote.slice(0, 1))
     yield {
       honest: honest.toSorted((one, other) => `${one.accepted} ${one.prepared}`.localeCompare(`${other.accepted} ${other.prepared}`)),
       certificates: [...state.certificates, ...proven],
-      decided: [...new Set([...state.decided, ...decided])].join(''),
+      decided: [...new Set([...state.decided, ...decided])],
     }
   }
 }
 
 /** Goes through all that can happen in so many views. */
 function canDisagree(members: number, views: number, plan: typeof mayBeDecided): boolean {
-  let states: State[] = [{ honest: Array(members - 1).fill({ accepted: '', prepared: '' }), certificates: [], decided: '' }]
+  let states: State[] = [
+    { honest: Array.from({ length: members - 1 }, () => ({ accepted: '', prepared: '' })), certificates: [], decided: [] },
+  ]
   for (let view = 0; view < views; view += 1) {
     const next = new Map<string, State>()
     for (const state of states) for (const one of successorsOf(state, view, plan)) next.set(JSON.stringify(one), one)

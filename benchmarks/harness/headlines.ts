@@ -89,6 +89,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Writes, each one signed', suite: 'pbft', case: 'each command signed', metric: 'commits' },
     { what: 'Writes, one signature for up to 64', suite: 'pbft', case: 'one signature for 64 commands', metric: 'commits' },
     { what: 'One write at a time: latency p50', suite: 'pbft', case: 'one command at a time', metric: 'latency p50' },
+    { what: '… after 30 s of such writes', suite: 'pbft', case: 'one command at a time after 30 s', metric: 'latency p50' },
     { what: 'Over 100 ms with 1 % lost: latency p99', suite: 'pbft', case: 'put over 100 ms, 1 % lost', metric: 'latency p99' },
     { what: 'The primary is killed: next answer after', suite: 'pbft', case: 'the primary is killed', metric: 'next answer' },
     { what: 'The primary freezes: next answer after', suite: 'pbft', case: 'the primary freezes', metric: 'next answer' },

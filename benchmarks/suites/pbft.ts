@@ -1,6 +1,6 @@
 import type { Suite } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
-import { latencyCase, primaryCase, switchCase, throughputCase } from './pbft/loopback-cases.js'
+import { latencyCase, primaryCase, switchCase, throughputCase, warmLatencyCase } from './pbft/loopback-cases.js'
 import { wanCase } from './pbft/wan-case.js'
 
 export const suite: Suite = {
@@ -13,7 +13,7 @@ export const suite: Suite = {
     if (context.short) return [throughputCase(64), primaryCase('SIGKILL'), switchCase]
     const obstacle = await labObstacle()
     if (obstacle !== undefined) context.note(`without the WAN lab: ${obstacle.message}`)
-    const loads = [throughputCase(1), throughputCase(64), latencyCase]
+    const loads = [throughputCase(1), throughputCase(64), latencyCase, warmLatencyCase]
     return [...loads, primaryCase('SIGKILL'), primaryCase('SIGSTOP'), switchCase, ...(obstacle === undefined ? [wanCase] : [])]
   },
 }

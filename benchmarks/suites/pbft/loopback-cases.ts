@@ -46,6 +46,9 @@ export const latencyCase: Case = {
   open: (context) => openEntrants([loaded('pbft', 1, context), loaded('raft', 1, context)]),
 }
 
+/** V8 compiles PBFT's code during its first few thousand commands, which at one at a time is most of the case above. */
+export const warmLatencyCase: Case = { ...latencyCase, name: 'one command at a time after 30 s', warmups: 30 / SECONDS.full }
+
 /** A killed process closes its connections. A stopped one does not, like a machine that has lost power. */
 export const primaryCase = (signal: 'SIGKILL' | 'SIGSTOP'): Case => ({
   name: signal === 'SIGKILL' ? 'the primary is killed' : 'the primary freezes',

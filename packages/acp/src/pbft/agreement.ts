@@ -164,13 +164,19 @@ export class Agreement {
     return member === this.#replica.primary || (batch?.requests.some(({ statement }) => statement.signer === member) ?? true)
   }
 
-  /** Leaves the fast path for the batches that have not got the votes of all in time. */
-  fallBackWhenLate(): void {
+  /** The batches on the fast path that have not got the votes of all in time. */
+  get late(): readonly Slot[] {
+    const late: Slot[] = []
     for (let sequence = this.#replica.executed + 1; sequence <= this.highest; sequence += 1) {
       const slot = this.#slots.find(sequence)
-      if (!slot?.isFast || !slot.accepted || slot.decided !== undefined) continue
-      if (this.#fastPath.isLate(slot, this.isAwaitedBy(this.#replica.id, sequence, slot.accepted.digest))) this.#fallBack(slot)
+      if (!slot?.accepted || !this.#isFast(slot) || slot.decided !== undefined) continue
+      if (this.#fastPath.isLate(slot, this.isAwaitedBy(this.#replica.id, sequence, slot.accepted.digest))) late.push(slot)
     }
+    return late
+  }
+
+  fallBackWhenLate(): void {
+    for (const slot of this.late) this.#fallBack(slot)
   }
 
   /** Sends this member's votes again to one that has executed only so much. */

@@ -209,7 +209,7 @@ export class Pbft {
     this.#clockMs = clockMs
     this.#peers.timeMs += elapsedMs
     replica.nowMs += Math.min(elapsedMs, Math.max(replica.options.heartbeatMs, STALL_RATIO * replica.options.electionTimeoutMs))
-    return replica.nowMs >= this.#statusMs || this.#suspects || this.#pool.longestWaitMs > 0 || this.#agreement.highest > replica.executed
+    return replica.nowMs >= this.#statusMs || this.#suspects || this.#pool.longestWaitMs > 0 || this.#agreement.late.length > 0
   }
 
   /** Whether the message is of use and authentic. Only such a one may be given to {@link Pbft.step}. */

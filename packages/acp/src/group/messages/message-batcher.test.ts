@@ -40,15 +40,17 @@ test('what groups say in one turn goes to a member in one message', async () => 
   expect(await came).toEqual([3 * (2 + 3 + 4 + 5)])
 })
 
-test('a part that can wait goes with the next message, or alone after a moment', async () => {
+test('a part that can wait goes with the next message, or alone: at once after a pause, and else in intervals', async () => {
   const [here, there] = link()
   const came = messages(there, 3)
   let fire = (): void => undefined
-  const after = (_: number, callback: () => void): Disposable => {
+  const delays: number[] = []
+  const after = (delayMs: number, callback: () => void): Disposable => {
+    delays.push(delayMs)
     fire = callback
     return { [Symbol.dispose]: () => undefined }
   }
-  const clock = { ...systemClock, after }
+  const clock = { ...systemClock, monotonicMs: () => 1000, after }
   const mail = MessageBatcher.of(here)
   mail.sendLater('there', 'one', text('a'), clock)
   await setImmediate()
@@ -57,6 +59,8 @@ test('a part that can wait goes with the next message, or alone after a moment',
   mail.sendLater('there', 'one', text('last'), clock)
   fire()
   expect(await came).toEqual([2 * (9 + 1), 9 + 4])
+  mail.sendLater('there', 'one', text('next'), clock)
+  expect(delays).toEqual([0, 0, 25])
 })
 
 test('a message has as many parts as it may hold', async () => {

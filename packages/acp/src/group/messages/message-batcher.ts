@@ -8,8 +8,8 @@ export type Receiver = (from: Principal, bytes: Uint8Array) => void
 /** The length fields of a message: 2 bytes for its address, 4 for its content. */
 const MESSAGE_HEAD_BYTES = 6
 const CHANNEL = 'acp'
-/** How long a message that is not urgent waits for company. */
-const DELAY_MS = 10
+/** Messages that are not urgent go to a member on their own at most once in this time. */
+const INTERVAL_MS = 25
 const OPTIONS = { class: 'consensus' } as const
 const batchers = new WeakMap<MessageTransport, MessageBatcher>()
 
@@ -26,6 +26,8 @@ export class MessageBatcher {
   readonly #batches = new Map<NodeId, Batch>()
   /** The members whose batches go out after this turn. */
   readonly #due = new Set<NodeId>()
+  /** When such messages last went to each member on their own. */
+  readonly #unhurriedMs = new Map<NodeId, number>()
   readonly #linkDownListeners = new Set<(member: NodeId) => void>()
   #receiving: Disposable | undefined
   #linkWatch: AbortController | undefined
@@ -79,9 +81,13 @@ export class MessageBatcher {
     scheduleAfterTurns(this.#sendDue)
   }
 
-  /** Sends with the next message to this member, or after 10 ms. */
+  /** Sends with the next message to this member, or else on its own: the first after a pause at once, and further ones in intervals. */
   sendLater(to: NodeId, address: string, bytes: Uint8Array, clock: Clock): void {
-    this.#add(to, address, bytes).timer ??= clock.after(DELAY_MS, () => this.#sendBatch(to))
+    const dueMs = (this.#unhurriedMs.get(to) ?? Number.NEGATIVE_INFINITY) + INTERVAL_MS
+    this.#add(to, address, bytes).timer ??= clock.after(Math.max(0, dueMs - clock.monotonicMs()), () => {
+      this.#unhurriedMs.set(to, clock.monotonicMs())
+      this.#sendBatch(to)
+    })
   }
 
   #add(to: NodeId, address: string, bytes: Uint8Array): Batch {

@@ -114,6 +114,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'The owner is killed: a client waits for', suite: 'durable', case: 'take-over after kill -9', metric: 'longest silence' },
     { what: 'The owner is cut off: a client waits for', suite: 'durable', case: 'take-over after a cut link', metric: 'longest silence' },
     { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
+    { what: 'The same to a keeper', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
   ],
   membership: [
     { what: 'One of 32 members dies: the first other one knows after', ...DEATH, metric: 'the first knows' },

@@ -2,7 +2,7 @@ import { reachedBy } from './data/configuration.js'
 import type { Acceptance, Digest, ViewChange } from './data/message.js'
 
 /**
- * The batch that may have been decided at each sequence number, by a quorum's view changes (as in SBFT: Gueta et al., 2019).
+ * The batch that may have been decided at each sequence number, by a quorum's view changes.
  *
  * A batch that was decided by commits has the latest proof among them. One that was decided by the votes of all is the latest vote of
  * every honest member, in that view or a later one. So the later of the two counts, and in the same view the proof.

@@ -2,7 +2,7 @@ import { getSystemErrorName } from 'node:util'
 import { loadAddon, type NativeHandle } from './addon.js'
 import { closed } from './errors.js'
 
-/** Writes to files and waits for the disk, outside the event loop. @public */
+/** Writes to files, and syncs them while the event loop goes on. @public */
 export interface SyncWriter {
   /**
    * Resolves when all bytes are on the disk. Only one write may run at a time. `file` is a descriptor that must stay open until then.

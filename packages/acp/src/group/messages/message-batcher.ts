@@ -26,7 +26,7 @@ export class MessageBatcher {
   readonly #batches = new Map<NodeId, Batch>()
   /** The members whose batches go out after this turn. */
   readonly #due = new Set<NodeId>()
-  /** When such messages last went to each member on their own. */
+  /** When each member was last sent a batch without an urgent message. */
   readonly #unhurriedMs = new Map<NodeId, number>()
   readonly #linkDownListeners = new Set<(member: NodeId) => void>()
   #receiving: Disposable | undefined

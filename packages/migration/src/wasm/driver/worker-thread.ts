@@ -83,7 +83,7 @@ export class WorkerThread {
     })
   }
 
-  /** Rejects the open calls of the command `request`. This spares each of them an abort signal, which costs more than the call. */
+  /** Rejects the open calls of the command `request`. This spares each of them an abort signal of its own. */
   refuseRequests(reason: unknown): void {
     for (const [id, { name }] of this.#calls) if (name === 'request') this.#settle(id)?.reject(reason)
   }

@@ -44,8 +44,9 @@ async function start(build: Build, id: string, command: readonly string[], port 
   started.push(child)
   const [line] = await once(createInterface(child.stdout), 'line')
   child.stdout.resume()
-  const { host, port: bound } = JSON.parse(line).address
-  return { child, address: `${host}:${bound}` }
+  const { address } = JSON.parse(line)
+  if (address === undefined) throw new Error(`"${id}" did not start: ${line}`)
+  return { child, address: `${address.host}:${address.port}` }
 }
 
 /**
@@ -188,8 +189,8 @@ describe.skipIf(RELEASED === '')('with nodes of the release', () => {
     // A member whose log is damaged loses its key, and gets a new one in another epoch.
     expect(JSON.parse(await on('d', 'status', '--json'))).toMatchObject({ protocol: 'pbft', epoch: 2, keys, problem: null, evidence: [] })
 
-    await on('c', 'switch', 'raft')
-    await write('today', 'c')
+    // The member is rolled back as soon as it has a leader under Raft.
+    await on('d', 'switch', 'raft')
     await replace('released', 'd')
     await write('released', 'd')
   })

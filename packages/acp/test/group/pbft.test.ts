@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { operatorSigner } from '../../src/index.ts'
+import { createMemoryWal, operatorSigner } from '../../src/index.ts'
 import { read } from './journal.ts'
 import { eventually, FOUR, groupOf, linesOf, newKeys, OPTIONS, put, sign } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'
@@ -120,6 +120,17 @@ describe('the switch', () => {
       expect(follower.group.status()).toMatchObject({ protocol, epoch: at + 2 })
     }
     await finish()
+  })
+
+  test('to Raft leaves no log of PBFT on a member that stops right after it, so that older software opens its storage', async () => {
+    const group = await groupOf(FOUR, { electionTimeoutMs: 1000 })
+    const member = group.member('a')
+    await put(member, 'kept')
+    await member.group.reconfigure({ protocol: 'raft' }, { sign })
+    await group.leave('a')
+    const logs = createMemoryWal(member.disk).logs()
+    expect(logs.filter((log) => log.group === 'main').map(({ epoch }) => epoch)).toEqual([2])
+    expect(await linesOf(await group.join('a'))).toBe('kept')
   })
 
   test("to Raft needs an operator's signature, and members that trust each other", async () => {

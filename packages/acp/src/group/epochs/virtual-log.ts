@@ -138,6 +138,11 @@ export class VirtualLog implements Group {
     await former?.end()
   }
 
+  #endPreviousIfEstablished(): void {
+    const former = this.#previous
+    if (former && this.#current.group.protocol.isEstablished) this.#enqueueTransition(() => this.#endPrevious(former))
+  }
+
   #switchTo(epoch: Epoch): void {
     for (const [name, machine] of this.#machines) this.#partitions.set(name, epoch.group.mount(name, machine))
     this.#current = epoch
@@ -281,6 +286,8 @@ export class VirtualLog implements Group {
     this.#receiving?.[Symbol.dispose]()
     this.#environment.introductions[Symbol.dispose]()
     this.#changed.notify()
+    // This member may be stopped for a roll-back, and software without PBFT cannot open a directory that still has an epoch of it.
+    this.#endPreviousIfEstablished()
     await this.#current.group.close()
     await this.#previous?.group.close()
     await this.#candidate?.close()
@@ -322,7 +329,7 @@ export class VirtualLog implements Group {
     const { group, number, pbft } = this.#current
     const { members, role } = group.status()
     const former = this.#previous
-    if (group.protocol.isEstablished && former) this.#enqueueTransition(() => this.#endPrevious(former))
+    this.#endPreviousIfEstablished()
     // The previous epoch may need a member that lags behind, in order to bring the others to its end.
     if (former && !group.protocol.isBegun) this.#invite(former)
     if (group.protocol.isBegun) this.#invite(this.#current)

@@ -3,45 +3,10 @@ import { createWasmDriver, type WasmWorkload } from '@dwcp/migration'
 import { durableSettings, programDigest } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
+import { ask, COUNT, counting, FINISH, RAISE_FIRST_BYTE, RECEIVE_FIRST_BYTE, REPLY_FIRST_BYTE, SPIN, TRAP } from './counting-program.ts'
 import { Counter, KV, MOVED, openStore, reached, run, started } from './store-lab.ts'
 
-const [COUNT, TRAP, SPIN, FINISH] = [1, 2, 3, 4]
 const TRAPPED = { code: 'ERR_WORKLOAD_TRAPPED' }
-const sized = (...bytes: number[]): number[] => [bytes.length, ...bytes]
-const name = (text: string): number[] => sized(...Buffer.from(text))
-const onLength = (length: number, ...then: number[]): number[] => [0x20, 0, 0x41, length, 0x46, 0x04, 0x40, ...then, 0x0b]
-const RECEIVE_OR_RETURN = [0x41, 8, 0x41, 8, 0x10, 0, 0x21, 0, ...onLength(0x7f, 0x41, 0, 0x0f)]
-const RAISE_FIRST_BYTE = [0x41, 0, 0x41, 0, 0x2d, 0, 0, 0x41, 1, 0x6a, 0x3a, 0, 0]
-const REPLY_FIRST_BYTE = [0x41, 0, 0x41, 1, 0x10, 1]
-const RECEIVE_FIRST_BYTE = [0x41, 0, 0x41, 1, 0x10, 0, 0x1a]
-
-/** A program that counts its requests and answers with the count. The length of a request says what it does after that. */
-function counting({ leave = REPLY_FIRST_BYTE, enter = RECEIVE_FIRST_BYTE, entry = 'enter' } = {}): Uint8Array {
-  const endings = [...onLength(TRAP, 0), ...onLength(SPIN, 0x03, 0x40, 0x0c, 0, 0x0b), ...onLength(FINISH, 0x41, 2, 0x0f)]
-  const step = [...RECEIVE_OR_RETURN, ...RAISE_FIRST_BYTE, ...REPLY_FIRST_BYTE, ...endings, 0x41, 1]
-  const sections = {
-    1: [4, 0x60, 2, 0x7f, 0x7f, 1, 0x7f, 0x60, 2, 0x7f, 0x7f, 0, 0x60, 1, 0x7f, 1, 0x7f, 0x60, 0, 0],
-    2: [2, ...name('dwcp'), ...name('receive'), 0, 0, ...name('dwcp'), ...name('reply'), 0, 1],
-    3: [3, 2, 3, 3],
-    5: [1, 0, 1],
-    7: [3, ...name('step'), 0, 2, ...name('leave'), 0, 3, ...name(entry), 0, 4],
-    10: [3, ...[step, leave, enter].flatMap((body) => sized(0, ...body, 0x0b))],
-  }
-  return Uint8Array.from([
-    0,
-    0x61,
-    0x73,
-    0x6d,
-    1,
-    0,
-    0,
-    0,
-    ...Object.entries(sections).flatMap(([id, bytes]) => [Number(id), ...sized(...bytes)]),
-  ])
-}
-
-const ask = async (workload: WasmWorkload, client: string, what: number): Promise<number | undefined> =>
-  (await workload.request({ client, sequence: 1, payload: new Uint8Array(what) }))[0]
 
 test('a trap outlives a restart, and revive goes on from the slice before it without its request', async () => {
   await using store = await openStore()

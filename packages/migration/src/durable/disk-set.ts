@@ -1,7 +1,7 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
 import { wasmError } from '../wasm/errors.js'
-import { RECORD_KINDS } from '../wasm/worker/record-format.js'
+import { confirming, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import { type CheckpointPart, encodeParts } from './checkpoint-format.js'
 import { DiskFeed } from './disk-feed.js'
 import { isDiskFull } from './disk-health.js'
@@ -47,6 +47,8 @@ export class DiskSet {
   index: number
   /** The error of this node's disk, while it has no room for records. */
   full: unknown
+  /** The check of the last record, if that is an announced slice which has run. It goes into the next record. */
+  check: Uint8Array | undefined
 
   constructor(local: LocalDisk, options: DiskSetOptions) {
     this.#local = local
@@ -68,7 +70,9 @@ export class DiskSet {
     this.append(Uint8Array.of(RECORD_KINDS.start))
   }
 
-  append(data: Uint8Array): void {
+  append(content: Uint8Array): void {
+    const data = this.check === undefined ? content : confirming(content, this.check)
+    this.check = undefined
     const record = { index: ++this.index, term: this.#options.term, data }
     this.records.push(record)
     this.logBytes += data.length

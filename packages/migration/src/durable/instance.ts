@@ -58,6 +58,8 @@ export class Instance {
   isRetired = false
   /** The message of the trap, until the program is revived. */
   failure: string | null = null
+  /** The check of the announced slice with which its replay ended. */
+  lastCheck: Uint8Array | undefined
   /** How long the replay took with which it was loaded. */
   replayMs = 0
   /** Whether it knows which pages differ from the checkpoint on this node's disk. One that was moved to a keeper does not. */

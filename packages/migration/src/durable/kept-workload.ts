@@ -11,7 +11,7 @@ import {
 import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
-import { failureRecord, RECORD_KINDS } from '../wasm/worker/record-format.js'
+import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
 import { CheckpointSchedule } from './checkpoint-schedule.js'
 import { isDamage, isDiskFull } from './disk-health.js'
@@ -88,6 +88,7 @@ export class KeptWorkload implements DurableWorkload {
       onProgress: () => this.#review(),
       onError: (error) => this.fail(error),
     })
+    this.#disks.check = instance.lastCheck
     this.#disks.begin()
     this.#adopt(instance)
   }
@@ -339,10 +340,16 @@ export class KeptWorkload implements DurableWorkload {
     this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
     instance.startIndex = this.#disks.index
     instance.watch()
-    instance.thread.onRecord = (data, busyMs) => {
-      this.#schedule.busyMs = busyMs
-      this.#disks.append(data)
-      this.#review()
+    instance.thread.log = {
+      recorded: ({ busyMs, check, data }) => {
+        this.#schedule.busyMs = busyMs
+        if (check !== undefined) this.#disks.check = check
+        if (data !== undefined) this.#disks.append(data)
+        this.#review()
+      },
+      // Requests that come together should share a record and a sync.
+      wantsAnnouncement: () => this.#unanswered.size === 1,
+      announced: (record) => this.#disks.append(record),
     }
     void instance.thread.ended.then((end) => {
       if (end.kind === 'finished') this.#finish()
@@ -359,11 +366,15 @@ export class KeptWorkload implements DurableWorkload {
     this.#replaced.notify()
   }
 
-  /** Goes back to the last recorded slice. @param failure - The record of a failure, in case the worker could not send one. */
-  async #reload(retired: Instance, failure?: Uint8Array): Promise<void> {
+  /**
+   * Goes back to the last recorded slice.
+   *
+   * @param closing - Ends the log unless the worker has recorded a failure. It also settles whether an announced slice has run.
+   */
+  async #reload(retired: Instance, closing: Uint8Array = Uint8Array.of(RECORD_KINDS.empty)): Promise<void> {
     await retired.close()
     if (retired !== this.#instance || this.#ending.signal.aborted) return
-    if (failure !== undefined && this.#disks.records.at(-1)?.data[0] !== RECORD_KINDS.failure) this.#disks.append(failure)
+    if (kindOf(this.#disks.records.at(-1)?.data) !== RECORD_KINDS.failure) this.#disks.append(closing)
     try {
       this.#adopt(await recover(this.#options.runtime, this.#options.disk, this.#disks.records))
     } catch (error) {

@@ -3,6 +3,7 @@ import { BufferPool } from '../wasm/buffer-pool.js'
 import type { WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
+import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
 import { damaged, isDamage } from './disk-health.js'
@@ -14,12 +15,23 @@ import type { LogRecord } from './state-disk.js'
 
 const MAX_STACK_MB = 256
 
+interface Attempt {
+  readonly stackSizeMb?: number
+  /** Whether an announced slice at the end of the log is run. */
+  readonly runsUnconfirmed?: boolean
+}
+
 /**
  * Loads the last checkpoint into a new worker, verifies it, and replays `records`. It writes nothing, so a crash in it changes nothing.
  *
  * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`
  */
-export async function recover(runtime: Runtime, disk: LocalDisk, records: readonly LogRecord[], stackSizeMb = 4): Promise<Instance> {
+export async function recover(
+  runtime: Runtime,
+  disk: LocalDisk,
+  records: readonly LogRecord[],
+  { stackSizeMb = 4, runsUnconfirmed = true }: Attempt = {},
+): Promise<Instance> {
   const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = newThread(runtime, disk.id, stackSizeMb)
   const digest = new MemoryDigest(runtime.hash)
@@ -42,16 +54,34 @@ export async function recover(runtime: Runtime, disk: LocalDisk, records: readon
       await thread.call('replay', batch)
       left = left.slice(batch.length)
     }
+    if (runsUnconfirmed && kindOf(records.at(-1)?.data) === RECORD_KINDS.announced) await replayUnconfirmed(instance)
     instance.replayMs = performance.now() - startedMs
     instance.failure = (await thread.call('flush', undefined)).failure
     return instance
   } catch (error) {
     await Promise.all([thread.terminate({ kind: 'closed' }), parts.return(undefined)])
     // Code that the engine has not optimized yet needs more stack than it did in the first run.
-    if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB) return recover(runtime, disk, records, 4 * stackSizeMb)
+    if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB)
+      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed })
+    if (runsUnconfirmed && codeOf(error) === 'ERR_WORKLOAD_TRAPPED') {
+      runtime.logger.warn({ workload: disk.id, error }, 'the last request in the log fails, so it was never answered and is left out')
+      return recover(runtime, disk, records, { runsUnconfirmed: false })
+    }
     if (!isDamage(error)) throw error
     disk.damage = damaged(disk.id, error)
     throw disk.damage
+  }
+}
+
+/** @throws `ERR_WORKLOAD_TRAPPED` if the slice traps or does not end. */
+async function replayUnconfirmed(instance: Instance): Promise<void> {
+  instance.watch()
+  try {
+    instance.lastCheck = await instance.thread.call('replayUnconfirmed', undefined)
+  } catch (error) {
+    await instance.close()
+    const end = await instance.thread.ended
+    throw end.kind === 'failed' ? end.error : error
   }
 }
 
@@ -72,4 +102,5 @@ async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointP
   await writing
 }
 
-const isOutOfStack = (error: unknown): boolean => codeOf(error) === 'ERR_WORKLOAD_DIVERGED' && messageOf(error).includes('call stack')
+const isOutOfStack = (error: unknown): boolean =>
+  ['ERR_WORKLOAD_DIVERGED', 'ERR_WORKLOAD_TRAPPED'].includes(codeOf(error) ?? '') && messageOf(error).includes('call stack')

@@ -89,5 +89,7 @@ const readContent = (from: ByteReader): DiskContent => ({
 function readList<Item>(from: ByteReader, readItem: () => Item): Item[] {
   const length = from.varint()
   if (length > Math.min(MAX_ITEMS, from.leftBytes)) throw from.error(`a list of ${length} items is too long`)
-  return Array.from({ length }, readItem)
+  const items: Item[] = []
+  while (items.length < length) items.push(readItem())
+  return items
 }

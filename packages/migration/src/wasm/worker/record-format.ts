@@ -3,15 +3,18 @@ import { wasmError } from '../errors.js'
 import type { RequestName, SliceInput } from './slice-input.js'
 
 /** `ticks` is how far the clock has advanced since the slice before. */
-type RecordedInput = Pick<SliceInput, 'budget' | 'requests'> & { readonly ticks: number }
+export type RecordedInput = Pick<SliceInput, 'budget' | 'requests'> & { readonly ticks: number }
 
 /** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
 export type RecordContent =
   | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array }
+  | { readonly kind: 'announced'; readonly input: RecordedInput }
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
-  | { readonly kind: 'revival' | 'start' }
+  | { readonly kind: 'revival' | 'start' | 'empty' }
 
-export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5 } as const
+export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7 } as const
+/** Added to the kind of a record that confirms the announced slice before it. The check of that slice follows the kind. */
+const CONFIRMS = 0x80
 /** A replay that differs passes one check in 2^32. Damage to a record is found by the checksums of the log. */
 export const CHECK_BYTES = 4
 /** The clock of a durable workload advances in whole ticks of about a microsecond, which take fewer bytes than a time. */
@@ -27,6 +30,28 @@ export function writeInput(record: ByteWriter, { ticks, budget, requests }: Reco
   for (const { client, sequence, payload } of requests) record.text(client).varint(sequence).varint(payload.length).raw(payload)
 }
 
+export function announcedRecord(input: RecordedInput): Uint8Array {
+  const record = new ByteWriter().u8(RECORD_KINDS.announced)
+  writeInput(record, input)
+  return record.finish()
+}
+
+export const kindOf = (record: Uint8Array | undefined): number => (record?.[0] ?? 0) & ~CONFIRMS
+
+/** Adds the check of the announced slice before it to a record. */
+export function confirming(record: Uint8Array, check: Uint8Array): Uint8Array {
+  return new ByteWriter()
+    .u8(kindOf(record) | CONFIRMS)
+    .raw(check)
+    .raw(record.subarray(1))
+    .finish()
+}
+
+/** The check of the announced slice before this record. If there is none, that slice is void. */
+export function confirmationIn(record: Uint8Array): Uint8Array | undefined {
+  return (record[0] ?? 0) & CONFIRMS ? record.subarray(1, 1 + CHECK_BYTES) : undefined
+}
+
 export function failureRecord(message: string, shown: Iterable<RequestName>): Uint8Array {
   const record = new ByteWriter().u8(RECORD_KINDS.failure).text16(message.slice(0, MAX_MESSAGE_LENGTH))
   for (const [client, sequence] of shown) record.text16(client).varint(sequence)
@@ -36,8 +61,11 @@ export function failureRecord(message: string, shown: Iterable<RequestName>): Ui
 /** @throws `ERR_WORKLOAD_DAMAGED` */
 export function decodeRecord(data: Uint8Array): RecordContent {
   const reader = new ByteReader(data, (reason) => wasmError('ERR_WORKLOAD_DAMAGED', `a record of the log cannot be read: ${reason}`))
-  const kind = reader.u8()
+  const kind = reader.u8() & ~CONFIRMS
+  reader.take(confirmationIn(data) === undefined ? 0 : CHECK_BYTES)
   switch (kind) {
+    case RECORD_KINDS.announced:
+      return { kind: 'announced', input: readInput(reader) }
     case RECORD_KINDS.slices: {
       const inputs: RecordedInput[] = []
       while (reader.leftBytes > CHECK_BYTES) inputs.push(readInput(reader))
@@ -53,6 +81,8 @@ export function decodeRecord(data: Uint8Array): RecordContent {
       return { kind: 'revival' }
     case RECORD_KINDS.start:
       return { kind: 'start' }
+    case RECORD_KINDS.empty:
+      return { kind: 'empty' }
     default:
       throw reader.error(`this version does not know its kind ${kind}`)
   }

@@ -2,11 +2,21 @@ import { ByteWriter, messageOf } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { wasmError } from '../errors.js'
 import { pageRange, union } from '../page-lists.js'
+import type { Announcement } from './announcement.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
 import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import type { Program } from './program.js'
-import { CHECK_BYTES, decodeRecord, failureRecord, RECORD_KINDS, TICKS_PER_MS, writeInput } from './record-format.js'
+import {
+  CHECK_BYTES,
+  confirmationIn,
+  decodeRecord,
+  failureRecord,
+  RECORD_KINDS,
+  type RecordedInput,
+  TICKS_PER_MS,
+  writeInput,
+} from './record-format.js'
 import type { RequestName, SliceInput } from './slice-input.js'
 import { BATCH_PAGES, PAGE_BYTES } from './state-digest.js'
 
@@ -25,9 +35,10 @@ export interface RecorderState extends Failures {
 
 type Reply = readonly [call: number, payload: Uint8Array]
 
-/** A record, together with the answers that depend on it. */
+/** A record, the check of an announced slice, or both, together with the answers that depend on them. */
 export interface RecordedSlices {
-  readonly data: Uint8Array
+  readonly data: Uint8Array | undefined
+  readonly check: Uint8Array | undefined
   readonly replies: readonly Reply[]
   readonly busyMs: number
 }
@@ -44,8 +55,10 @@ interface RecorderOptions {
   readonly hash: Hash
   readonly dirty: DirtyPages
   readonly failures: Failures
+  /** The answers of an announced slice that takes longer wait until its check is safe. */
+  readonly uncheckedMs: number
   hostState(): HostState
-  send(data: Uint8Array, replies: readonly Reply[]): void
+  send(data: Uint8Array | undefined, check: Uint8Array | undefined, replies: readonly Reply[]): void
 }
 
 /** How long slices without answers are gathered in one record. */
@@ -62,6 +75,10 @@ export class Recorder {
   #failure: string | null
   #record: ByteWriter | undefined
   #records = 0
+  /** Whether the last record is an announced slice that has run, and so needs a next record to confirm it. */
+  #isUnconfirmed = false
+  /** In a replay, the announced slice of the last record. The next record says whether it has run. */
+  #announced: RecordedInput | undefined
   #timer: NodeJS.Timeout | undefined
   readonly #answers: Answer[] = []
   readonly #replies: Reply[] = []
@@ -83,6 +100,10 @@ export class Recorder {
 
   get mayRun(): boolean {
     return this.#failure === null && !this.#isSpoiled
+  }
+
+  get hasSentAll(): boolean {
+    return this.#record === undefined
   }
 
   /** @throws `ERR_WORKLOAD_TRAPPED` if a trap keeps this request from being answered. */
@@ -112,11 +133,33 @@ export class Recorder {
     else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
   }
 
+  /** Counts a record that the main thread has written. */
+  countAnnounced(): void {
+    this.#records++
+    this.#isUnconfirmed = false
+  }
+
+  /** Runs the slice that the main thread has recorded. */
+  announcedSlice({ budget, ticks }: Announcement, onInput: (input: SliceInput) => void): void {
+    const [beganMs, memoryBytes] = [performance.now(), this.#program.memory.buffer.byteLength]
+    onInput(this.#program.slice(this.#clockAfter(ticks), budget))
+    this.#noteSlice()
+    const check = this.#takeCheck()
+    // A recovery drops an unconfirmed slice that traps or takes too long. Either can happen to these two on another machine.
+    if (this.#memoryBytes !== memoryBytes || performance.now() - beganMs > this.#options.uncheckedMs)
+      return this.#send(Uint8Array.of(RECORD_KINDS.empty), check)
+    this.#isUnconfirmed = true
+    this.#options.send(undefined, check, this.#replies.splice(0))
+  }
+
+  /** Makes the log complete: it has every slice and every check. */
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (this.#record !== undefined) this.#send(this.#record.raw(this.#takeCheck()).finish())
+    const record = this.#record
     this.#record = undefined
+    if (record !== undefined) this.#send(record.raw(this.#takeCheck()).finish())
+    else if (this.#isUnconfirmed) this.#send(Uint8Array.of(RECORD_KINDS.empty))
   }
 
   /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
@@ -149,19 +192,29 @@ export class Recorder {
   /** @throws `ERR_WORKLOAD_DIVERGED`, `ERR_WORKLOAD_DAMAGED` */
   replay(data: Uint8Array): void {
     const record = decodeRecord(data)
+    const check = confirmationIn(data)
+    if (check !== undefined) this.#replaySlices(this.#announced === undefined ? [] : [this.#announced], check)
+    this.#announced = record.kind === 'announced' ? record.input : undefined
     if (record.kind === 'revival') this.#failure = null
     if (record.kind === 'failure') {
       this.#failure = record.message
       this.#refuse([...record.shown, ...this.#program.clientRequests.withdraw().map(nameOf)])
     }
-    if (record.kind !== 'slices') return
-    try {
-      for (const { ticks, budget, requests } of record.inputs) this.#program.slice(this.#clockAfter(ticks), budget, requests)
-    } catch (error) {
-      throw this.#diverged(messageOf(error))
-    }
+    if (record.kind === 'slices') this.#replaySlices(record.inputs, record.check)
+  }
+
+  /**
+   * Runs the announced slice with which the log ends, since it may have been answered.
+   *
+   * @returns its check, or undefined if there is no such slice or its request is not a new one.
+   * @throws `ERR_WORKLOAD_TRAPPED`
+   */
+  replayUnconfirmed(): Uint8Array | undefined {
+    const input = this.#announced
+    if (input === undefined || !input.requests.every((request) => this.#accepts(request))) return undefined
+    this.#program.slice(this.#clockAfter(input.ticks), input.budget)
     this.#noteSlice()
-    if (Buffer.compare(this.#takeCheck(), record.check) !== 0) throw this.#diverged('the answers or the size of the memory differ')
+    return this.#takeCheck()
   }
 
   /**
@@ -188,6 +241,26 @@ export class Recorder {
     return undefined
   }
 
+  #replaySlices(inputs: readonly RecordedInput[], check: Uint8Array): void {
+    try {
+      for (const { ticks, budget, requests } of inputs) this.#program.slice(this.#clockAfter(ticks), budget, requests)
+    } catch (error) {
+      throw this.#diverged(messageOf(error))
+    }
+    this.#noteSlice()
+    if (Buffer.compare(this.#takeCheck(), check) !== 0) throw this.#diverged('the answers or the size of the memory differ')
+  }
+
+  #accepts(request: WorkloadRequest): boolean {
+    try {
+      this.check(request)
+      this.#program.clientRequests.accept(request)
+    } catch {
+      // The first run has refused it for the same reason.
+    }
+    return this.#program.clientRequests.hasArrivals
+  }
+
   #clockAfter(ticks: number): number {
     return this.#program.nowMs + ticks / TICKS_PER_MS
   }
@@ -203,9 +276,10 @@ export class Recorder {
     return this.#options.hash.xxh3_128(checked.finish()).subarray(0, CHECK_BYTES)
   }
 
-  #send(data: Uint8Array): void {
+  #send(data: Uint8Array, check?: Uint8Array): void {
     this.#records++
-    this.#options.send(data, this.#replies.splice(0))
+    this.#isUnconfirmed = false
+    this.#options.send(data, check, this.#replies.splice(0))
   }
 
   #refuse(requests: readonly RequestName[]): void {

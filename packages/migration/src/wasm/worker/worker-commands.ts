@@ -2,6 +2,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { type IdleProgram, sharedNowMs } from './announcement.js'
 import type { Answer } from './client-requests.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
@@ -20,6 +21,9 @@ export interface WorkerEvents {
   finished(): void
   trapped(error: unknown): void
 }
+
+/** A slice that has taken this share of `stopTimeoutMs` is sure to end in time when it is replayed. */
+const UNCHECKED_SHARE = 0.001
 
 /** One program with its run loop and its dirty pages. Its handlers carry out the commands of the main thread. */
 export class WorkerWorkload {
@@ -41,6 +45,14 @@ export class WorkerWorkload {
   constructor(hash: Hash, events: WorkerEvents) {
     this.#hash = hash
     this.#events = events
+  }
+
+  /** Set while the main thread may announce the next slice. */
+  get idle(): IdleProgram | undefined {
+    const loop = this.#loop
+    const waitMs = this.#recorder?.hasSentAll ? loop?.waitMs : undefined
+    if (loop === undefined || waitMs === undefined) return undefined
+    return { slices: this.#require(this.#program).slices, budget: loop.budget, sliceAtMs: sharedNowMs() - loop.sinceMs, waitMs }
   }
 
   readonly handlers: Handlers = {
@@ -132,15 +144,20 @@ export class WorkerWorkload {
         dirtyTracking: this.#dirty?.backend,
       }
     },
-    request: (request, id) => {
-      const { clientRequests, finished } = this.#require(this.#program)
+    request: ({ client, sequence, payload, announcement }, id) => {
+      const request = { client, sequence, payload }
+      const { clientRequests, finished, slices } = this.#require(this.#program)
+      if (announcement !== undefined) this.#require(this.#recorder).countAnnounced()
       this.#recorder?.check(request)
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
       if (known !== undefined) return known
       if (finished) throw wasmError('ERR_WORKLOAD_FINISHED', 'the program has finished and answers nothing new')
-      const key = requestKey(request.client, request.sequence)
+      const key = requestKey(client, sequence)
       this.#openCalls.set(key, [...(this.#openCalls.get(key) ?? []), id])
-      this.#require(this.#loop).onRequest()
+      const loop = this.#require(this.#loop)
+      if (announcement?.slices === slices && clientRequests.hasArrivals)
+        loop.run(() => this.#require(this.#recorder).announcedSlice(announcement, this.#onInput))
+      else loop.onRequest()
       return LATER
     },
     record: (failures) => {
@@ -148,16 +165,16 @@ export class WorkerWorkload {
         hash: this.#hash,
         dirty: this.#require(this.#dirty),
         failures,
+        uncheckedMs: this.#require(this.#setup).limits.stopTimeoutMs * UNCHECKED_SHARE,
         hostState: () => this.#hostState(),
-        send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
+        send: (data, check, replies) => this.#events.sliced({ data, check, replies, busyMs: this.#require(this.#loop).busyMs }),
       })
     },
-    replay: (records) => {
-      this.#isReplaying = true
-      for (const record of records) this.#require(this.#recorder).replay(record)
-      this.#isReplaying = false
-      this.#loop = this.#newLoop(this.#require(this.#program), 1, 0)
-    },
+    replay: (records) =>
+      this.#replay((recorder) => {
+        for (const record of records) recorder.replay(record)
+      }),
+    replayUnconfirmed: () => this.#replay((recorder) => recorder.replayUnconfirmed()),
     flush: () => this.#require(this.#recorder).state(),
     checkpoint: (which) => {
       this.#checkpoint = this.#require(this.#recorder).checkpoint(which)
@@ -185,6 +202,20 @@ export class WorkerWorkload {
       program.enter(host, parts)
       this.#loop = this.#newLoop(program, 1, host.sinceMs)
     },
+  }
+
+  #replay<Result>(replay: (recorder: Recorder) => Result): Result {
+    this.#isReplaying = true
+    const result = replay(this.#require(this.#recorder))
+    this.#isReplaying = false
+    this.#loop = this.#newLoop(this.#require(this.#program), 1, 0)
+    return result
+  }
+
+  readonly #onInput = (input: SliceInput): void => {
+    if (!this.#setup?.recording) return
+    this.#events.recorded(input)
+    this.#releaseHeld()
   }
 
   #hostState(): HostState {
@@ -215,12 +246,8 @@ export class WorkerWorkload {
   }
 
   #newLoop(program: Program, budget: number, sinceMs: number): RunLoop {
-    const { limits, recording } = this.#require(this.#setup)
-    const onInput = (input: SliceInput): void => {
-      if (!recording) return
-      this.#events.recorded(input)
-      this.#releaseHeld()
-    }
+    const { limits } = this.#require(this.#setup)
+    const onInput = this.#onInput
     return new RunLoop(program, {
       sliceMs: limits.sliceMs,
       tickMs: limits.tickMs,

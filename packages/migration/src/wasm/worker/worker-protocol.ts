@@ -1,5 +1,6 @@
 import type { Digest, LentMemory } from '@dwcp/interface'
 import type { WorkloadErrorCode } from '../errors.js'
+import type { Announcement, IdleProgram } from './announcement.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
 import type { CheckpointBatch, Failures, RecordedSlices, RecorderState } from './recorder.js'
@@ -61,10 +62,12 @@ export interface Commands {
   readonly digest: { readonly takes: undefined; readonly gives: Digest }
   readonly stats: { readonly takes: undefined; readonly gives: WasmStats }
   /** Settles when the program gives the answer. */
-  readonly request: { readonly takes: WorkloadRequest; readonly gives: Uint8Array }
+  readonly request: { readonly takes: WorkloadRequest & { readonly announcement?: Announcement }; readonly gives: Uint8Array }
   /** Makes the workload durable: from now on its slices are recorded and its written pages tracked. */
   readonly record: { readonly takes: Failures; readonly gives: void }
   readonly replay: { readonly takes: readonly Uint8Array[]; readonly gives: void }
+  /** Runs the announced slice with which the replayed records end, and gives its check. */
+  readonly replayUnconfirmed: { readonly takes: undefined; readonly gives: Uint8Array | undefined }
   /** Sends the slices that wait for a record. */
   readonly flush: { readonly takes: undefined; readonly gives: RecorderState }
   /** Begins a checkpoint: of all pages, of those changed since the last one, or also of those of the last one, which was not stored. */
@@ -100,11 +103,17 @@ export interface PlainError {
   readonly details: Readonly<Record<string, unknown>>
 }
 
+/** That a durable program is idle holds only if the worker has got no command after `lastId`. */
+interface Idleness {
+  readonly idle?: IdleProgram
+  readonly lastId?: number
+}
+
 export type WorkerMessage =
-  | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
+  | ({ readonly kind: 'done'; readonly id: number; readonly value: unknown } & Idleness)
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
-  | ({ readonly kind: 'slices' } & RecordedSlices)
+  | ({ readonly kind: 'slices' } & RecordedSlices & Idleness)
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -4,24 +4,30 @@ import { isDwcpError } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { WORKLOAD_ERROR_CODES } from '../errors.js'
 import { WorkerWorkload } from './worker-commands.js'
-import { type Command, type CommandName, type Handlers, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
+import { type Command, type CommandName, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
 
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
 async function serve(port: MessagePort): Promise<void> {
   const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => port.postMessage(message, transfer)
-  const handlers: Handlers = new WorkerWorkload(await loadHash(), {
+  let lastId = 0
+  const withIdleness = (message: Extract<WorkerMessage, { kind: 'done' | 'slices' }>): WorkerMessage => {
+    const { idle } = workload
+    return idle === undefined ? message : Object.assign(message, { idle, lastId })
+  }
+  const workload: WorkerWorkload = new WorkerWorkload(await loadHash(), {
     answered: (id, value) => post({ kind: 'done', id, value }),
     recorded: (input) => post({ kind: 'record', input }),
-    sliced: (slices) => post({ kind: 'slices', ...slices }),
+    sliced: (slices) => post(withIdleness({ kind: 'slices', ...slices })),
     logged: (text) => post({ kind: 'log', text }),
     finished: () => post({ kind: 'finished' }),
     trapped: (error) => post({ kind: 'trapped', error: plain(error) }),
-  }).handlers
+  })
   const obey = <Name extends CommandName>({ id, name, value }: Command<Name>): void => {
+    lastId = id
     try {
-      const result = handlers[name](value, id)
+      const result = workload.handlers[name](value, id)
       if (result === LATER) return
-      post({ kind: 'done', id, value: result }, transferOf(name, result))
+      post(withIdleness({ kind: 'done', id, value: result }), transferOf(name, result))
     } catch (error) {
       post({ kind: 'refused', id, error: plain(error) })
     }

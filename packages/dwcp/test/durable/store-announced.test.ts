@@ -110,6 +110,14 @@ test.each([
   expect(kinds).toEqual([ANNOUNCED, EMPTY | CONFIRMS])
 })
 
+test('no slice is announced while the worker has a command that may make a record', async () => {
+  const { owner, kinds } = await labOf()
+  const [first, second] = [owner.stats(), owner.stats()]
+  await first
+  await Promise.all([ask(owner, 'a', COUNT), second])
+  expect(kinds).toEqual([SLICES])
+})
+
 test('a replay that differs from the check in the next record stops', async () => {
   const lab = await labOf()
   await ask(lab.owner, 'a', COUNT)

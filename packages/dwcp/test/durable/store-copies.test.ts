@@ -138,10 +138,32 @@ test.each([true, false].flatMap((isKeeper) => shareOf('trackers', TRACKERS, 1).m
     await keep(arrived, 'a', a, { checkpoint })
     await counter.raise(arrived)
     expect(checkpoint).not.toHaveBeenCalled()
+    const last = await arrived.digest()
     await arrived.close()
-    await counter.raise(await started(b.recover('w', 3)))
+    const recovered = await b.recover('w', 3)
+    expect(await recovered.digest()).toBe(last)
+    await recovered.start()
+    await counter.raise(recovered)
   },
 )
+
+test('a target commits no checkpoint of pages that have changed on their way, even if later rounds would repair them', async () => {
+  await using a = await openStore()
+  await using b = await openStore()
+  const source = await run(a)
+  const target = b.target()
+  onTestFinished(() => target.discard())
+  const damaged = async function* (): AsyncGenerator<StateChunk> {
+    const { signal } = new AbortController()
+    for await (const chunk of source.export({ steering: STEERING, stop: signal, signal })) {
+      if (chunk.kind === 'round') return
+      yield chunk.kind === 'pages' ? { ...chunk, bytes: chunk.bytes.with(0, 0xee) } : chunk
+    }
+  }
+  await target.prepare(await source.describe())
+  await expect(target.import(damaged())).rejects.toThrow('does not have the digest')
+  expect(b.list()).toEqual([])
+})
 
 test('a keeper takes a workload over without an image, unless it has missed a record', async () => {
   await using a = await openStore()

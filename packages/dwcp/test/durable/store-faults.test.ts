@@ -91,42 +91,60 @@ test(`no answer is lost or repeated by a kill or a power cut at any step, nor by
   await expect(nextLife(life, life.steps.slice(0, record), last)).rejects.toThrow('an answer was lost or repeated')
 }, 1_800_000)
 
-test(`a keeper to which the workload moves loses no answer by a power cut at any step (seed ${seed})`, async () => {
-  const random = new SeededRandom(seed)
-  const counter = new Counter()
-  const life = watch(newDirectory(), [], () => ({ told: counter.told, program: undefined }))
-  await using a = await openStore()
-  await using b = await openStore(life.directory)
-  const source = await run(a)
-  await source.addDisk('b', b.disk('w'), { content: undefined })
-  await counter.raise(source)
-  const target = b.target()
-  const exported = async function* (): AsyncGenerator<StateChunk> {
-    const stop = new AbortController()
-    const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
-    for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
-      yield chunk
-      if (chunk.kind !== 'round') continue
-      await target.sync()
-      await putLarge(source, 'last round', 200_000)
-      await counter.raise(source)
-      stop.abort()
+const ARRIVALS = [
+  { checkpoint: 'in the rounds', changedBytes: 0 },
+  { checkpoint: 'at the stop', changedBytes: 5 << 20 },
+]
+
+test.each(ARRIVALS)(
+  `a target with its checkpoint $checkpoint loses no answer by a power cut at any step (seed ${seed})`,
+  async ({ changedBytes }) => {
+    const random = new SeededRandom(seed)
+    const counter = new Counter()
+    const life = watch(newDirectory(), [], () => ({ told: counter.told, program: undefined }))
+    await using a = await openStore()
+    await using b = await openStore(life.directory)
+    const source = await run(a)
+    await source.addDisk('b', b.disk('w'), { content: undefined })
+    await counter.raise(source)
+    const target = b.target()
+    let [changed, stopped] = [0, 0]
+    const exported = async function* (): AsyncGenerator<StateChunk> {
+      const stop = new AbortController()
+      const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
+      for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
+        if (chunk.kind === 'stopped') stopped = life.steps.length
+        yield chunk
+        for (; chunk.kind === 'pages' && changed < changedBytes; changed += 500_000) await putLarge(source, `large ${changed}`, 500_000)
+        if (chunk.kind !== 'round') continue
+        await target.sync()
+        await putLarge(source, 'last round', 200_000)
+        await counter.raise(source)
+        stop.abort()
+      }
     }
-  }
-  const first = life.moments.length
-  await target.prepare(await source.describe())
-  await target.import(exported())
-  const committed = { steps: life.steps.length, told: counter.told, program: undefined }
-  expect(filesOf(life.directory, '.image')).toHaveLength(2)
-  // The epoch stays the same, since the next life recovers under it.
-  const arrived = await target.start({ ...MOVED, epoch: 1 })
-  await counter.raise(arrived)
-  await arrived.checkpoint()
-  expect(filesOf(life.directory, '.image')).toHaveLength(1)
-  const last = { steps: life.steps.length, told: counter.told, program: undefined }
-  for (const moment of [committed, last, ...shareOf('arrival crashes', life.moments.slice(first), 1)])
-    await nextLife(life, cutPower(life.steps.slice(0, moment.steps), random), moment)
-}, 1_800_000)
+    const first = life.moments.length
+    await target.prepare(await source.describe())
+    await target.import(exported())
+    const committed = { steps: life.steps.length, told: counter.told, program: undefined }
+    const syncs = life.steps.slice(stopped).flatMap(({ kind, path }) => (kind === 'sync' ? [path.endsWith('.image')] : []))
+    expect(syncs.includes(true), 'whether the image is synced in the pause').toBe(changedBytes > 0)
+    expect(filesOf(life.directory, '.image')).toHaveLength(2)
+    // The epoch stays the same, since the next life recovers under it.
+    const arrived = await target.start({ ...MOVED, epoch: 1 })
+    await counter.raise(arrived)
+    await arrived.checkpoint()
+    expect(filesOf(life.directory, '.image')).toHaveLength(1)
+    const last = { steps: life.steps.length, told: counter.told, program: undefined }
+    const moments = life.moments.slice(first)
+    const digest = await arrived.digest()
+    await arrived.release(MOVED)
+    expect(await (await b.recover('w', 1)).digest()).toBe(digest)
+    for (const moment of [committed, last, ...shareOf('arrival crashes', moments, 1)])
+      await nextLife(life, cutPower(life.steps.slice(0, moment.steps), random), moment)
+  },
+  1_800_000,
+)
 
 test('neither an answer nor its repetition goes out before the sync, whatever the clocks do', async () => {
   const directory = newDirectory()

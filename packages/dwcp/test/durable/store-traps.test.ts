@@ -68,30 +68,35 @@ test('settings and names that could not be stored are refused', async () => {
 })
 
 /** Exports a counting program whose page changes before it is sent, and changes back afterwards. */
-async function* changingBack(source: WasmWorkload): AsyncGenerator<StateChunk> {
+async function* changingBack(source: WasmWorkload, stopsAt: StateChunk['kind'] = 'pages'): AsyncGenerator<StateChunk> {
   const stop = new AbortController()
+  let isBack = false
   const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }
   for await (const chunk of source.export({ steering, stop: stop.signal, signal: new AbortController().signal })) {
     yield chunk
-    if (stop.signal.aborted) continue
+    if (chunk.kind === stopsAt) stop.abort()
+    if (isBack) continue
     // The count has one byte, so it is 0 again after 256 requests.
     await Promise.all(
       Array.from({ length: chunk.kind === 'pages' ? 255 : 1 }, (_, client) => ask(source, `${chunk.kind} ${client}`, COUNT)),
     )
-    if (chunk.kind === 'pages') stop.abort()
+    isBack = chunk.kind === 'pages'
   }
 }
 
-test('a page that changes, is sent and changes back arrives as it is, also where dirty pages are found by comparing', async () => {
-  await using a = await openStore(undefined, { dirtyTracking: 'compare' })
-  await using b = await openStore()
-  const source = await run(a, counting())
-  const target = b.target()
-  await target.prepare(await source.describe())
-  await target.import(changingBack(source))
-  await target.discard()
-  expect(await ask(await started(b.recover('w', 2)), 'a', COUNT)).toBe(1)
-})
+test.each(['pages', 'round'] as const)(
+  'a page that changes, is sent and changes back is stored as it is, also if found by comparing (stop at %s)',
+  async (stopsAt) => {
+    await using a = await openStore(undefined, { dirtyTracking: 'compare' })
+    await using b = await openStore()
+    const source = await run(a, counting())
+    const target = b.target()
+    await target.prepare(await source.describe())
+    await target.import(changingBack(source, stopsAt))
+    await target.discard()
+    expect(await ask(await started(b.recover('w', 2)), 'a', COUNT)).toBe(1)
+  },
+)
 
 test('a page that changes back arrives as it is without durable too', async () => {
   await using a = createWasmDriver({ dirtyTracking: 'compare' })

@@ -40,6 +40,7 @@ export class DiskSet {
   readonly #options: DiskSetOptions
   readonly #feed: DiskFeed
   readonly #replicas = new Map<string, Replica>()
+  readonly #followers = new Set<LogRecord[]>()
   readonly #refusals = new Notifier()
   /** The records behind the last checkpoint. */
   records: LogRecord[]
@@ -78,9 +79,17 @@ export class DiskSet {
     this.logBytes += data.length
     this.counters.records++
     this.counters.recordBytes += data.length
+    for (const untaken of this.#followers) untaken.push(record)
     this.gate.add(record)
     this.#feed.push(record)
     for (const { feed } of this.#replicas.values()) feed.push(record)
+  }
+
+  /** Keeps the records from now on until they are taken, even if a checkpoint covers them. */
+  follow(): Disposable & { take(): LogRecord[] } {
+    const untaken: LogRecord[] = []
+    this.#followers.add(untaken)
+    return { take: () => untaken.splice(0), [Symbol.dispose]: () => void this.#followers.delete(untaken) }
   }
 
   /** Resolves when all records so far are safe. */

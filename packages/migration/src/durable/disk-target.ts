@@ -2,14 +2,14 @@ import type { Digest, Grant, LentMemory, StateChunk, WorkloadManifest } from '@d
 import { maxHostStateBytes, WasmTarget } from '../wasm/driver/wasm-target.js'
 import type { WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState, unsupported, wasmError } from '../wasm/errors.js'
-import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import { isOpaquePart, PartJoiner } from '../wasm/state-parts.js'
-import { decodeHostState } from '../wasm/worker/host-state.js'
-import { decodeLogEnd } from './checkpoint-format.js'
+import { ArrivingCopy } from './arriving-copy.js'
 import { type Profile, profileOf } from './durable-settings.js'
 import type { DurableTarget, DurableWorkload } from './durable-types.js'
 import { Instance, newThread, type Runtime } from './instance.js'
-import type { LocalDisk, LogEnd, NewImage } from './local-disk.js'
+import type { LocalDisk, LogEnd } from './local-disk.js'
+import { decodeLogPart, type LogEndState, type LogPart } from './log-parts.js'
+import { BATCH_BYTES } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
 
 interface DiskTargetOptions {
@@ -29,20 +29,16 @@ interface Prepared {
 /** What has arrived so far. */
 interface Received {
   instance?: Instance
-  image?: NewImage | undefined
+  copy?: ArrivingCopy | undefined
   host?: Uint8Array | undefined
-  logEnd?: Uint8Array | undefined
+  end?: LogEndState
   digest?: Digest
   isStopped?: boolean
-  /** The write of the latest pages. */
-  writing?: Promise<void> | undefined
   tracking?: Promise<unknown> | undefined
+  recording?: Promise<unknown>
 }
 
-/**
- * Receives a workload into a worker and into a new image at the same time. A copy that this node keeps stays valid until the image is
- * committed as a checkpoint of the same log. A keeper needs no image, because its copy gets every record up to the stop.
- */
+/** Receives a workload into a worker and onto the disk at the same time. A keeper writes nothing, because it gets every record anyway. */
 export class DiskTarget implements DurableTarget {
   readonly #runtime: Runtime
   readonly #options: DiskTargetOptions
@@ -83,118 +79,124 @@ export class DiskTarget implements DurableTarget {
   async import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
     const prepared = this.#prepared
     if (prepared === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'import needs a target that was prepared')
-    const { id, profile, maxMemoryBytes, target } = prepared
+    const { id, profile, target } = prepared
     const { disk, signal } = this.#options.borrow(id)
     const received = this.#received
+    const check = (term: number): void => {
+      signal.throwIfAborted()
+      if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
+      const { content } = disk
+      if (content?.life === profile.life && content.ends.some((end) => end.term > term))
+        throw invalidState('this node has a copy from a later owner')
+    }
     try {
-      const digest = await target.import(this.#store(chunks, { ...prepared, disk }, received))
-      // The migration reports the difference. Nothing of such a state is kept.
+      const digest = await target.import(this.#store(chunks, { ...prepared, disk, check }))
+      // The migration reports the difference. Only what was verified before is on the disk.
       if (digest !== received.digest) return digest
-      const { instance, image, host, logEnd } = received
-      if (!instance || !host || !logEnd) throw invalidState('it does not say where its log ends')
-      const end = decodeLogEnd(logEnd)
-      const recording = Promise.all([instance.thread.call('record', end), instance.thread.call('untrack', undefined)])
-      recording.catch(() => undefined)
-      const check = (): void => {
-        signal.throwIfAborted()
-        if (this.#prepared !== prepared) throw wasmError('ERR_WORKLOAD_STATE', 'the target was discarded while state arrived')
-        const { content } = disk
-        if (content?.life === profile.life && content.ends.some(({ term }) => term > end.term))
-          throw invalidState('this node has a copy from a later owner')
-      }
-      if (image !== undefined) {
-        const memoryBytes = decodeHostState(host, this.#runtime.limits).memoryPages * WASM_PAGE_BYTES
-        const digests = { program: instance.program, memoryDigest: this.#digest.of(memoryBytes) }
-        await received.writing
-        await image.commit({ ...end, ...digests, profile, host, memoryBytes, maxMemoryBytes }, check)
-      }
-      await recording
-      check()
-      const place = { life: profile.life, index: end.index, term: end.term }
+      const { instance, copy, host, end } = received
+      if (!instance || !host || !end) throw invalidState('it does not say where its log ends')
+      const { failure, index, term } = end
+      const recording = this.#record(end)
+      if (copy?.hasCheckpoint === false) await copy.takeCheckpoint(end, host)
+      await Promise.all([recording, copy?.sync()])
+      check(term)
+      const place = { life: profile.life, index, term }
       if (!disk.endsAt(place))
         throw wasmError('ERR_WORKLOAD_STATE', `this node has stopped keeping "${id}" during the migration; try again`)
-      instance.failure = end.failure
-      instance.hasBase = image !== undefined
+      instance.failure = failure
       this.#arrived = { instance, place }
       return digest
     } finally {
-      await received.writing?.catch(() => undefined)
-      if (this.#arrived === undefined) await this.#closeImage()
+      if (this.#arrived === undefined) await this.#closeCopy()
     }
   }
 
   async memory(region: number, lengthBytes: number): Promise<LentMemory | undefined> {
     // Pages that are placed in the memory do not pass here, so an image would lack them.
-    return this.#received.image === undefined ? this.#prepared?.target.memory(region, lengthBytes) : undefined
+    return this.#received.copy?.hasCheckpoint === false ? undefined : this.#prepared?.target.memory(region, lengthBytes)
   }
 
   async sync(): Promise<void> {
     const received = this.#received
     if (received.isStopped) return
     // Protecting a whole memory takes long, so the tracker that checkpoints will use is started before the pause.
-    received.tracking ??= received.instance?.thread.call('track', undefined)
-    await Promise.all([received.tracking, received.image?.sync()])
+    received.tracking ??= received.recording ?? received.instance?.thread.call('track', undefined)
+    await Promise.all([received.tracking, received.copy?.sync()])
   }
 
   async start(grant: Grant): Promise<DurableWorkload> {
     if (this.#arrived === undefined || grant.workload !== this.#prepared?.id) {
       throw wasmError('ERR_WORKLOAD_STATE', `start needs a target that has received the whole state of "${grant.workload}"`)
     }
-    const workload = await this.#options.adopt(this.#arrived.instance, this.#arrived.place, grant.epoch)
+    const { instance, place } = this.#arrived
+    instance.hasBase = this.#received.copy?.isBase === true
+    const workload = await this.#options.adopt(instance, place, grant.epoch)
     this.#prepared = undefined
     // Deleting the copy that the image has replaced takes time, so it begins after the pause.
-    await workload.start().finally(() => void this.#closeImage().catch(() => undefined))
+    await workload.start().finally(() => void this.#closeCopy().catch(() => undefined))
     return workload
   }
 
   async discard(): Promise<void> {
     const prepared = this.#prepared
     this.#prepared = undefined
-    await Promise.all([prepared?.target.discard(), this.#arrived && this.#closeImage()])
+    await Promise.all([prepared?.target.discard(), this.#arrived && this.#closeCopy()])
   }
 
-  async #closeImage(): Promise<void> {
-    const { image } = this.#received
-    this.#received.image = undefined
-    await image?.[Symbol.asyncDispose]()
+  async #closeCopy(): Promise<void> {
+    const { copy } = this.#received
+    this.#received.copy = undefined
+    await copy?.[Symbol.asyncDispose]()
   }
 
   /** Passes each chunk to the worker's target, which checks it, and then writes it to the disk. */
   async *#store(
     chunks: AsyncIterable<StateChunk>,
-    prepared: Prepared & { readonly disk: LocalDisk },
-    received: Received,
+    prepared: Prepared & { readonly disk: LocalDisk; check(term: number): void },
   ): AsyncGenerator<StateChunk> {
     const { limits } = this.#runtime
+    const [received, digest] = [this.#received, this.#digest]
     const moduleParts = new PartJoiner('module', limits.maxModuleBytes)
     const hostParts = new PartJoiner('host', maxHostStateBytes(limits))
-    const logParts = new PartJoiner('log', maxHostStateBytes(limits))
+    const logParts = new PartJoiner('log', 2 * maxHostStateBytes(limits) + BATCH_BYTES)
     const takeOpaque = async (bytes: Uint8Array): Promise<void> => {
       if (received.instance !== undefined) return void (received.host = hostParts.add(bytes))
       const module = moduleParts.add(bytes)
       if (module === undefined || this.#thread === undefined) return
-      received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest: this.#digest })
-      const isKept = this.#options.isKeeper && prepared.disk.content?.life === prepared.profile.life
-      if (!isKept) received.image = await prepared.disk.newImage(module)
-    }
-    const takePages = async (pages: Uint32Array, bytes: Uint8Array): Promise<void> => {
-      this.#digest.update(pages, bytes)
-      await received.writing
-      if (!received.isStopped) return received.image?.write(pages, bytes)
-      // In the pause the next chunk does not wait for the disk, so these bytes must be copied.
-      received.writing = received.image?.write(pages.slice(), new Uint8Array(bytes))
-      received.writing?.catch(() => undefined)
+      received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest })
+      if (this.#options.isKeeper && prepared.disk.content?.life === prepared.profile.life) return
+      const image = await prepared.disk.newImage(module)
+      received.copy = new ArrivingCopy({ ...prepared, image, digest, limits, program: received.instance.program })
     }
     for await (const chunk of chunks) {
       if (chunk.kind === 'opaque' && isOpaquePart('log', chunk.bytes)) {
-        received.logEnd = logParts.add(chunk.bytes)
+        const whole = logParts.add(chunk.bytes)
+        if (whole !== undefined) await this.#takeLogPart(decodeLogPart(whole))
         continue
       }
       yield chunk
       if (chunk.kind === 'opaque') await takeOpaque(chunk.bytes)
       else if (chunk.kind === 'stopped') received.isStopped = true
       else if (chunk.kind === 'final') received.digest = chunk.digest
-      else if (chunk.kind === 'pages' && received.image !== undefined) await takePages(chunk.pages, chunk.bytes)
+      else if (chunk.kind === 'pages') await received.copy?.takePages(chunk.pages, chunk.bytes, received.isStopped === true)
     }
+  }
+
+  async #takeLogPart(part: LogPart): Promise<void> {
+    const { copy, recording } = this.#received
+    if (part.kind === 'end') return void (this.#received.end = part.end)
+    if ((part.kind === 'checkpoint') !== (recording === undefined)) throw invalidState('the parts of its log come in the wrong order')
+    if (part.kind === 'records') await copy?.takeRecords(part.records)
+    else await Promise.all([this.#record(part.end), copy?.takeCheckpoint(part.end, part.host, part.memoryDigest)])
+  }
+
+  /** Makes the worker durable, once. The pages that arrive afterwards belong to its next checkpoint. */
+  #record({ failure, refused }: LogEndState): Promise<unknown> {
+    const received = this.#received
+    const thread = received.instance?.thread
+    if (thread === undefined) throw invalidState('its log comes before the module')
+    received.recording ??= Promise.all([thread.call('record', { failure, refused }), thread.call('untrack', undefined)])
+    received.recording.catch(() => undefined)
+    return received.recording
   }
 }

@@ -94,7 +94,7 @@ export interface StoredWorkload {
 
 /** Receives a durable workload. When `import` resolves, the state is on this node's disk, and `discard` leaves it there. */
 export interface DurableTarget extends WorkloadTarget {
-  /** Syncs what has arrived so far, so that the pause has only the last round to sync. */
+  /** Syncs what has arrived so far, so that the pause has little to sync. */
   sync(): Promise<void>
   start(grant: Grant): Promise<DurableWorkload>
 }

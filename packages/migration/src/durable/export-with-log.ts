@@ -1,31 +1,53 @@
 import { unlessAborted } from '@dwcp/base'
 import type { ExportControl, StateChunk } from '@dwcp/interface'
-import { opaqueParts } from '../wasm/state-parts.js'
+import type { Hash } from '@dwcp/native-rdma/hash'
+import type { CheckpointEnd } from '../wasm/worker/recorder.js'
 import type { DiskSet } from './disk-set.js'
 import type { Instance } from './instance.js'
+import { type LogEndState, logChunks } from './log-parts.js'
+import { firstBatch } from './log-records.js'
+import { MemoryDigest } from './memory-digest.js'
 
-/** Exports a durable workload, and says before the final chunk where its log ends. The target continues that log. */
+/**
+ * Exports a durable workload with a checkpoint, the records that follow it, and the place where its log ends. The target continues that
+ * log. If the workload changes too fast for a checkpoint in the rounds, the state at the stop serves as one.
+ */
 export async function* exportWithLog(
   { startIndex, thread, workload }: Instance,
   disks: DiskSet,
-  term: number,
+  { hash, term }: { readonly hash: Hash; readonly term: number },
   control: ExportControl,
 ): AsyncGenerator<StateChunk, void, undefined> {
-  const safeEnd = async (): Promise<string> => {
-    const { records, ...failures } = await thread.call('flush', undefined, { signal: control.signal })
-    // The keepers must have all of the log before another node adds to it.
-    await unlessAborted(control.signal, disks.safe())
-    return JSON.stringify({ ...failures, index: startIndex + records, term })
+  const { signal } = control
+  // Neither changes during an export, since a trap ends it.
+  const { failure, refused } = await thread.call('flush', undefined, { signal })
+  const safeEnd = async (index: number): Promise<LogEndState> => {
+    // The keepers must have all of the log before another node builds on it.
+    await unlessAborted(signal, disks.safe())
+    return { failure, refused, index, term }
   }
-  let end: Promise<string> | undefined
-  for await (const chunk of workload.export(control)) {
+  using unsent = disks.follow()
+  let checkpointIndex = Number.POSITIVE_INFINITY
+  async function* onCheckpoint(state: CheckpointEnd, pageHashes: Uint8Array): AsyncGenerator<StateChunk> {
+    const memoryDigest = new MemoryDigest(hash).begin(pageHashes).of(state.memoryBytes)
+    const end = await safeEnd(startIndex + state.records)
+    checkpointIndex = end.index
+    yield* logChunks({ kind: 'checkpoint', end, memoryDigest, host: state.host })
+  }
+  function* recordChunks(): Iterable<StateChunk> {
+    for (const left = unsent.take().filter(({ index }) => index > checkpointIndex); left.length > 0; )
+      yield* logChunks({ kind: 'records', records: left.splice(0, firstBatch(left).length) })
+  }
+  let end: Promise<LogEndState> | undefined
+  for await (const chunk of workload.export(control, onCheckpoint)) {
+    if (chunk.kind === 'round') yield* recordChunks()
+    if (chunk.kind === 'final' && end !== undefined) yield* logChunks({ kind: 'end', end: await end })
     if (chunk.kind === 'stopped') {
-      // The log is synced while the last round is sent.
-      end = safeEnd()
+      // Both disks sync the last records while the last round is sent.
+      end = safeEnd(disks.index)
       end.catch(() => undefined)
     }
-    if (chunk.kind === 'final' && end !== undefined)
-      for (const bytes of opaqueParts('log', Buffer.from(await end))) yield { kind: 'opaque', bytes }
     yield chunk
+    if (chunk.kind === 'stopped') yield* recordChunks()
   }
 }

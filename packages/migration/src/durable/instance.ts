@@ -60,8 +60,9 @@ export class Instance {
   failure: string | null = null
   /** The check of the announced slice with which its replay ended. */
   lastCheck: Uint8Array | undefined
-  /** How long the replay took with which it was loaded. */
+  /** The replay with which it was loaded. */
   replayMs = 0
+  replayedRecords = 0
   /** Whether it knows which pages differ from the checkpoint on this node's disk. One that was moved to a keeper does not. */
   hasBase = true
 

@@ -78,7 +78,7 @@ export class KeptWorkload implements DurableWorkload {
     this.settings = this.#profile.settings
     this.finished = this.#finished.promise
     this.#instance = instance
-    this.#replayedRecords = instance.hasBase ? records.length : 0
+    this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
     this.#disks = new DiskSet(options.disk, {
       term: options.epoch,
@@ -106,8 +106,7 @@ export class KeptWorkload implements DurableWorkload {
     this.#ending.signal.throwIfAborted()
     if (this.#isStarted) return
     this.#isStarted = true
-    const [{ finished }] = await this.#use(({ workload }) => Promise.all([workload.stats(), workload.start()]))
-    if (finished) this.#finish()
+    await this.#use(({ workload }) => workload.start())
     this.#review()
   }
 
@@ -211,7 +210,8 @@ export class KeptWorkload implements DurableWorkload {
     this.#checkSettled()
     this.#move = 'copying'
     try {
-      for await (const chunk of exportWithLog(this.#instance, this.#disks, this.#options.epoch, control)) {
+      const { epoch: term, runtime } = this.#options
+      for await (const chunk of exportWithLog(this.#instance, this.#disks, { hash: runtime.hash, term }, control)) {
         if (chunk.kind === 'stopped') this.#move = 'stopped'
         yield chunk
       }

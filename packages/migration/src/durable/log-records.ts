@@ -1,6 +1,6 @@
 import type { LogPosition, LogRecord } from './state-disk.js'
 
-const BATCH_BYTES = 1 << 20
+export const BATCH_BYTES: number = 1 << 20
 /** What a record takes in a message beside its data, generously. */
 const FRAMING_BYTES = 32
 

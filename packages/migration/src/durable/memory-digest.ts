@@ -4,6 +4,8 @@ import { createPageTree, type PageTree } from '../wasm/page-tree.js'
 import { PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import { type CheckpointPart, MAX_MEMORY_BYTES, programDigest } from './checkpoint-format.js'
 
+const HASH_BYTES = 16
+
 /** The digest of a memory, kept up to date from the pages of its checkpoints. */
 export class MemoryDigest {
   readonly #tree: PageTree
@@ -16,6 +18,13 @@ export class MemoryDigest {
   update(pages: Uint32Array, bytes: Uint8Array): void {
     this.#tree.update(0, pages, bytes)
     this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
+  }
+
+  /** Begins with the hashes of pages that another tree has. */
+  begin(hashes: Uint8Array): this {
+    this.#tree.begin(0, hashes)
+    this.#pages = hashes.length / HASH_BYTES
+    return this
   }
 
   of(memoryBytes: number): string {

@@ -55,6 +55,7 @@ export async function recover(
       left = left.slice(batch.length)
     }
     if (runsUnconfirmed && kindOf(records.at(-1)?.data) === RECORD_KINDS.announced) await replayUnconfirmed(instance)
+    instance.replayedRecords = records.length
     instance.replayMs = performance.now() - startedMs
     instance.failure = (await thread.call('flush', undefined)).failure
     return instance

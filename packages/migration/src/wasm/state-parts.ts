@@ -40,7 +40,7 @@ export class PartJoiner {
   }
 
   /**
-   * @returns the whole when the last part has come, and undefined before.
+   * @returns the whole when the last part has come, and undefined before. The next part begins another whole.
    * @throws `ERR_MIGRATION_STATE_INVALID`.
    */
   add(framed: Uint8Array): Uint8Array | undefined {
@@ -59,7 +59,8 @@ export class PartJoiner {
     if (this.#received < total) return undefined
     const whole = new Uint8Array(total)
     let offset = 0
-    for (const piece of this.#parts) {
+    this.#received = 0
+    for (const piece of this.#parts.splice(0)) {
       whole.set(piece, offset)
       offset += piece.length
     }

@@ -5,7 +5,8 @@ import { changedPages } from '@dwcp/native-rdma/memory'
 import { union } from '../page-lists.js'
 import { createPageTree } from '../page-tree.js'
 import { opaqueParts } from '../state-parts.js'
-import { PAGE_BYTES } from '../worker/state-digest.js'
+import type { CheckpointEnd } from '../worker/recorder.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import { chunksByJobs, chunksByWorker } from './page-chunks.js'
 import type { ExportedState, KnownState } from './wasm-workload.js'
 import type { WorkerThread } from './worker-thread.js'
@@ -21,7 +22,17 @@ export interface ExportSource {
   readonly since: KnownState | undefined
   /** Called with the state that was sent, if this node may keep it for a return of the workload. */
   onExported(left: ExportedState): void
+  readonly onCheckpoint: OnCheckpoint | undefined
 }
+
+/**
+ * Asks for a checkpoint of a durable workload. It is called at most once, when the pages sent so far are the memory between two slices,
+ * and gives the chunks that say so.
+ */
+export type OnCheckpoint = (end: CheckpointEnd, pageHashes: Uint8Array) => AsyncIterable<StateChunk>
+
+/** The program waits while the last pages of a checkpoint are copied, so that is done only when no more than these are left. */
+const MAX_CHECKPOINT_PAGES = 1024
 
 const STEERING_POLL_MS = 5
 /** How long the next pass waits if there were no dirty pages. Without this wait, empty passes would follow one another at full speed. */
@@ -44,6 +55,17 @@ export async function* exportState(source: ExportSource, control: ExportControl)
   }
   const lent = control.takesCopies || control.mayReturn ? await thread.call('lend', 0, { signal }) : undefined
   const chunks = lent && control.takesCopies ? chunksByJobs(lent, tree, signal) : chunksByWorker(thread, tree, signal)
+  let { onCheckpoint } = source
+  async function* checkpoint(unsent: Uint32Array, then: OnCheckpoint): AsyncGenerator<StateChunk> {
+    const rest = await thread.call('copyRest', { pages: unsent, hashes: needsRecheck ? tree.hashes(0) : undefined }, { signal })
+    for (let first = 0; first < rest.pages.length; first += BATCH_PAGES) {
+      const batch = rest.pages.slice(first, first + BATCH_PAGES)
+      const bytes = rest.bytes.subarray(first * PAGE_BYTES, (first + batch.length) * PAGE_BYTES)
+      tree.update(0, batch, bytes)
+      yield { kind: 'pages', region: 0, pages: batch, bytes }
+    }
+    yield* then(rest.end, tree.hashes(0))
+  }
   using _steering = forwardThrottle(thread, control)
   using ending = new LinkedAbort(control.stop, signal)
   try {
@@ -68,6 +90,12 @@ export async function* exportState(source: ExportSource, control: ExportControl)
       unsent = unsent.subarray(sent)
       if (control.stop.aborted) break
       if (unsent.length === 0) unsent = await thread.call('collect', undefined, { signal })
+      if (onCheckpoint !== undefined && unsent.length <= MAX_CHECKPOINT_PAGES) {
+        collectedAtMs = performance.now()
+        yield* checkpoint(unsent, onCheckpoint)
+        onCheckpoint = undefined
+        unsent = await thread.call('collect', undefined, { signal })
+      }
       const nowMs = performance.now()
       const dirtyBytes = unsent.length * PAGE_BYTES
       yield { kind: 'round', remainingBytes: dirtyBytes, dirtyBytesPerSecond: (dirtyBytes * 1000) / Math.max(1, nowMs - collectedAtMs) }

@@ -5,7 +5,7 @@ import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
 import { PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
-import { exportState } from './export-state.js'
+import { exportState, type OnCheckpoint } from './export-state.js'
 import type { ParkedWorkload, Parking } from './parking.js'
 import type { WorkerThread, WorkloadEnd } from './worker-thread.js'
 
@@ -121,7 +121,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     return await this.#thread.request({ client, sequence, payload: payload.slice() }, options)
   }
 
-  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+  async *export(control: ExportControl, onCheckpoint?: OnCheckpoint): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkHere()
     if (this.#exporting !== undefined)
       throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" is being exported already; end that export first`)
@@ -143,7 +143,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     const onExported = (exported: ExportedState): void => void (this.#exported = exported)
     try {
       const stop = (stopSignal: AbortSignal): Promise<Uint32Array> => this.#stop(stopSignal)
-      yield* exportState({ thread, module, hash, maxMemoryBytes, stop, since, onExported }, narrowed)
+      yield* exportState({ thread, module, hash, maxMemoryBytes, stop, since, onExported, onCheckpoint }, narrowed)
     } finally {
       if (this.#exporting === ending) this.#exporting = undefined
     }

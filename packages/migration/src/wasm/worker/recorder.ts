@@ -48,7 +48,13 @@ export interface CheckpointBatch {
   readonly pages: Uint32Array
   readonly bytes: Uint8Array
   readonly pauseMs: number
-  readonly end?: RecorderState & { readonly host: Uint8Array; readonly memoryBytes: number }
+  readonly end?: CheckpointEnd
+}
+
+/** Everything of a program but its memory, at a place in its log. */
+export interface CheckpointEnd extends RecorderState {
+  readonly host: Uint8Array
+  readonly memoryBytes: number
 }
 
 interface RecorderOptions {
@@ -236,9 +242,12 @@ export class Recorder {
       left = written
       this.#checkpointPages = union(this.#checkpointPages, left)
     }
-    const end = { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: memory.buffer.byteLength }
-    yield { pages: left, end }
+    yield { pages: left, end: this.checkpointEnd() }
     return undefined
+  }
+
+  checkpointEnd(): CheckpointEnd {
+    return { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: this.#program.memory.buffer.byteLength }
   }
 
   #replaySlices(inputs: readonly RecordedInput[], check: Uint8Array): void {

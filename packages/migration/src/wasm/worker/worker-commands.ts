@@ -2,6 +2,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { union } from '../page-lists.js'
 import { type IdleProgram, sharedNowMs } from './announcement.js'
 import type { Answer } from './client-requests.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
@@ -99,6 +100,7 @@ export class WorkerWorkload {
       this.#loop = this.#newLoop(program, state.budget, state.sinceMs)
     },
     run: () => {
+      if (this.#recorder !== undefined && this.#require(this.#program).finished) this.#events.finished()
       if (this.#recorder?.mayRun !== false) this.#require(this.#loop).start()
     },
     stop: () => {
@@ -189,6 +191,13 @@ export class WorkerWorkload {
         lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes),
       )
       return { ...batch, bytes, pauseMs: performance.now() - startedMs }
+    },
+    copyRest: ({ pages: unsent, hashes }) => {
+      const { memory } = this.#require(this.#program)
+      const end = this.#require(this.#recorder).checkpointEnd()
+      const written = union(unsent, this.#collect())
+      const pages = hashes === undefined ? written : union(written, differingPages(memory, this.#hash, hashes))
+      return { pages, bytes: copyOut(memory, pages, new ArrayBuffer(pages.length * PAGE_BYTES)), end }
     },
     hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
     revive: () => this.#require(this.#recorder).revive(),

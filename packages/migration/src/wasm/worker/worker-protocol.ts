@@ -3,7 +3,7 @@ import type { WorkloadErrorCode } from '../errors.js'
 import type { Announcement, IdleProgram } from './announcement.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
-import type { CheckpointBatch, Failures, RecordedSlices, RecorderState } from './recorder.js'
+import type { CheckpointBatch, CheckpointEnd, Failures, RecordedSlices, RecorderState } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
 import type { WasmLimits } from './worker-limits.js'
 
@@ -74,6 +74,14 @@ export interface Commands {
   readonly checkpoint: { readonly takes: 'whole' | 'changed' | 'again'; readonly gives: void }
   /** Copies the next pages of the checkpoint, into this buffer if they fit. */
   readonly nextBatch: { readonly takes: ArrayBuffer; readonly gives: CheckpointBatch }
+  /**
+   * Copies all that an export has not sent, between two slices: these pages, those written since the last `collect`, and those that do
+   * not have these hashes.
+   */
+  readonly copyRest: {
+    readonly takes: { readonly pages: Uint32Array; readonly hashes: Uint8Array | undefined }
+    readonly gives: { readonly pages: Uint32Array; readonly bytes: Uint8Array; readonly end: CheckpointEnd }
+  }
   readonly hold: { readonly takes: boolean; readonly gives: void }
   readonly revive: { readonly takes: undefined; readonly gives: void }
   readonly leave: { readonly takes: undefined; readonly gives: LeftState }

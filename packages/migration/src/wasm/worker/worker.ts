@@ -37,7 +37,7 @@ async function serve(port: MessagePort): Promise<void> {
 
 /** Buffers with pages are transferred and not copied. */
 function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] {
-  if (name !== 'copy' && name !== 'write' && name !== 'nextBatch') return []
+  if (name !== 'copy' && name !== 'copyRest' && name !== 'write' && name !== 'nextBatch') return []
   const bytes = result instanceof Object && 'bytes' in result ? result.bytes : result
   return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []
 }

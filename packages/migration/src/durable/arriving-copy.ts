@@ -14,7 +14,7 @@ interface ArrivingCopyOptions extends Pick<CheckpointState, 'maxMemoryBytes' | '
   readonly digest: MemoryDigest
   readonly limits: WasmLimits
   /** Throws if the owner of this term may no longer write to the disk. */
-  check(term: number): void
+  readonly check: (term: number) => void
 }
 
 /**

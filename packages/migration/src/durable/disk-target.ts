@@ -152,7 +152,7 @@ export class DiskTarget implements DurableTarget {
   /** Passes each chunk to the worker's target, which checks it, and then writes it to the disk. */
   async *#store(
     chunks: AsyncIterable<StateChunk>,
-    prepared: Prepared & { readonly disk: LocalDisk; check(term: number): void },
+    prepared: Prepared & { readonly disk: LocalDisk; readonly check: (term: number) => void },
   ): AsyncGenerator<StateChunk> {
     const { limits } = this.#runtime
     const [received, digest] = [this.#received, this.#digest]

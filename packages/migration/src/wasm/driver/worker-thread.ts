@@ -34,7 +34,7 @@ interface WorkerLog {
   recorded(slices: RecordedSlices): void
   /** Whether the record of a request should be written while its slice runs. */
   wantsAnnouncement(): boolean
-  announced(record: Uint8Array): void
+  readonly announced: (record: Uint8Array) => void
 }
 
 interface CallOptions {

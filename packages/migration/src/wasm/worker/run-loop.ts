@@ -7,7 +7,7 @@ export interface RunLoopOptions {
   /** How much time had passed on the program's clock since its last slice, on the node that it came from. */
   readonly sinceMs: number
   /** Runs one slice of the program. */
-  slice(nowMs: number, budget: number): void
+  readonly slice: (nowMs: number, budget: number) => void
   onFinished(): void
   onTrapped(error: unknown): void
 }

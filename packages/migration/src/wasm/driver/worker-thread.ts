@@ -142,7 +142,7 @@ export class WorkerThread {
   }
 
   readonly #postDelayed = (): void => {
-    if (this.#delayed !== undefined) this.#worker.postMessage(this.#delayed)
+    if (this.#delayed !== undefined) this.#worker.postMessage(this.#delayed, [])
     this.#delayed = undefined
   }
 

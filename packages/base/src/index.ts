@@ -12,6 +12,7 @@ export { asError, codeOf, isAddressInUse, isSystemError, messageOf } from './err
 export { LatestQueue } from './latest-queue.js'
 export { Notifier } from './notifier.js'
 export { packageFolder } from './package-folder.js'
+export { PendingMap } from './pending-map.js'
 export { registerOnce } from './register-once.js'
 export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'

@@ -1,9 +1,11 @@
 import { randomInt } from 'node:crypto'
+import { PendingMap } from '@dwcp/base'
 import type { CommandId } from '@dwcp/interface'
 import { groupError } from './state/group-errors.js'
 import type { Outcome } from './state/state-machines.js'
 
 const NO_BYTES = new Uint8Array(0)
+const ignore = (): void => undefined
 
 export interface Applied {
   readonly index: number
@@ -20,14 +22,14 @@ class Waiting<Key, Result> {
   wasSent = false
   /** Whether it was already waiting at the last {@link Requests.repeat}. */
   wasPendingLastRound = false
-  readonly #others: Map<Key, unknown>
+  readonly #others: PendingMap<Key, unknown>
   readonly #key: Key
   readonly #signal: AbortSignal | undefined
   readonly #problem: Problem
-  #resolve: (result: Result) => void = () => undefined
-  #reject: (reason: unknown) => void = () => undefined
+  #resolve: (result: Result) => void = ignore
+  #reject: (reason: unknown) => void = ignore
 
-  constructor(others: Map<Key, unknown>, key: Key, signal: AbortSignal | undefined, problem: Problem) {
+  constructor(others: PendingMap<Key, unknown>, key: Key, signal: AbortSignal | undefined, problem: Problem) {
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -75,8 +77,8 @@ class WaitingRead extends Waiting<number, number> {
 
 /** The requests of this member's application that wait: commands until they are applied here, reads until the index that they need is. */
 export class Requests {
-  readonly #proposals = new Map<CommandId, WaitingProposal>()
-  readonly #reads = new Map<number, WaitingRead>()
+  readonly #proposals = new PendingMap<CommandId, WaitingProposal>()
+  readonly #reads = new PendingMap<number, WaitingRead>()
   /** Begins at a random number, because answers to reads of an earlier run may still arrive, and are outdated. */
   #nextRead: number = randomInt(2 ** 47)
   readonly #problem: Problem
@@ -170,7 +172,7 @@ interface Abortable {
 }
 
 interface SharedAbortListener {
-  readonly waiting: Set<Abortable>
+  readonly waiting: PendingMap<Abortable, Abortable>
   readonly listener: () => void
 }
 
@@ -179,7 +181,7 @@ const sharedListeners = new WeakMap<AbortSignal, SharedAbortListener>()
 
 function listenForAbort(signal: AbortSignal, waiting: Abortable): void {
   const all = sharedListeners.get(signal) ?? listen(signal)
-  all.waiting.add(waiting)
+  all.waiting.set(waiting, waiting)
 }
 
 function stopListening(signal: AbortSignal, one: Abortable): void {
@@ -190,11 +192,11 @@ function stopListening(signal: AbortSignal, one: Abortable): void {
 }
 
 function listen(signal: AbortSignal): SharedAbortListener {
-  const waiting = new Set<Abortable>()
+  const waiting = new PendingMap<Abortable, Abortable>()
   const all = {
     waiting,
     listener: (): void => {
-      for (const one of waiting) one.cancel(signal.reason)
+      for (const one of waiting.values()) one.cancel(signal.reason)
     },
   }
   sharedListeners.set(signal, all)

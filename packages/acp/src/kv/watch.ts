@@ -25,7 +25,7 @@ export class Watchers {
   /** The state at the last time that watchers were woken. */
   #told: { readonly revisions: Revisions; readonly settings: KvSettings; readonly revision: number } | undefined
   /** Batches since the latest change, by selection, because many watchers watch the same keys. */
-  readonly #latest = new Map<string, KvChanges>()
+  #latest = new Map<string, KvChanges>()
 
   constructor(state: () => KvState) {
     this.#state = state
@@ -34,7 +34,8 @@ export class Watchers {
   /** Wakes the watchers that have something new to read. */
   changed(): void {
     // Clearing a map allocates a new table even if it is empty.
-    if (this.#latest.size > 0) this.#latest.clear()
+    // `clear` would keep the batches alive until a full collection, for the reason that `PendingMap` gives.
+    if (this.#latest.size > 0) this.#latest = new Map()
     const { revisions, settings } = this.#state()
     const told = this.#told
     const { revision } = revisions

@@ -1,4 +1,4 @@
-import { codeOf, messageOf, onAbort, registerOnce } from '@dwcp/base'
+import { codeOf, messageOf, onAbort, PendingMap, registerOnce } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { EMPTY, FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'
 import { decodeFailure, decodeLabelled, encodeFailure, encodeLabelled } from '../protocol/frame-bodies.js'
@@ -38,7 +38,7 @@ export class Requests {
   readonly #environment: SessionEnvironment
   readonly #events: RequestEvents
   readonly #handlers = new Map<string, ChannelHandler>()
-  readonly #pending = new Map<number, Pending>()
+  readonly #pending = new PendingMap<number, Pending>()
   #nextId = 1
   #answering = 0
   #timer: Disposable | undefined
@@ -165,7 +165,7 @@ export class Requests {
 
   failAll(reason: Error): void {
     this.#timer?.[Symbol.dispose]()
-    for (const id of this.#pending.keys()) this.#settle(id)?.reject(reason)
+    for (const [id] of this.#pending) this.#settle(id)?.reject(reason)
   }
 
   #answer(id: number, answer: Uint8Array): void {

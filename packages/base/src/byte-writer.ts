@@ -116,6 +116,13 @@ export class ByteWriter {
     return this.#bytes.subarray(0, this.#length)
   }
 
+  /** The same, and the writer begins anew in the same memory. */
+  drain(): Uint8Array {
+    const written = this.view()
+    this.#length = 0
+    return written
+  }
+
   /** Returns a copy of what was written. The writer cannot be used afterwards. */
   finish(): Uint8Array {
     return this.#end(this.#bytes.slice(0, this.#length))

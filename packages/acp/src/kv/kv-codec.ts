@@ -46,6 +46,11 @@ export class KvWriter {
     return this
   }
 
+  /** Returns what was written, as a view that is valid until the next write, and begins anew. */
+  drain(): Uint8Array {
+    return this.#to.drain()
+  }
+
   /** Returns a copy of what was written. The writer cannot be used afterwards. */
   finish(): Uint8Array {
     return this.#to.finish()

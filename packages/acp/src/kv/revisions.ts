@@ -229,11 +229,7 @@ export class Revisions {
     const captures = this.#captures.add(reference)
     const find = (key: string): Version | undefined => at(this.#newest.get(key), revision) ?? capture.dropped.get(key)
     const versions = merged(this.#packed.copy().within(everything), this.#keys.copy().within(everything), find, ABSENT)
-    function* base(): Generator<Version, void, undefined> {
-      yield* versions
-      captures.delete(reference)
-    }
-    return { base: base(), history: this.#history.slice(this.#placeOf(revision + 1)) }
+    return { base: followedBy(versions, () => captures.delete(reference)), history: this.#history.slice(this.#placeOf(revision + 1)) }
   }
 
   /** An empty store at `revision`. Versions that are appended up to `compacted` become its state there, and later ones its history. */
@@ -271,4 +267,9 @@ function at(newest: Linked | undefined, revision: number): Version | undefined {
   let version = newest
   while (version !== undefined && version.revision > revision) version = version.previous
   return version
+}
+
+function* followedBy(versions: Iterable<Version>, onEnd: () => void): Generator<Version, void, undefined> {
+  yield* versions
+  onEnd()
 }

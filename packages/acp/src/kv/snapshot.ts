@@ -42,7 +42,14 @@ const PARTIAL = 5
 /** After a bulk load most keys are newer than the oldest kept revision. Passing over so many of them takes some milliseconds. */
 const ABSENT_KEYS_PER_PAUSE = 4096
 
-type Record = ((writer: KvWriter) => void) | 'pause'
+/** What a snapshot holds, as it was at one moment. */
+interface Captured extends Omit<KvState, 'leases' | 'revisions'>, ReturnType<Revisions['capture']> {
+  readonly leases: ReturnType<Leases['all']>
+  readonly lastId: number
+  readonly latest: number
+  readonly compacted: number
+  readonly isBackup: boolean
+}
 
 /**
  * Writes the state at the time of the call, even if it changes while the stream is read. An empty piece says that the reader should let
@@ -53,46 +60,52 @@ type Record = ((writer: KvWriter) => void) | 'pause'
  * cluster may hold fencing tokens that are newer than the backup.
  */
 export function writeSnapshot(state: KvState, revision?: number): Generator<Uint8Array, void, undefined> {
-  const { incoming, nowMs, partial, revisions, settings } = state
-  const { base, history } = revisions.capture(revision)
-  const leases = state.leases.all()
-  const lastId = state.leases.lastId + (revision === undefined ? 0 : LEAP)
-  const [latest, compacted] = revision === undefined ? [revisions.revision, revisions.compacted] : [revision + LEAP, revision + LEAP]
-  const living = new Set([0, ...leases.map(({ id }) => id)])
-  function* records(): Generator<Record, void, undefined> {
-    yield (writer) => {
-      writer.number(HEADER).number(FORMAT).number(nowMs).number(lastId)
-      writeSettings(writer, settings)
-      writer.number(latest).number(compacted)
-    }
-    for (const { id, ttlMs, expiresAtMs } of leases) yield (writer) => writer.number(LEASE).number(id).number(ttlMs).number(expiresAtMs)
-    let absentKeys = 0
-    for (const version of base) {
-      if (version.value === undefined) {
-        absentKeys += 1
-        if (revision === undefined && absentKeys % ABSENT_KEYS_PER_PAUSE === 0) yield 'pause'
-      } else if (revision === undefined || living.has(version.lease)) yield (writer) => writeVersion(writer, version)
-    }
-    if (revision !== undefined) return
-    for (const version of history) yield (writer) => writeVersion(writer, version)
-    if (incoming) for (const part of incoming.parts) yield (writer) => writer.number(INCOMING).text(incoming.id).bytes(part)
-    for (const [id, parts] of partial) for (const part of parts) yield (writer) => writer.number(PARTIAL).text(id).bytes(part)
-    yield (writer) => writer.number(END)
-  }
-  return frames(records())
+  const { leases, revisions } = state
+  const isBackup = revision !== undefined
+  const [latest, compacted] = isBackup ? [revision + LEAP, revision + LEAP] : [revisions.revision, revisions.compacted]
+  const lastId = leases.lastId + (isBackup ? LEAP : 0)
+  return frames({ ...state, ...revisions.capture(revision), leases: leases.all(), lastId, latest, compacted, isBackup })
 }
 
-function* frames(all: Iterable<Record>): Generator<Uint8Array, void, undefined> {
-  let writer = new KvWriter()
-  for (const write of all) {
-    if (write === 'pause') yield new Uint8Array(0)
-    else write(writer)
-    if (writer.length < FRAME_BYTES) continue
-    yield framed(writer.finish())
-    writer = new KvWriter()
+/** This is no inner function, because V8 would compile such a generator anew for each snapshot. */
+function* frames({ base, history, incoming, isBackup, leases, partial, ...head }: Captured): Generator<Uint8Array, void, undefined> {
+  const writer = new KvWriter().number(HEADER).number(FORMAT).number(head.nowMs).number(head.lastId)
+  writeSettings(writer, head.settings)
+  if (isFull(writer.number(head.latest).number(head.compacted))) yield takeFrame(writer)
+  for (const { id, ttlMs, expiresAtMs } of leases)
+    if (isFull(writer.number(LEASE).number(id).number(ttlMs).number(expiresAtMs))) yield takeFrame(writer)
+  const living = new Set([0, ...leases.map(({ id }) => id)])
+  let absentKeys = 0
+  for (const version of base) {
+    if (version.value === undefined) {
+      if (!isBackup && ++absentKeys % ABSENT_KEYS_PER_PAUSE === 0) yield new Uint8Array(0)
+    } else if ((!isBackup || living.has(version.lease)) && isFull(writeVersion(writer, version))) yield takeFrame(writer)
   }
-  if (writer.length > 0) yield framed(writer.finish())
+  if (!isBackup) {
+    yield* historyFrames(writer, history)
+    for (const part of incoming?.parts ?? [])
+      if (
+        isFull(
+          writer
+            .number(INCOMING)
+            .text(incoming?.id ?? '')
+            .bytes(part),
+        )
+      )
+        yield takeFrame(writer)
+    for (const [id, parts] of partial)
+      for (const part of parts) if (isFull(writer.number(PARTIAL).text(id).bytes(part))) yield takeFrame(writer)
+    writer.number(END)
+  }
+  if (writer.length > 0) yield takeFrame(writer)
 }
+
+function* historyFrames(writer: KvWriter, history: readonly Version[]): Generator<Uint8Array, void, undefined> {
+  for (const version of history) if (isFull(writeVersion(writer, version))) yield takeFrame(writer)
+}
+
+const isFull = (writer: KvWriter): boolean => writer.length >= FRAME_BYTES
+const takeFrame = (writer: KvWriter): Uint8Array => framed(writer.drain())
 
 export function framed(content: Uint8Array): Uint8Array {
   const frame = new Uint8Array(4 + content.length)
@@ -102,9 +115,9 @@ export function framed(content: Uint8Array): Uint8Array {
 }
 
 /** Writes one version of a key. Version 0 marks a deletion. */
-function writeVersion(writer: KvWriter, { key, value, revision, createRevision, version, lease }: Version): void {
+function writeVersion(writer: KvWriter, { key, value, revision, createRevision, version, lease }: Version): KvWriter {
   writer.number(VERSION).text(key).number(revision).number(version)
-  if (value !== undefined) writer.bytes(value).number(createRevision).number(lease)
+  return value === undefined ? writer : writer.bytes(value).number(createRevision).number(lease)
 }
 
 /** Reads a snapshot from pieces of any length. Throws `ERR_KV_MALFORMED` if it is invalid or incomplete. */

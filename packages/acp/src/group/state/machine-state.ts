@@ -39,16 +39,16 @@ export async function* writeState({
   for (const name of parts.keys()) to.text16(name).flag(head.behind.has(name))
   if (head.mark.protocolState) to.raw(head.mark.protocolState)
   yield* frame(to.finish())
-  let batch = new ByteWriter()
-  for (const [id, { index, result }] of results) {
-    batch.text16(id).u64(index).u32(result.length).raw(result)
-    if (batch.length < FRAME_BYTES) continue
-    yield* frame(batch.finish())
-    batch = new ByteWriter()
-  }
-  if (batch.length > 0) yield* frame(batch.finish())
+  for (const batch of resultBatches(results)) yield* frame(batch)
   yield* frame(new Uint8Array(0))
   for (const part of parts.values()) yield* framed(part)
+}
+
+function* resultBatches(results: Shared['results']): Generator<Uint8Array, void, undefined> {
+  const batch = new ByteWriter()
+  for (const [id, { index, result }] of results)
+    if (batch.text16(id).u64(index).u32(result.length).raw(result).length >= FRAME_BYTES) yield batch.drain().slice()
+  if (batch.length > 0) yield batch.finish()
 }
 
 /** Reads all but the machines' own states. `names` lists the machines whose states follow. @throws `ERR_ACP_MALFORMED` */

@@ -1,13 +1,5 @@
 import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import {
-  type Digest,
-  type DwcpError,
-  type ExportControl,
-  isDwcpError,
-  type StateChunk,
-  systemClock,
-  type WorkloadManifest,
-} from '@dwcp/interface'
+import { type Digest, type DwcpError, type ExportControl, type StateChunk, systemClock, type WorkloadManifest } from '@dwcp/interface'
 import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
@@ -21,6 +13,7 @@ import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload } f
 import { exportWithLog } from './export-with-log.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
+import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
 import { successorOf } from './upgrade.js'
@@ -39,8 +32,6 @@ const CHECKPOINT_RETRY_MS = 500
 const FREE_DELAY_MS = 50
 /** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
 const UNKNOWN_WORK_SHARE = 0.75
-/** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
-const LONE_SURROGATE = /\p{Surrogate}/u
 
 /** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap or in an upgrade. */
 export class KeptWorkload implements DurableWorkload {
@@ -57,9 +48,12 @@ export class KeptWorkload implements DurableWorkload {
   readonly #ending = new AbortController()
   readonly #replaced = new Notifier()
   readonly #listeners = new Set<() => void>()
-  /** The requests that the worker has. They are refused if it never ends its slice. */
-  readonly #open = new Map<string, number>()
-  readonly #unanswered = new Set<string>()
+  readonly #requests = new OpenRequests({
+    ending: this.#ending.signal,
+    ask: (request) => this.#use(({ workload }) => workload.request(request)),
+    safe: () => this.#disks.safe(),
+    full: () => this.#full,
+  })
   readonly #replayedRecords: number
   #instance: Instance
   #closing: Promise<void> | undefined
@@ -69,7 +63,6 @@ export class KeptWorkload implements DurableWorkload {
   #isStarted = false
   #isHeld = false
   #isCheckpointing = false
-  #answers = 0
 
   constructor(instance: Instance, { records, ...options }: KeptWorkloadOptions) {
     this.id = options.disk.id
@@ -111,7 +104,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   request(request: WorkloadRequest, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
-    return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#answer(request))
+    return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#requests.answer(request))
   }
 
   stats(): Promise<WasmStats> {
@@ -130,7 +123,7 @@ export class KeptWorkload implements DurableWorkload {
       state: this.#state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
       unsafeBytes: this.#disks.gate.unsafeBytes,
-      answers: this.#answers,
+      answers: this.#requests.answers,
       checkpointAgeMs: ageMs,
       checkpoints: count,
       checkpointPages: cost.pages,
@@ -280,38 +273,6 @@ export class KeptWorkload implements DurableWorkload {
     return this.#closing
   }
 
-  /** Remembered answers and final refusals pass the gate too, since they show what the program has done. */
-  async #answer(request: WorkloadRequest): Promise<Uint8Array> {
-    const { client, sequence } = request
-    this.#ending.signal.throwIfAborted()
-    if (LONE_SURROGATE.test(client)) throw new RangeError('client must be well-formed Unicode')
-    // A request that is repeated while it waits for the disk will be carried out, so it must not be refused.
-    const key = `${sequence} ${client}`
-    if (this.#full !== undefined && !this.#unanswered.has(key)) throw this.#full
-    this.#unanswered.add(key)
-    try {
-      const answer = await this.#carryOut(request)
-      await this.#disks.safe()
-      this.#answers++
-      return answer
-    } finally {
-      this.#unanswered.delete(key)
-    }
-  }
-
-  async #carryOut(request: WorkloadRequest): Promise<Uint8Array> {
-    const { client, sequence } = request
-    if (!this.#open.has(client)) this.#open.set(client, sequence)
-    try {
-      return await this.#use(({ workload }) => workload.request(request))
-    } catch (error) {
-      if (isDwcpError(error) && !error.retryable) await this.#disks.safe()
-      throw error
-    } finally {
-      if (this.#open.get(client) === sequence) this.#open.delete(client)
-    }
-  }
-
   async #use<Result>(call: (instance: Instance) => Promise<Result>): Promise<Result> {
     // Repeats until the instance is not replaced during the call.
     for (;;) {
@@ -348,7 +309,7 @@ export class KeptWorkload implements DurableWorkload {
         this.#review()
       },
       // Requests that come together should share a record and a sync.
-      wantsAnnouncement: () => this.#unanswered.size === 1,
+      wantsAnnouncement: () => this.#requests.count === 1,
       announced: (record) => this.#disks.append(record),
     }
     void instance.thread.ended.then((end) => {
@@ -357,7 +318,7 @@ export class KeptWorkload implements DurableWorkload {
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
-      const record = failureRecord(end.error.message, [...this.#open].slice(0, this.#profile.limits.maxClients))
+      const record = failureRecord(end.error.message, this.#requests.inWorker.slice(0, this.#profile.limits.maxClients))
       void this.#tasks.run(() => this.#reload(instance, record))
     })
     // If the worker dies, `ended` reports it.

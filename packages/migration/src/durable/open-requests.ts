@@ -1,0 +1,71 @@
+import { isDwcpError } from '@dwcp/interface'
+import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
+import type { RequestName } from '../wasm/worker/slice-input.js'
+
+interface OpenRequestsOptions {
+  /** Aborts when the workload stops on this node. */
+  readonly ending: AbortSignal
+  /** Resolves with the program's answer, which may not be safe yet. */
+  ask(request: WorkloadRequest): Promise<Uint8Array>
+  safe(): Promise<void>
+  /** The error with which new requests are refused while the log cannot grow. */
+  full(): unknown
+}
+
+/** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
+const LONE_SURROGATE = /\p{Surrogate}/u
+
+/** Follows the requests of a durable workload from their arrival until their answers are safe. */
+export class OpenRequests {
+  readonly #options: OpenRequestsOptions
+  readonly #inWorker = new Map<string, number>()
+  readonly #unanswered = new Set<string>()
+  answers = 0
+
+  constructor(options: OpenRequestsOptions) {
+    this.#options = options
+  }
+
+  /** How many wait for the program or for the disks. */
+  get count(): number {
+    return this.#unanswered.size
+  }
+
+  /** The requests that the worker has. They are refused if it never ends its slice. */
+  get inWorker(): readonly RequestName[] {
+    return [...this.#inWorker]
+  }
+
+  /** Remembered answers and final refusals pass the gate too, since they show what the program has done. */
+  async answer(request: WorkloadRequest): Promise<Uint8Array> {
+    const { client, sequence } = request
+    this.#options.ending.throwIfAborted()
+    if (LONE_SURROGATE.test(client)) throw new RangeError('client must be well-formed Unicode')
+    // A request that is repeated while it waits for the disk will be carried out, so it must not be refused.
+    const key = `${sequence} ${client}`
+    const full = this.#options.full()
+    if (full !== undefined && !this.#unanswered.has(key)) throw full
+    this.#unanswered.add(key)
+    try {
+      const answer = await this.#carryOut(request)
+      await this.#options.safe()
+      this.answers++
+      return answer
+    } finally {
+      this.#unanswered.delete(key)
+    }
+  }
+
+  async #carryOut(request: WorkloadRequest): Promise<Uint8Array> {
+    const { client, sequence } = request
+    if (!this.#inWorker.has(client)) this.#inWorker.set(client, sequence)
+    try {
+      return await this.#options.ask(request)
+    } catch (error) {
+      if (isDwcpError(error) && !error.retryable) await this.#options.safe()
+      throw error
+    } finally {
+      if (this.#inWorker.get(client) === sequence) this.#inWorker.delete(client)
+    }
+  }
+}

@@ -19,7 +19,7 @@ export async function* exportWithLog(
   control: ExportControl,
 ): AsyncGenerator<StateChunk, void, undefined> {
   const { signal } = control
-  // Neither changes during an export, since a trap ends it.
+  // The failure and the refused requests cannot change during an export, since a trap ends the export.
   const { failure, refused } = await thread.call('flush', undefined, { signal })
   const safeEnd = async (index: number): Promise<LogEndState> => {
     // The keepers must have all of the log before another node builds on it.

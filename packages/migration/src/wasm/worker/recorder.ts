@@ -151,7 +151,8 @@ export class Recorder {
     onInput(this.#program.slice(this.#clockAfter(ticks), budget))
     this.#noteSlice()
     const check = this.#takeCheck()
-    // A recovery drops an unconfirmed slice that traps or takes too long. Either can happen to these two on another machine.
+    // A recovery drops an unconfirmed slice that traps or takes too long. On another machine a slice that grows the memory may trap, and a
+    // slow one may time out. So their answers wait for a confirmation.
     if (this.#memoryBytes !== memoryBytes || performance.now() - beganMs > this.#options.uncheckedMs)
       return this.#send(Uint8Array.of(RECORD_KINDS.empty), check)
     this.#isUnconfirmed = true

@@ -23,7 +23,7 @@ export interface WorkerEvents {
   trapped(error: unknown): void
 }
 
-/** A slice that has taken this share of `stopTimeoutMs` is sure to end in time when it is replayed. */
+/** A slice that takes at most this share of `stopTimeoutMs` has a wide margin to end in time when it is replayed. */
 const UNCHECKED_SHARE = 0.001
 
 /** One program with its run loop and its dirty pages. Its handlers carry out the commands of the main thread. */

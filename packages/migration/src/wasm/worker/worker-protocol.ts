@@ -111,7 +111,7 @@ export interface PlainError {
   readonly details: Readonly<Record<string, unknown>>
 }
 
-/** That a durable program is idle holds only if the worker has got no command after `lastId`. */
+/** Says that a durable program is idle. The report is outdated once the main thread has sent a command after `lastId`. */
 interface Idleness {
   readonly idle?: IdleProgram
   readonly lastId?: number

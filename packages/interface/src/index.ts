@@ -57,14 +57,21 @@ export {
   type TrafficClass,
 } from './transport.js'
 export type {
+  DriverCapabilities,
   ExportControl,
   ExportSteering,
+  HostedEnd,
+  HostedWorkload,
+  HostingDriver,
+  HostingTarget,
   LentMemory,
   PageCopy,
   Region,
   StateChunk,
   Workload,
   WorkloadDriver,
+  WorkloadImage,
   WorkloadManifest,
+  WorkloadSpec,
   WorkloadTarget,
 } from './workload.js'

@@ -1,3 +1,4 @@
+import type { DwcpError } from './errors.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
 
@@ -136,4 +137,87 @@ export interface WorkloadTarget {
 export interface WorkloadDriver {
   readonly kind: string
   target(): WorkloadTarget
+}
+
+/** How the run of a workload on this node ended. */
+export type HostedEnd =
+  /** It has done its work and keeps its state. The node lists it until somebody ends it. */
+  | { readonly kind: 'finished' }
+  /** It has stopped by itself and nothing is left of it, as when a guest shuts down. The node records `reason` as its end. */
+  | { readonly kind: 'exited'; readonly reason: string }
+  | { readonly kind: 'failed'; readonly error: DwcpError }
+  /** It was released, since another node runs it now. */
+  | { readonly kind: 'moved' }
+  /** It was closed or detached. */
+  | { readonly kind: 'closed' }
+
+/** A workload that a node can start, watch and end, besides moving it. */
+export interface HostedWorkload extends Workload {
+  /** Lets a workload that `run` made begin. One that has arrived is started by its target. */
+  start(grant: Grant): Promise<void>
+  stats(): Promise<{ readonly memoryBytes: number }>
+  /** How the run on this node ended. Never rejects. */
+  readonly finished: Promise<HostedEnd>
+  /** Ends the workload and frees all of it. It does nothing after `release`, `detach` or an earlier `close`. */
+  close(): Promise<void>
+  /** Answers a client. The same `sequence` sent again gets the same answer. Present if the driver has the capability `requests`. */
+  request?(
+    request: { readonly client: string; readonly sequence: number; readonly payload: Uint8Array },
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<Uint8Array>
+  /**
+   * Lets go of a workload that outlives its node, and leaves it as it is, running or paused. A closing node calls this instead of
+   * `close`, and its next process finds the workload with `recover` of the driver.
+   */
+  detach?(): Promise<void>
+}
+
+/** The target of a driver that can host what arrives. */
+export interface HostingTarget extends WorkloadTarget {
+  start(grant: Grant): Promise<HostedWorkload>
+}
+
+/** The bytes from which a workload is made. They can be read any number of times until `run` has settled. */
+export interface WorkloadImage {
+  readonly lengthBytes: number
+  stream(): AsyncIterable<Uint8Array>
+}
+
+/** What to run. The other fields belong to the kind. They may come from another node, so the driver checks them. */
+export interface WorkloadSpec {
+  readonly id: WorkloadId
+  readonly image?: WorkloadImage
+  readonly [field: string]: unknown
+}
+
+/** What a node may do with the workloads of one kind. */
+export interface DriverCapabilities {
+  /** Whether they answer the requests of clients. */
+  readonly requests: boolean
+  /** Whether their state can be logged, so that they go on after a crash. Only WebAssembly programs can. */
+  readonly durable: boolean
+  /** Whether the program of a durable one can be replaced. */
+  readonly upgrade: boolean
+  /** Whether only nodes of the trusted domain may send or start them. @defaultValue false */
+  readonly trustedOnly?: boolean
+}
+
+/** A driver with which a node runs workloads of its kind (`NodeOptions.drivers`). */
+export interface HostingDriver extends WorkloadDriver {
+  readonly capabilities: DriverCapabilities
+  /** The length of the largest image that another node may send for `run`. @defaultValue 0: the kind has no images */
+  readonly maxImageBytes?: number
+  /** Makes a workload, which does not run before its `start`. */
+  run(spec: WorkloadSpec): Promise<HostedWorkload>
+  target(): HostingTarget
+  /**
+   * Says how much memory the workload of a spec would take, which becomes its demand. The spec has no image yet. If this node cannot
+   * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node.
+   */
+  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number }>
+  /**
+   * Returns the workloads that have outlived an earlier process of this node, untouched. The node then calls `resume` on those that
+   * it still owns, which also cancels what is left of a migration. It calls `release` on those that have moved, and `close` on the others.
+   */
+  recover?(): Promise<readonly HostedWorkload[]>
 }

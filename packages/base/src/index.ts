@@ -5,6 +5,23 @@ export { AsyncQueue, type QueueLimit } from './async-queue.js'
 export { Backoff, type BackoffOptions } from './backoff.js'
 export { ByteReader, type ReadErrorFactory } from './byte-reader.js'
 export { ByteWriter } from './byte-writer.js'
+export {
+  checkArray,
+  checkBoolean,
+  checkBytes,
+  checkFunction,
+  checkInteger,
+  checkIterable,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkPositive,
+  checkSignal,
+  checkString,
+  type NumberRange,
+  TIMER_MS_MAX,
+  wrongType,
+} from './check-arguments.js'
 export { Deferred } from './deferred.js'
 export { disposable } from './disposable.js'
 export { type ReplaceFileOptions, replaceFile, syncDirectory, writeAll } from './durable-file.js'
@@ -13,6 +30,7 @@ export { LatestQueue } from './latest-queue.js'
 export { Notifier } from './notifier.js'
 export { packageFolder } from './package-folder.js'
 export { PendingMap } from './pending-map.js'
+export { type ReadLimit, readFileLimited, readStreamLimited } from './read-limited.js'
 export { registerOnce } from './register-once.js'
 export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'

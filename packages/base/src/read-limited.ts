@@ -1,0 +1,36 @@
+import { open } from 'node:fs/promises'
+
+/** How much may be read, and how more is refused. */
+export interface ReadLimit {
+  readonly maxBytes: number
+  /** Makes the error for input past the limit, from a sentence that names the input and the limit. @defaultValue a RangeError */
+  readonly refuse?: (message: string) => Error
+}
+
+/** Reads a whole file. One that is too large is refused by its size, and a pipe or device as soon as it has given too much. */
+export async function readFileLimited(path: string, limit: ReadLimit): Promise<Buffer> {
+  const file = await open(path)
+  try {
+    if ((await file.stat()).size > limit.maxBytes) throw tooLarge(path, limit)
+    return await readStreamLimited(file.createReadStream({ autoClose: false, highWaterMark: 2 ** 20 }), path, limit)
+  } finally {
+    await file.close()
+  }
+}
+
+/** Reads a stream to its end, or stops it as soon as it has given too much. `name` is what the error calls it. */
+export async function readStreamLimited(stream: AsyncIterable<Uint8Array>, name: string, limit: ReadLimit): Promise<Buffer> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  for await (const part of stream) {
+    bytes += part.length
+    if (bytes > limit.maxBytes) throw tooLarge(name, limit)
+    parts.push(part)
+  }
+  return Buffer.concat(parts, bytes)
+}
+
+function tooLarge(name: string, { maxBytes, refuse = (message) => new RangeError(message) }: ReadLimit): Error {
+  const size = maxBytes % 2 ** 20 === 0 ? `${maxBytes / 2 ** 20} MiB` : `${maxBytes} bytes`
+  return refuse(`${name} is larger than the limit of ${size}`)
+}

@@ -1,18 +1,23 @@
+const ERROR_TAGS: readonly string[] = ['[object Error]', '[object DOMException]']
+
+/** `instanceof` alone misses the errors of another realm. Under Jest, those of Node itself are such. */
+const isError = (value: unknown): value is Error => value instanceof Error || ERROR_TAGS.includes(Object.prototype.toString.call(value))
+
 /** The error's code. It may be the application's own. */
 export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : 'ERR_UNKNOWN'
+  return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : 'ERR_UNKNOWN'
 }
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+export const messageOf = (error: unknown): string => (isError(error) ? error.message : String(error))
 
-export const asError = (reason: unknown): Error => (reason instanceof Error ? reason : new Error(String(reason)))
+export const asError = (reason: unknown): Error => (isError(reason) ? reason : new Error(String(reason)))
 
 /** Whether the operating system reported one of these codes, such as `ENOENT`. */
 export function isSystemError(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && codes.includes(codeOf(error))
+  return isError(error) && codes.includes(codeOf(error))
 }
 
 /** Whether the error, or one of its causes, says that an address is in use. */
 export function isAddressInUse(error: unknown): boolean {
-  return isSystemError(error, 'EADDRINUSE') || (error instanceof Error && isAddressInUse(error.cause))
+  return isSystemError(error, 'EADDRINUSE') || (isError(error) && isAddressInUse(error.cause))
 }

@@ -34,6 +34,7 @@ export { type ReadLimit, readFileLimited, readStreamLimited } from './read-limit
 export { registerOnce } from './register-once.js'
 export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'
+export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
 export { sleep, sleepUntilAborted } from './sleep.js'
 export { untilAborted } from './until-aborted.js'
 export { withoutUndefined } from './without-undefined.js'

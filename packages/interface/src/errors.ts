@@ -36,5 +36,5 @@ export class DwcpError<Code extends string = string> extends Error {
 
 /** Whether `value` is a {@link DwcpError}, made by this copy of the package or another one. With `code`, it must also have that code. */
 export function isDwcpError<Code extends string = string>(value: unknown, code?: Code): value is DwcpError<Code> {
-  return value instanceof Error && BRAND in value && (code === undefined || ('code' in value && value.code === code))
+  return typeof value === 'object' && value !== null && BRAND in value && (code === undefined || ('code' in value && value.code === code))
 }

@@ -1,5 +1,5 @@
 import { createPublicKey, type KeyObject, randomBytes, type webcrypto } from 'node:crypto'
-import { codeOf } from '@dwcp/base'
+import { codeOf, isWeakSignature } from '@dwcp/base'
 import type { ClusterId, NodeId } from '@dwcp/interface'
 import type * as X509 from '@peculiar/x509'
 import { securityError } from './errors.js'
@@ -50,7 +50,8 @@ export async function readRequest(pem: string): Promise<{ readonly nodeId: NodeI
     const [nodeId] = names
     if (publicKey.asymmetricKeyType !== 'ed25519') throw invalidRequest('its key is not of Ed25519')
     if (nodeId === undefined || names.length !== 1) throw invalidRequest('it must name exactly one node')
-    if (!(await request.verify(crypto))) throw invalidRequest('it is not signed by the key in it')
+    if (isWeakSignature(publicKey, new Uint8Array(request.signature)) || !(await request.verify(crypto)))
+      throw invalidRequest('it is not signed by the key in it')
     return { nodeId: checkName(nodeId, 'the name in the request'), publicKey }
   } catch (error) {
     if (codeOf(error).startsWith('ERR_SECURITY')) throw error

@@ -1,4 +1,5 @@
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto'
+import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
+import { verifySignatureAsync } from '@dwcp/base'
 import type { KeyId, SigningDomain } from '@dwcp/interface'
 import { securityError } from './errors.js'
 
@@ -53,10 +54,8 @@ export function signFor(domain: SigningDomain, message: Uint8Array, key: KeyObje
   })
 }
 
-export function verifyFor(domain: SigningDomain, message: Uint8Array, key: KeyObject, signature: Uint8Array): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    verify(null, inDomain(domain, message), key, signature, (error, isGood) => (error ? reject(error) : resolve(isGood)))
-  })
+export async function verifyFor(domain: SigningDomain, message: Uint8Array, key: KeyObject, signature: Uint8Array): Promise<boolean> {
+  return verifySignatureAsync(null, inDomain(domain, message), key, signature)
 }
 
 export const isDomain = (domain: SigningDomain): boolean => !domain.includes('\0')

@@ -1,4 +1,5 @@
-import { type KeyObject, sign, verify } from 'node:crypto'
+import { type KeyObject, sign } from 'node:crypto'
+import { verifySignature } from '@dwcp/base'
 import * as v from 'valibot'
 import { securityError } from './errors.js'
 
@@ -41,7 +42,7 @@ export function readSignedText<T>(kind: SignedKind<T>, text: string): SignedText
       text: text.trim(),
       kid,
       payload,
-      isSignedBy: (publicKey) => verify(null, signed, publicKey, Buffer.from(signature, 'base64url')),
+      isSignedBy: (publicKey) => verifySignature(null, signed, publicKey, Buffer.from(signature, 'base64url')),
     }
   } catch (cause) {
     throw malformed(kind.typ, cause)

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { codeOf } from '@dwcp/base'
 import type { ClusterId, KeyId, NodeId, TrustChange, TrustDomain } from '@dwcp/interface'
 import * as v from 'valibot'
 import { readAuthority } from './chain.js'
@@ -217,4 +218,4 @@ function checkLimit(list: readonly unknown[], most: number, what: string): void 
 
 /** Whether a statement was refused because it contradicts this trust store, and not because it is forged. */
 export const isTrustConflict = (error: unknown): error is SecurityError =>
-  error instanceof Error && 'code' in error && (error.code === 'ERR_SECURITY_REVOKED' || error.code === 'ERR_SECURITY_NAME_TAKEN')
+  ['ERR_SECURITY_REVOKED', 'ERR_SECURITY_NAME_TAKEN'].includes(codeOf(error))

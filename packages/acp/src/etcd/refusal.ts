@@ -1,3 +1,4 @@
+import { messageOf } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { KvError, type KvErrorCode } from '../kv/kv-error.js'
 
@@ -37,7 +38,7 @@ export function refusal(said: string, endpoint: string): DwcpError {
 }
 
 export function unanswered(isRefused: boolean, endpoint: string, cause: unknown): DwcpError {
-  const why = cause instanceof Error ? cause.message : 'no answer'
+  const why = cause === undefined ? 'no answer' : messageOf(cause)
   if (isRefused)
     return new DwcpError('ERR_LOG_REFUSED', `etcd at ${endpoint} did not take the request (${why}): try again`, { retryable: true, cause })
   const text = `etcd at ${endpoint} may have applied the request or not (${why}): read to find out`

@@ -1,4 +1,6 @@
+import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
+import { asError } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -85,7 +87,7 @@ export class DiskThread implements Disk {
       // An error loses its code on the way between threads.
       else waiting?.reject(Object.assign(answer.error, { code: answer.code }))
     })
-    this.#worker.on('error', (error) => this.#die(error instanceof Error ? error : new Error(String(error))))
+    this.#worker.on('error', (error) => this.#die(asError(error)))
     this.#worker.on('exit', () => this.#die(new Error('the thread that writes the log has ended')))
   }
 
@@ -111,7 +113,7 @@ export class DiskThread implements Disk {
       this.#waiting.push({ resolve, reject })
       this.#worker.postMessage(
         steps,
-        steps.flatMap((step) => (step[0] === 'write' && step[2].buffer instanceof ArrayBuffer ? [step[2].buffer] : [])),
+        steps.flatMap((step) => (step[0] === 'write' && isArrayBuffer(step[2].buffer) ? [step[2].buffer] : [])),
       )
     })
   }

@@ -2,7 +2,7 @@ import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ByteWriter } from '@dwcp/base'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
-import type { RootDatabase } from 'lmdb'
+import type * as Lmdb from 'lmdb'
 import type { Index } from '../raft/quorum.js'
 import { wireReader } from '../wire/wire-reader.js'
 import { type Disk, DiskThread } from './disk.js'
@@ -25,9 +25,11 @@ import {
 
 /** The kind of a value, the name of its log, and for an entry its index. Keys are sorted by these parts. */
 type Key = (string | number)[]
-type Database = RootDatabase<Buffer, Key>
+type Database = Lmdb.RootDatabase<Buffer, Key>
 
 const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
+/** A bundler would demand the package from every application if `import` named it. */
+const OPTIONAL_PACKAGE = 'lmdb'
 
 /**
  * Opens a write-ahead log in LMDB, in `directory`. It needs the npm package `lmdb`, which the application installs. It is for users with
@@ -36,7 +38,7 @@ const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
  * @throws `ERR_ACP_WAL_LOCKED`, `ERR_MODULE_NOT_FOUND` without the package, and errors of LMDB and the file system
  */
 export async function openLmdbWal(directory: string): Promise<Wal> {
-  const { open } = await import('lmdb')
+  const { open }: typeof Lmdb = await import(/* webpackIgnore: true */ /* @vite-ignore */ OPTIONAL_PACKAGE)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const lock = await lockDirectory(directory, LOCKED)
   const disk = new DiskThread()

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
-import { messageOf } from '@dwcp/base'
+import { asError, messageOf } from '@dwcp/base'
 import { type Clock, type CredentialSource, isDwcpError, type Logger, type TlsCredentials } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
@@ -184,7 +184,7 @@ export class ConnectionAcceptor {
 
   #refuse(socket: Socket, error: unknown): void {
     const { clock, logger, options } = this.#environment
-    const cause = error instanceof Error && error.cause ? messageOf(error.cause) : undefined
+    const cause = asError(error).cause ? messageOf(asError(error).cause) : undefined
     logger.debug({ remote: socket.remoteAddress, error: messageOf(error), cause }, 'a caller was refused')
     // A caller that does not speak AMST gets no answer.
     if (socket.destroyed || !isDwcpError(error) || error.code === 'ERR_AMST_HANDSHAKE') return void socket.destroy()

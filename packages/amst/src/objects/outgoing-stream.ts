@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { ObjectProgress } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { FRAME, type Frame } from '../protocol/frame.js'
@@ -40,7 +41,7 @@ export class OutgoingStream extends Outgoing {
     const whole = hash.stream()
     try {
       for (let step = await this.#source.next(); !step.done && !this.isOver; step = await this.#source.next()) {
-        if (!(step.value instanceof Uint8Array)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
+        if (!isUint8Array(step.value)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
         for (let offset = 0; offset < step.value.byteLength; ) {
           const body = step.value.subarray(offset, offset + Math.min(chunkBytes, sender.streamQueueBytes))
           offset += body.byteLength

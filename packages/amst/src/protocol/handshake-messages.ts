@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { decodeBounded } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import { isLiteral } from '../address.js'
@@ -185,7 +186,7 @@ class Fields {
   readonly #values: ReadonlyMap<string, unknown>
 
   constructor(value: unknown) {
-    this.#values = value instanceof Object ? new Map(Object.entries(value)) : new Map()
+    this.#values = typeof value === 'object' && value !== null ? new Map(Object.entries(value)) : new Map()
   }
 
   static of(body: Uint8Array): Fields {
@@ -266,7 +267,7 @@ class Fields {
 
   bytes(name: string, lengthBytes: number): Uint8Array {
     const value = this.#values.get(name)
-    if (value instanceof Uint8Array && value.byteLength === lengthBytes) return Uint8Array.from(value)
+    if (isUint8Array(value) && value.byteLength === lengthBytes) return Uint8Array.from(value)
     throw wrong(name)
   }
 }

@@ -74,7 +74,7 @@ const checkOf = (record: Uint8Array, hash: Hash): Uint8Array =>
   hash.xxh3_128(record.subarray(0, RECORD_BYTES - CHECK_BYTES)).subarray(0, CHECK_BYTES)
 
 function headOf(value: unknown): JournalHead | undefined {
-  if (!(value instanceof Object)) return undefined
+  if (typeof value !== 'object' || value === null) return undefined
   const fields = new Map<string, unknown>(Object.entries(value))
   const [peer, key, path, draft] = ['peer', 'key', 'path', 'draft'].map((name) => fields.get(name))
   const [lengthBytes, blockBytes] = ['lengthBytes', 'blockBytes'].map((name) => fields.get(name))

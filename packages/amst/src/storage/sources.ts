@@ -1,5 +1,6 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
+import { isUint8Array } from 'node:util/types'
 import type { ByteSource } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 
@@ -28,7 +29,7 @@ export type StreamSource = Exclude<ByteSource, Uint8Array>
 
 /** Turns any source into one of the two kinds that the session handles. */
 export function sourceOf(source: SendSource): BlockSource | StreamSource {
-  if (source instanceof Uint8Array)
+  if (isUint8Array(source))
     return { lengthBytes: source.byteLength, read: (offset, lengthBytes) => source.subarray(offset, offset + lengthBytes) }
   return isBlockSource(source) || 'stream' in source ? source : { stream: source }
 }

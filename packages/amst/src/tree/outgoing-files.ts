@@ -1,4 +1,4 @@
-import { codeOf } from '@dwcp/base'
+import { asError, codeOf } from '@dwcp/base'
 import { isDwcpError, type TrafficClass } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
@@ -274,5 +274,4 @@ export class OutgoingFiles {
 }
 
 /** Whether the error comes from the file itself, and not from the session. */
-const isOfSource = (error: unknown): boolean =>
-  codeOf(error) === 'ERR_AMST_SOURCE_CHANGED' || (error instanceof Error && 'syscall' in error)
+const isOfSource = (error: unknown): boolean => codeOf(error) === 'ERR_AMST_SOURCE_CHANGED' || 'syscall' in asError(error)

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { amstError } from '../errors.js'
 import { type BlockSource, isBlockSource, type StreamSource } from '../storage/sources.js'
 import type { ChunkHeader } from './chunk.js'
@@ -42,7 +43,7 @@ async function* chunksOfStream({ stream }: StreamSource, { totalBytes, chunkByte
   let room = Buffer.allocUnsafeSlow(Math.min(chunkBytes, totalBytes))
   let filled = 0
   for await (const piece of stream) {
-    if (!(piece instanceof Uint8Array)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
+    if (!isUint8Array(piece)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
     if (offset + filled + piece.byteLength > totalBytes) throw wrongLength(totalBytes, offset + filled + piece.byteLength)
     // Copied, because the source's pieces have any length, and all v1 chunks but the last have the same one.
     for (let taken = 0; taken < piece.byteLength; ) {

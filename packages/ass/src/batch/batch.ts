@@ -1,7 +1,7 @@
 /** The signed header of a batch. See docs/wire/state.md. */
 
-import { hash, type KeyObject, sign, verify } from 'node:crypto'
-import { ByteWriter } from '@dwcp/base'
+import { hash, type KeyObject, sign } from 'node:crypto'
+import { ByteWriter, verifySignature } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { readerOf } from '../crdt/reading.js'
 import { AUTHOR_BYTES, RECORD } from './author.js'
@@ -81,5 +81,5 @@ export function idOf(batch: Batch, bodyDigest: Uint8Array = bodyDigestOf(batch))
 }
 
 export function isSigned({ bytes, bodyStart }: Batch, id: string, publicKey: KeyObject): boolean {
-  return verify(null, Buffer.from(id, 'hex'), publicKey, bytes.subarray(bodyStart - SIGNATURE_BYTES, bodyStart))
+  return verifySignature(null, Buffer.from(id, 'hex'), publicKey, bytes.subarray(bodyStart - SIGNATURE_BYTES, bodyStart))
 }

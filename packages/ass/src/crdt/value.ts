@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import { readerOf, readList, wellFormed } from './reading.js'
 
@@ -40,7 +41,7 @@ function write(writer: ByteWriter, value: unknown, depth: number): ByteWriter {
     const isShort = Number.isInteger(value) && Math.abs(value) < 2 ** 48 && !Object.is(value, -0)
     return isShort ? writer.u8(INTEGER).zigzag(value) : writer.u8(FLOAT).float64(value)
   }
-  if (value instanceof Uint8Array) return writer.u8(BYTES).varint(value.length).raw(value)
+  if (isUint8Array(value)) return writer.u8(BYTES).varint(value.length).raw(value)
   if (Array.isArray(value)) {
     writer.u8(LIST).varint(value.length)
     for (const item of value) write(writer, item, depth + 1)

@@ -1,7 +1,9 @@
 // A change travels as a version byte and the deflated JSON of its operations. Automerge's own format lets a few bytes stand for millions
 // of operations, so its decoder never sees the bytes of a peer.
+
 import { createHash } from 'node:crypto'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
+import { codeOf } from '@dwcp/base'
 import * as v from 'valibot'
 import { isKey, isWellFormed } from './edits.js'
 
@@ -82,8 +84,11 @@ function inflate(bytes: Uint8Array): { readonly json: unknown; readonly jsonByte
     const text = inflateRawSync(bytes, { maxOutputLength: MAX_JSON_BYTES })
     return { json: JSON.parse(text.toString()), jsonBytes: text.length }
   } catch (cause) {
-    throw new Error(cause instanceof RangeError ? `the change unpacks to more than ${MAX_JSON_BYTES} bytes` : 'the change is damaged', {
-      cause,
-    })
+    throw new Error(
+      codeOf(cause) === 'ERR_BUFFER_TOO_LARGE' ? `the change unpacks to more than ${MAX_JSON_BYTES} bytes` : 'the change is damaged',
+      {
+        cause,
+      },
+    )
   }
 }

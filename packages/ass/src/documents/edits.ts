@@ -1,4 +1,5 @@
 // The caller's function cannot run in the worker. It alters a plain draft here, and the difference goes to the worker.
+import { isPromise } from 'node:util/types'
 import type { DocumentPath } from './document-types.js'
 
 /** The path of a `splice` ends with the index at which it starts. */
@@ -26,7 +27,7 @@ export function recordEdits<T extends object>(draft: T, edit: (draft: T) => unkn
     Object.values(value).forEach(remember)
   }
   remember(draft)
-  if (edit(draft) instanceof Promise) throw new TypeError('the function that changes a document must be synchronous')
+  if (isPromise(edit(draft))) throw new TypeError('the function that changes a document must be synchronous')
   requireJson(draft, [])
 
   function* compare(value: unknown, path: DocumentPath): Generator<Edit> {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import * as Automerge from '@automerge/automerge/slim'
-import { messageOf } from '@dwcp/base'
+import { asError, messageOf } from '@dwcp/base'
 import { actorPrefix, type Change, packChange, unpackChange } from './change-format.js'
 import type { AuthoredChange, RefusedChange } from './document-types.js'
 import { type Edit, isObject } from './edits.js'
@@ -135,7 +135,7 @@ function firstThatFails(changes: readonly Candidate[]): Candidate {
 
 /** Automerge traps when its memory is full. That ends the worker and refuses nothing, because other nodes may have room. */
 function rethrowTrap(error: unknown): void {
-  if (error instanceof Error && error.name === 'RuntimeError') throw error
+  if (asError(error).name === 'RuntimeError') throw error
 }
 
 /** Returns false if the change has become too large. */

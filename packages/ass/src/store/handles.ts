@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { NodeId } from '@dwcp/interface'
 import type { Space } from '../crdt/write.js'
 import type { ChangeLog } from '../documents/document-types.js'
@@ -68,7 +69,7 @@ export function changeLog(store: Store, space: Space): ChangeLog {
   const changes = ownedMap<unknown>(store, space)
   return {
     append: (key, bytes) => changes.set(key, bytes),
-    list: () => changes.entries().flatMap(({ owner, value }) => (value instanceof Uint8Array ? { author: owner, bytes: value } : [])),
+    list: () => changes.entries().flatMap(({ owner, value }) => (isUint8Array(value) ? { author: owner, bytes: value } : [])),
     onChange: (listener) => changes.onChange(listener),
   }
 }

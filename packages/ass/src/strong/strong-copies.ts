@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Version } from '../crdt/resolve.js'
 import type { Replica } from '../replica/replica.js'
 import { spaceOf } from '../spaces.js'
@@ -51,6 +52,6 @@ function precedenceOf(version: Version): Precedence {
   const [claimed, author, timeMs, value]: readonly unknown[] = Array.isArray(version.value) ? version.value : []
   if (typeof claimed !== 'number' || !Number.isSafeInteger(claimed)) return NEVER_STRONG
   const rank = Math.min(claimed, RANK_BASE + Math.floor(version.timeMs))
-  const isCopy = typeof author === 'string' && typeof timeMs === 'number' && value instanceof Uint8Array
+  const isCopy = typeof author === 'string' && typeof timeMs === 'number' && isUint8Array(value)
   return isCopy ? { rank, entry: { rank, author, timeMs, value } } : { rank }
 }

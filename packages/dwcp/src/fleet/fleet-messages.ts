@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -121,7 +122,7 @@ export const RequestSchema: v.GenericSchema<FleetRequest> = v.variant('kind', [
     kind: v.literal('run'),
     workload: Name,
     needs: NeedsSchema,
-    module: v.instance(Uint8Array),
+    module: v.custom<Uint8Array<ArrayBuffer>>(isUint8Array),
     seed: v.exactOptional(v.number()),
     durable: v.exactOptional(Durable),
   }),

@@ -1,7 +1,7 @@
-import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto'
+import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { TransportOptions } from '@dwcp/amst'
-import { ByteReader, ByteWriter } from '@dwcp/base'
+import { ByteReader, ByteWriter, verifySignatureAsync } from '@dwcp/base'
 import {
   type Clock,
   type PeerTrust,
@@ -144,7 +144,7 @@ const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): bool
 async function isSignedBy(certificate: X509Certificate | undefined, { signer, domain, message, signature }: SignedItem): Promise<boolean> {
   const names = certificate?.subject.split('\n').filter((part) => part.startsWith('CN='))
   if (!certificate || names?.length !== 1 || names[0] !== `CN=${signer}`) return false
-  return promisify(verify)(digestFor(certificate.publicKey), inDomain(domain, message), certificate.publicKey, signature)
+  return verifySignatureAsync(digestFor(certificate.publicKey), inDomain(domain, message), certificate.publicKey, signature)
 }
 
 /** Edwards keys hash the message themselves, and an RSA-PSS key may prescribe its digest. */

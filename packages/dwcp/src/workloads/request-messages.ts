@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
@@ -67,7 +68,7 @@ export type WorkloadReply =
   | (Subject & { readonly kind: 'fate'; readonly round: number } & Fate)
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
-const Bytes = v.instance(Uint8Array)
+const Bytes = v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)
 const Text = v.pipe(v.string(), v.maxLength(4096))
 const subject = { workload: Name, sequence: Count }
 export const AddressSchema: v.GenericSchema<Address> = v.strictObject({

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { type Digest, DwcpError } from '@dwcp/interface'
 import { bytesBase, type DeltaBase } from '../delta/base.js'
 import type { HdeErrorCode } from '../errors.js'
@@ -93,7 +94,7 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
   const { chunks: mode = 'content', digest: kind = 'blake3', level = 3 } = options
   return {
     async have(object, ask, { signal } = {}) {
-      const source = object instanceof Uint8Array ? bytesBase(object) : object
+      const source = isUint8Array(object) ? bytesBase(object) : object
       const described = await describe(source, mode, kind, signal)
       const whole: Span = { offset: 0, lengthBytes: source.lengthBytes }
       let missing: readonly Span[] = source.lengthBytes === 0 ? [] : [whole]
@@ -122,7 +123,7 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
       return { digest, lengthBytes: source.lengthBytes, missingBytes, missing, askedBytes, answeredBytes }
     },
     async *encode(object, { have, signal } = {}) {
-      const source = object instanceof Uint8Array ? bytesBase(object) : object
+      const source = isUint8Array(object) ? bytesBase(object) : object
       requireSame(source, have)
       const kernels = await deltaKernelsOnce()
       const whole = have === undefined ? await startObjectDigest(kind) : undefined

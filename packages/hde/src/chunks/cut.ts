@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { type CutChunksOptions, cutChunks } from '@dwcp/native-rdma/chunk'
 import { bytesBase, type DeltaBase } from '../delta/base.js'
 import { blocksOf, isStream } from '../delta/blocks.js'
@@ -24,7 +25,7 @@ export async function* segmentsOf(
   signal?: AbortSignal,
 ): AsyncGenerator<Segment, void, undefined> {
   const options = { ...MODE_SIZES[mode], digest, ...(signal && { signal }) }
-  const source = object instanceof Uint8Array ? bytesBase(object) : object
+  const source = isUint8Array(object) ? bytesBase(object) : object
   if (!isStream(source)) {
     for (let at = 0; at < source.lengthBytes; ) {
       const bytes = await source.read(at, Math.min(SEGMENT_BYTES, source.lengthBytes - at))

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Digest } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/delta'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
@@ -143,7 +144,7 @@ export function createDeltaEncoder(options: DeltaEncoderOptions = {}): DeltaEnco
       if (baseline !== undefined && kept === undefined) counts.missedBaselines += 1
       const base = given ?? kept ?? bytesBase(new Uint8Array())
       const kernels = await deltaKernelsOnce()
-      const source = object instanceof Uint8Array ? bytesBase(object) : object
+      const source = isUint8Array(object) ? bytesBase(object) : object
       const targetBytes = isStream(source) ? lengthBytes : source.lengthBytes
       // A base that fits into one window is read only once.
       const held = base.lengthBytes <= WINDOW_BYTES ? bytesBase(await base.read(0, base.lengthBytes)) : base

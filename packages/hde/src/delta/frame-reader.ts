@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { untilAborted } from '@dwcp/base'
 import { corrupt, limitExceeded } from '../errors.js'
 import { MAGIC } from './format.js'
@@ -18,7 +19,7 @@ export class FrameReader {
   #takenBytes = 0
 
   constructor(source: Uint8Array | AsyncIterable<Uint8Array>, mostBytes: number, signal?: AbortSignal) {
-    this.#source = (source instanceof Uint8Array ? yieldOnce(source) : untilAborted(source, signal))[Symbol.asyncIterator]()
+    this.#source = (isUint8Array(source) ? yieldOnce(source) : untilAborted(source, signal))[Symbol.asyncIterator]()
     this.#maxFrameBytes = mostBytes
   }
 

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { corrupt } from '../errors.js'
 import { codeInteger } from './integers.js'
 import type { Coder, Odds } from './range-coder.js'
@@ -27,7 +28,7 @@ function codeRareLeaf(session: Session, kind: number, node: Node, lengths: Odds)
     case KINDS.wide:
       return codeWide(coder, typeof node === 'bigint' ? node : 0n)
     case KINDS.bytes:
-      return codeBytes(session, node instanceof Uint8Array ? node : NOTHING, lengths)
+      return codeBytes(session, isUint8Array(node) ? node : NOTHING, lengths)
     case KINDS.extension: {
       const type = coder.bits(node instanceof Extension ? node.type & 0xff : 0, 8)
       return new Extension((type << 24) >> 24, codeBytes(session, node instanceof Extension ? node.bytes : NOTHING, lengths))

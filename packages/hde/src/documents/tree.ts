@@ -1,3 +1,5 @@
+import { isUint8Array } from 'node:util/types'
+
 /** A value of a document in JSON or MessagePack. It keeps the differences that matter for restoring the exact bytes. */
 export type Node = Leaf | ArrayNode | MapNode
 
@@ -114,7 +116,7 @@ export function isSameWithoutContent(one: Node, other: Node): boolean {
   if (one instanceof Single) return other instanceof Single && Object.is(one.value, other.value)
   if (one instanceof Extension) return other instanceof Extension && one.type === other.type && sameBytes(one.bytes, other.bytes)
   if (one instanceof Opaque) return other instanceof Opaque && sameBytes(one.bytes, other.bytes)
-  return other instanceof Uint8Array && sameBytes(one, other)
+  return isUint8Array(other) && sameBytes(one, other)
 }
 
 function sameKeys(one: readonly string[], other: readonly string[]): boolean {

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { corrupt } from '../errors.js'
 import { ArrayNode, Double, MapNode, type Node } from './tree.js'
 
@@ -43,12 +44,12 @@ export function valueOfNode(node: Node): ChangeValue {
   if (node instanceof MapNode) return Object.fromEntries(node.keys.map((key, index) => [key, valueOfNode(node.items[index] ?? null)]))
   if (node instanceof Double) return node.value
   if (node === null || typeof node !== 'object') return node
-  if (node instanceof Uint8Array) return node
+  if (isUint8Array(node)) return node
   throw corrupt('a value that changes do not have')
 }
 
 function isBytes(value: ChangeValue & object): value is Uint8Array {
-  return value instanceof Uint8Array
+  return isUint8Array(value)
 }
 
 /** A value that JSON can represent. @public */

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { untilAborted } from '@dwcp/base'
 import { type ChunkDecoder, type ChunkDecoderOptions, type ChunkLimits, createChunkDecoder } from '../chunks/chunk-decoder.js'
 import type { DigestKind } from '../chunks/modes.js'
@@ -147,7 +148,7 @@ class TieredDecoder implements ObjectDecoder {
   /** Takes a dictionary from the front of the frames, if there is one, and adds it to the store. @returns the frames that follow. */
   async #takeDictionary(frames: Frames, signal: AbortSignal | undefined): ReturnType<typeof peek> {
     const { dictionaryBytes } = this.#limits
-    const all = await peek(frames instanceof Uint8Array ? frames : untilAborted(frames, signal))
+    const all = await peek(isUint8Array(frames) ? frames : untilAborted(frames, signal))
     if (!startsWith(all.head, DICTIONARY_MAGIC)) return all
     const reader = new FrameReader(all.whole, dictionaryBytes + FRAME_OVERHEAD_BYTES)
     try {
@@ -161,7 +162,7 @@ class TieredDecoder implements ObjectDecoder {
 }
 
 async function collect(parts: Frames, mostBytes: number): Promise<Uint8Array> {
-  const pieces = parts instanceof Uint8Array ? [parts] : blocksOf(parts, mostBytes + 1)
+  const pieces = isUint8Array(parts) ? [parts] : blocksOf(parts, mostBytes + 1)
   for await (const piece of pieces) {
     if (piece.length <= mostBytes) return piece
     throw limitExceeded('the length of a frame', piece.length, mostBytes, 'raise limits.smallObjectBytes')
@@ -178,7 +179,7 @@ function startsWith(bytes: Uint8Array, magic: Uint8Array): boolean {
 
 /** Reads the first bytes, at least as many as a magic number has. @returns them as `head`, and all frames from the start as `whole`. */
 async function peek(frames: Frames): Promise<{ readonly head: Uint8Array; readonly whole: Frames }> {
-  if (frames instanceof Uint8Array) return { head: frames, whole: frames }
+  if (isUint8Array(frames)) return { head: frames, whole: frames }
   const source = frames[Symbol.asyncIterator]()
   let head = new Uint8Array()
   while (head.length < MAGIC.length) {

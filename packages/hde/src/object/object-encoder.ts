@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Digest } from '@dwcp/interface'
 import { type ChunkEncoder, type ChunkHave, createChunkEncoder } from '../chunks/chunk-encoder.js'
 import type { ChunkMode } from '../chunks/modes.js'
@@ -151,11 +152,11 @@ class TieredEncoder implements ObjectEncoder {
       yield* count('pages', encodePageSet(this.#pages, object, base ?? kept, options))
     } else if (have !== undefined) {
       if (hasBase) throw new TypeError('an object has a base, a baseline or `have`, not two of them')
-      if (!(object instanceof Uint8Array) && isStream(object))
+      if (!isUint8Array(object) && isStream(object))
         throw new TypeError('an object with `have` must be bytes or a base, because it is read a second time')
       yield* count('chunks', this.#chunks.encode(object, { have, ...abortOptions }), lengthOf(object))
     } else {
-      const isSmall = object instanceof Uint8Array && object.length <= SMALL_OBJECT_BYTES && !hasBase
+      const isSmall = isUint8Array(object) && object.length <= SMALL_OBJECT_BYTES && !hasBase
       const dictionaries = this.#dictionaries
       if (isSmall && kind !== undefined && dictionaries !== undefined) {
         yield* count('dictionary', this.#encodeSmall(object, dictionaries, kind, abortOptions), object.length)
@@ -200,5 +201,5 @@ class TieredEncoder implements ObjectEncoder {
 }
 
 function lengthOf(object: Uint8Array | DeltaBase): number {
-  return object instanceof Uint8Array ? object.length : object.lengthBytes
+  return isUint8Array(object) ? object.length : object.lengthBytes
 }

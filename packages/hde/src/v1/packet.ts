@@ -1,4 +1,5 @@
 import { constants } from 'node:buffer'
+import { isUint8Array } from 'node:util/types'
 import { limitExceeded } from '../errors.js'
 import { applyDelta, deltaLimitBytes, makeDelta, readDelta, type V1Baseline } from './delta.js'
 import { decodeFrame, makeFrameAfter } from './frame.js'
@@ -120,7 +121,7 @@ export async function decodeV1Packet(packet: Uint8Array, options: V1DecodeOption
 }
 
 function requireBytes(name: string, value: unknown): void {
-  if (!(value instanceof Uint8Array)) throw new TypeError(`${name} must be a Uint8Array`)
+  if (!isUint8Array(value)) throw new TypeError(`${name} must be a Uint8Array`)
 }
 
 function requireLimit(name: string, bytes: number): void {

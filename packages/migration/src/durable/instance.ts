@@ -1,3 +1,4 @@
+import { isArrayBuffer } from 'node:util/types'
 import type { Logger } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
@@ -129,7 +130,7 @@ export class Instance {
     let batch: CheckpointBatch
     do {
       batch = await this.thread.call('nextBatch', spare, { transfer: [spare] })
-      if (batch.bytes.buffer instanceof ArrayBuffer) spare = batch.bytes.buffer
+      if (isArrayBuffer(batch.bytes.buffer)) spare = batch.bytes.buffer
       if (changes !== undefined) addCost(changes.cost, batch)
       for (let first = 0; first < batch.pages.length; first += BATCH_PAGES) {
         const pages = batch.pages.subarray(first, first + BATCH_PAGES)

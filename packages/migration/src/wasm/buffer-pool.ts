@@ -1,3 +1,5 @@
+import { isArrayBuffer } from 'node:util/types'
+
 /**
  * Reuses buffers of one length that go to another thread and come back. V8 counts the bytes of each new one against the small heap of
  * its thread, and collects garbage after a few of them. A buffer that comes back costs nothing.
@@ -22,7 +24,7 @@ export class BufferPool {
    * already in the pool, or is one too many.
    */
   giveBack(buffer: ArrayBufferLike): void {
-    const fits = buffer instanceof ArrayBuffer && buffer.byteLength === this.#lengthBytes
+    const fits = isArrayBuffer(buffer) && buffer.byteLength === this.#lengthBytes
     if (fits && this.#spare.length < this.#maxSpare && !this.#spare.includes(buffer)) this.#spare.push(buffer)
   }
 }

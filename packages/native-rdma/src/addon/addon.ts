@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
-import { packageFolder } from '@dwcp/base'
+import { messageOf, packageFolder } from '@dwcp/base'
 import type { FabricAddon } from './fabric-addon.js'
 
 /** Which implementation a capability uses, and why. @public */
@@ -265,7 +265,7 @@ function open(): Loaded {
     if (addon.version !== BINDING_VERSION) return { problem: `it was built from other sources (binding ${addon.version}); build again` }
     return { addon }
   } catch (error) {
-    return { problem: error instanceof Error ? (error.message.split('\n', 1)[0] ?? error.message) : String(error) }
+    return { problem: messageOf(error).split('\n', 1)[0] ?? '' }
   }
 }
 

@@ -1,12 +1,14 @@
+import { isArrayBuffer, isUint8Array } from 'node:util/types'
+
 /**
  * Throws for an argument that a native job cannot borrow: one that is no Uint8Array, or one in a resizable buffer, whose memory could be
  * freed while another thread reads it.
  */
 export function checkBorrowable(values: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(values)) {
-    if (!(value instanceof Uint8Array)) throw new TypeError(`${name} must be a Uint8Array`)
+    if (!isUint8Array(value)) throw new TypeError(`${name} must be a Uint8Array`)
     const { buffer } = value
-    if (buffer instanceof ArrayBuffer && 'resizable' in buffer && buffer.resizable === true)
+    if (isArrayBuffer(buffer) && 'resizable' in buffer && buffer.resizable === true)
       throw new TypeError(`${name} lies in a resizable ArrayBuffer, which may shrink while it is read: pass a copy`)
   }
 }

@@ -1,3 +1,4 @@
+import { isNativeError } from 'node:util/types'
 import { corrupt, outOfMemory, tooLarge, unavailable } from './errors.js'
 
 /**
@@ -29,7 +30,7 @@ export async function withAddonError(what: string, maxBytes: number, work: Promi
   try {
     return await work
   } catch (error) {
-    if (!(error instanceof Error) || !('fault' in error)) throw error
+    if (!isNativeError(error) || !('fault' in error)) throw error
     switch (error.fault) {
       case 1:
         throw unavailable(what, error.message)

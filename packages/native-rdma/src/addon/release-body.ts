@@ -1,3 +1,4 @@
+import { isArrayBuffer } from 'node:util/types'
 import { addonWith } from './addon.js'
 
 /**
@@ -6,5 +7,5 @@ import { addonWith } from './addon.js'
  */
 export function releaseBody(body: Uint8Array): void {
   const { buffer } = body
-  if (buffer instanceof ArrayBuffer && body.byteLength === buffer.byteLength) addonWith('stream').addon?.streamGiveBack(buffer)
+  if (isArrayBuffer(buffer) && body.byteLength === buffer.byteLength) addonWith('stream').addon?.streamGiveBack(buffer)
 }

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { addonWith, type Backend } from '../addon/addon.js'
 import { runJob } from '../addon/native-job.js'
 import { cutChunksJs } from './chunk-js.js'
@@ -43,7 +44,7 @@ export function chunkBackend(): Backend {
  */
 export async function cutChunks(bytes: Uint8Array, options: CutChunksOptions): Promise<ChunkList> {
   const { digest, isLast = true, signal, ...sizes } = options
-  if (!(bytes instanceof Uint8Array)) throw new TypeError('bytes must be a Uint8Array')
+  if (!isUint8Array(bytes)) throw new TypeError('bytes must be a Uint8Array')
   requireSizes(sizes)
   signal?.throwIfAborted()
   const kind = digest ?? 'none'

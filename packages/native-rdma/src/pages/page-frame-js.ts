@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { isUint8Array } from 'node:util/types'
 import { isDwcpError } from '@dwcp/interface'
 import { closed, corrupt } from '../addon/errors.js'
 import { chosenCodecs } from '../compression/codec-choice.js'
@@ -28,8 +29,7 @@ export class JsPageReader implements PageReader {
 
   async read(frame: PageFrame, memory?: Uint8Array | LentMemory): Promise<Uint8Array> {
     requireRoom(memory, frame)
-    if (memory !== undefined && !(memory instanceof Uint8Array))
-      throw new TypeError('a lent memory needs the addon: pass a Uint8Array, or no memory')
+    if (memory !== undefined && !isUint8Array(memory)) throw new TypeError('a lent memory needs the addon: pass a Uint8Array, or no memory')
     this.#refuseClosed()
     checkReferences(frame, this.#image)
     const changed = await readChanged(frame, this.#image)

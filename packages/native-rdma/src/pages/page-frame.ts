@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { checkBorrowable } from '../addon/check-arguments.js'
 import type { LentMemory } from './lent-memory.js'
 import type { PageFrame } from './page-image-types.js'
@@ -11,7 +12,7 @@ export const PACK_METHODS = { raw: 0, lz4: 1, zstd: 2, pageDelta: 3 } as const
 /** Throws if the pages of this frame would be written past the end of the memory. */
 export function requireRoom(memory: Uint8Array | LentMemory | undefined, { pages, pageBytes }: PageFrame): void {
   if (memory === undefined) return
-  const isBytes = memory instanceof Uint8Array
+  const isBytes = isUint8Array(memory)
   if (isBytes) checkBorrowable({ memory })
   const end = ((pages.at(-1) ?? -1) + 1) * pageBytes
   const lengthBytes = isBytes ? memory.length : memory.lengthBytes

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
 import { closed } from '../addon/errors.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
@@ -170,13 +171,13 @@ class NativePageReader implements PageReader {
   async read(frame: PageFrame, memory?: Uint8Array | LentMemory): Promise<Uint8Array> {
     const { region, pageBytes, pages, outcomes, references, sources, method, payload, head, check } = frame
     requireRoom(memory, frame)
-    const [target, lent] = memory instanceof Uint8Array ? [memory, 0] : [NO_BYTES, memory?.lent ?? 0]
+    const [target, lent] = isUint8Array(memory) ? [memory, 0] : [NO_BYTES, memory?.lent ?? 0]
     const shape = [region, pageBytes, pages, outcomes, references, sources, method, head, check ?? NO_BYTES, lent] as const
     const bytes = await runJob('a frame of pages', pages.length * pageBytes, this.#closing.signal, (stop) =>
       this.#addon.readerRead(payload, target, this.#held, ...shape, stop),
     )
     this.#image?.grow(region, pages)
-    return memory instanceof Uint8Array ? NO_BYTES : bytes
+    return isUint8Array(memory) ? NO_BYTES : bytes
   }
 
   close(): void {

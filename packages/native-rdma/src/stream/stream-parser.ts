@@ -1,3 +1,4 @@
+import { isArrayBuffer } from 'node:util/types'
 import type { Hash } from '../hash/hash-contract.js'
 import { STREAM_END, type StreamSettings } from './stream-contract.js'
 import { decodeHead, HEAD_BYTES, type Head, isOpenHead, OPEN_HEAD_BYTES, type ReceivedStreamFrame } from './stream-frame.js'
@@ -74,5 +75,5 @@ export class StreamParser {
 /** Gives the bytes in a buffer of their own, since the cipher may return a part of a shared one. */
 function inOwnBuffer(body: Buffer): Uint8Array<ArrayBuffer> {
   const { buffer, byteLength } = body
-  return buffer instanceof ArrayBuffer && buffer.byteLength === byteLength ? new Uint8Array(buffer) : Uint8Array.from(body)
+  return isArrayBuffer(buffer) && buffer.byteLength === byteLength ? new Uint8Array(buffer) : Uint8Array.from(body)
 }

@@ -1,4 +1,4 @@
-import { ByteWriter, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { asError, ByteWriter, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type LogPartition, type NodeId, type Principal, type StateMachine } from '@dwcp/interface'
 import { wireReader } from '../../wire/wire-reader.js'
 import type { EpochDriver } from '../epoch-driver.js'
@@ -307,7 +307,7 @@ export class VirtualLog implements Group {
       return Promise.reject(error)
     }
     return used.catch(async (error: unknown) => {
-      const isSealed = isDwcpError(error, 'ERR_ACP_SEALED') || (error instanceof Error && isDwcpError(error.cause, 'ERR_ACP_SEALED'))
+      const isSealed = isDwcpError(error, 'ERR_ACP_SEALED') || isDwcpError(asError(error).cause, 'ERR_ACP_SEALED')
       if (!isSealed) throw error
       await this.#waitForEpochAfter(current, signal).catch(() => {
         throw error

@@ -1,4 +1,5 @@
-import { createPrivateKey, createPublicKey, generateKeyPairSync, hash, type KeyObject, sign, verify } from 'node:crypto'
+import { createPrivateKey, createPublicKey, generateKeyPairSync, hash, type KeyObject, sign } from 'node:crypto'
+import { verifySignature } from '@dwcp/base'
 import type { Cryptography, MemberKey } from '../../pbft/signatures.js'
 
 /** Making a key object costs more than a verification. Liars may name any number of keys, so the cache is bounded. */
@@ -17,7 +18,7 @@ export const cryptography: Cryptography = {
       const object = parsed.get(key) ?? createPublicKey({ key: Buffer.from(key, 'base64'), type: 'spki', format: 'der' })
       if (parsed.size >= PARSED_MAX) parsed.clear()
       parsed.set(key, object)
-      return verify(digestFor(object), message, object, signature)
+      return verifySignature(digestFor(object), message, object, signature)
     } catch {
       // A key or a signature that cannot be read proves nothing.
       return false

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@dwcp/base'
+import { asError, ByteWriter } from '@dwcp/base'
 import { isDwcpError, type MessageTransport, type NodeId, type ObjectProgress, type Principal } from '@dwcp/interface'
 import type { Message } from '../../raft/message.js'
 import type { StoredState } from '../../wal/wal.js'
@@ -49,8 +49,8 @@ export class RaftMessenger implements Disposable {
           if (from.domain === 'trusted') take(from, bytes)
           else events.untrusted(from.nodeId)
         } catch (error) {
-          if (!(error instanceof Error && 'code' in error)) throw error
-          events.refused(from, error)
+          if (!('code' in asError(error))) throw error
+          events.refused(from, asError(error))
         }
       }
     const messages = guarded((from, bytes) => events.message(this.#decode(from, bytes)))

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import type { Digest, DwcpError, ExportControl, Grant, Logger, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
@@ -239,5 +240,5 @@ function checkRequest({ client, sequence, payload }: WorkloadRequest): void {
     throw new RangeError(`client must be a name of 1 to ${MAX_CLIENT_NAME_BYTES / 4} characters`)
   }
   if (!Number.isSafeInteger(sequence) || sequence < 0) throw new RangeError(`sequence is ${sequence}; it must be an integer of at least 0`)
-  if (!(payload instanceof Uint8Array)) throw new TypeError('payload must be a Uint8Array')
+  if (!isUint8Array(payload)) throw new TypeError('payload must be a Uint8Array')
 }

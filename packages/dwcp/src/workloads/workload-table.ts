@@ -2,6 +2,7 @@ import { LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefi
 import {
   type Address,
   type Clock,
+  DwcpError,
   type Grant,
   isDwcpError,
   type Logger,
@@ -71,6 +72,7 @@ export class WorkloadTable {
   readonly #durable = new Map<WorkloadId, WasmWorkload>()
   readonly #freeing = new Set<Promise<void>>()
   readonly #closing = new AbortController()
+  #isClosed = false
 
   constructor(parts: TableParts) {
     this.#parts = parts
@@ -85,6 +87,8 @@ export class WorkloadTable {
       isCreated = true
       const grant = await ownership.activate(created)
       await workload.start(grant)
+      // Closing has not seen this workload, whose thread would keep the process alive.
+      if (this.#isClosed) throw new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} was closed while ${workload.id} started`)
       this.add(workload, grant)
     } catch (error) {
       await workload.close()
@@ -166,6 +170,7 @@ export class WorkloadTable {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     const here = [...this.#local.values()]
     for (const entry of here) void this.#free(entry)
     await Promise.all(this.#freeing)

@@ -12,6 +12,7 @@ export type CliErrorCode =
   | 'ERR_CLI_NO_KEY'
   | 'ERR_CLI_NO_ANSWER'
   | 'ERR_CLI_NO_LAB'
+  | 'ERR_CLI_NO_GUEST'
   | 'ERR_CLI_NOT_VERIFIED'
   | 'ERR_CLI_NOT_DRAINED'
   | 'ERR_CLI_CHILD'
@@ -23,6 +24,7 @@ export const EXIT = { done: 0, failed: 1, usage: 2, notHere: 3, notVerified: 4, 
 const EXIT_BY_CODE: Readonly<Partial<Record<string, number>>> = {
   ERR_CLI_USAGE: EXIT.usage,
   ERR_CLI_NO_LAB: EXIT.notHere,
+  ERR_CLI_NO_GUEST: EXIT.notHere,
   ERR_CLI_NOT_VERIFIED: EXIT.notVerified,
   ERR_CLI_INTERRUPTED: EXIT.interrupted,
 }

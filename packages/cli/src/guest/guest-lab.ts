@@ -1,0 +1,132 @@
+import { execFile } from 'node:child_process'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { cliError } from '../errors.js'
+import { type BuildGuestOptions, buildGuest } from './build-guest.js'
+import { type GuestNetwork, openGuestNetwork, QEMU } from './guest-network.js'
+
+/** What a definition of the test guest says. */
+export interface GuestOptions {
+  /** @defaultValue 128, which is about the least that the guest boots with */
+  readonly memoryMiB?: number
+  /** The guest mounts the first disk, and formats it if it has no file system. @defaultValue none */
+  readonly disks?: readonly { readonly size: string; readonly base?: string }[]
+  /** @defaultValue 'tcg' */
+  readonly accelerator?: 'kvm' | 'tcg'
+  /** Further arguments of QEMU. */
+  readonly args?: readonly string[]
+  /** Further words on the kernel's command line. */
+  readonly kernelArgs?: readonly string[]
+}
+
+/** A machine's definition, as a node reads it from a file. */
+export interface GuestDefinition extends Required<Pick<GuestOptions, 'disks' | 'accelerator' | 'args'>> {
+  readonly memory: `${number}KiB`
+}
+
+/**
+ * A temporary folder and a network for one test guest, whichever QEMU runs it. Closing it ends those QEMUs and removes the folder.
+ *
+ * @beta
+ */
+export interface GuestLab extends GuestNetwork {
+  readonly directory: string
+  /** Writes `<directory>/<folder>/guest.json`, beside links to the kernel. That folder is what `dwcp node --machines` takes. */
+  define(options?: GuestOptions, folder?: string): Promise<{ readonly folder: string; readonly definition: GuestDefinition }>
+  /** Waits until the guest answers, and resolves to an identifier that changes only when it boots again. */
+  bootId(signal?: AbortSignal): Promise<string>
+  /** Lets the guest write up to five files of this size to its disk each second, and sync each. It reuses 200 names. 0 stops it. */
+  writeFiles(kibEach: number): Promise<void>
+  /** Lets the guest read those files from its disk, and compare them with the checksums that it keeps in its memory. */
+  checkFiles(): Promise<{ readonly good: number; readonly bad: number }>
+}
+
+const BOOT_TIMEOUT_MS = 180_000
+const BOOT_POLL_MS = 100
+const ATTEMPT_TIMEOUT_MS = 1_000
+const ANSWER_TIMEOUT_MS = 120_000
+/** Older versions lose changed pages under emulation if the size of the memory is a multiple of 256 KiB. */
+const FIRST_EXACT_QEMU = 9
+
+/**
+ * Builds the test guest if it is not in the cache, and opens its network. It starts no machine.
+ *
+ * @throws `ERR_CLI_NO_GUEST` if QEMU is missing or the guest cannot be built.
+ * @beta
+ */
+export async function openGuestLab(options: BuildGuestOptions = {}): Promise<GuestLab> {
+  const paddingKiB = (await qemuMajorVersion()) < FIRST_EXACT_QEMU ? 8 : 0
+  const files = await buildGuest(options)
+  const directory = await mkdtemp(join(tmpdir(), 'dwcp-guest-'))
+  const remove = (): Promise<void> => rm(directory, { recursive: true, force: true, maxRetries: 5 })
+  const network = await openGuestNetwork(directory).catch(async (error: unknown) => {
+    await remove()
+    throw error
+  })
+  return {
+    ...network,
+    directory,
+    async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [] } = {}, name = 'machines') {
+      const folder = join(directory, name)
+      if ((await mkdir(folder, { recursive: true })) !== undefined)
+        for (const file of ['vmlinuz', 'initrd']) await symlink(join(files, file), join(folder, file))
+      const append = ['console=ttyS0 quiet mitigations=off no_timer_check cryptomgr.notests', ...kernelArgs].join(' ')
+      const boot = ['-kernel', 'vmlinuz', '-initrd', 'initrd', '-append', append]
+      const definition: GuestDefinition = {
+        memory: `${memoryMiB * 1024 + paddingKiB}KiB`,
+        accelerator,
+        disks,
+        args: ['-nodefaults', ...boot, ...network.args, ...args],
+      }
+      await writeFile(join(folder, 'guest.json'), JSON.stringify(definition, undefined, 2))
+      return { folder, definition }
+    },
+    bootId: (signal) => awaitBootId(network.httpPort, signal),
+    writeFiles: async (kibEach) => void (await ask(network.httpPort, `write?${kibEach}`)),
+    async checkFiles() {
+      const [good = Number.NaN, all = Number.NaN] = (await ask(network.httpPort, 'check')).split(' ').map(Number)
+      return { good, bad: all - good }
+    },
+    async [Symbol.asyncDispose]() {
+      await network[Symbol.asyncDispose]()
+      await remove()
+    },
+  }
+}
+
+async function qemuMajorVersion(): Promise<number> {
+  try {
+    return Number(/version (\d+)/.exec((await promisify(execFile)(QEMU, ['--version'])).stdout)?.[1])
+  } catch (cause) {
+    throw cliError(
+      'ERR_CLI_NO_GUEST',
+      `${QEMU} does not start: install it, on Debian with apt-get install qemu-system-x86 qemu-utils`,
+      cause,
+    )
+  }
+}
+
+async function awaitBootId(port: number, signal: AbortSignal | undefined): Promise<string> {
+  const deadlineMs = performance.now() + BOOT_TIMEOUT_MS
+  for (let attempt = 0; performance.now() < deadlineMs; attempt++) {
+    signal?.throwIfAborted()
+    // The user network waits 6 s before it repeats a lost SYN, so a new connection is quicker. A busy host gets more time by and by.
+    const bootId = await ask(port, 'status', ATTEMPT_TIMEOUT_MS + attempt * BOOT_POLL_MS).catch(() => undefined)
+    if (bootId !== undefined) return bootId
+    await delay(BOOT_POLL_MS)
+  }
+  throw cliError('ERR_CLI_CHILD', `the guest has not answered within ${BOOT_TIMEOUT_MS / 1000} s`)
+}
+
+async function ask(port: number, script: string, timeoutMs = ANSWER_TIMEOUT_MS): Promise<string> {
+  const socket = connect({ port, host: '127.0.0.1', signal: AbortSignal.timeout(timeoutMs) })
+  socket.write(`GET /cgi-bin/${script} HTTP/1.0\r\n\r\n`)
+  const [head = '', body = ''] = (await text(socket)).split('\r\n\r\n')
+  if (!head.includes(' 200 ') || body === '') throw cliError('ERR_CLI_CHILD', `the guest did not answer the request for ${script}`)
+  return body.trim()
+}

@@ -1,0 +1,93 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { cliError } from '../errors.js'
+import { openGuestSwitch } from './guest-switch.js'
+
+/**
+ * The network of one guest on this host. Clients keep their TCP connections while the guest moves from one QEMU to another. Closing it
+ * ends every QEMU that is plugged into it, and so does the end of this process.
+ *
+ * @beta
+ */
+export interface GuestNetwork extends AsyncDisposable {
+  /** QEMU's arguments for a network card in this network. */
+  readonly args: readonly string[]
+  /** The ports on 127.0.0.1 that lead to the guest's servers. */
+  readonly redisPort: number
+  readonly httpPort: number
+  /** Returns the process IDs of the QEMUs that are plugged in, whether their guest runs or not. */
+  processes(): readonly number[]
+}
+
+export const QEMU = 'qemu-system-x86_64'
+const REDIS_PORT = 6379
+const HTTP_PORT = 80
+const END_POLL_MS = 20
+/**
+ * Waits until its input is closed, and ends the QEMUs whose command lines name our sockets. Machines outlive their nodes, so nothing else
+ * would end them if this process were killed. In that case it looks a second time, since a node may just have been starting one.
+ */
+const REAPER = `end() { kill -9 $(printf %s "$SOCKETS" | grep -lFf - /proc/[0-9]*/cmdline | cut -d/ -f3); }
+read -r _ || { end; sleep 3; }
+end`
+
+/** Opens the network, with its sockets in `directory`. A QEMU without a machine holds QEMU's user network, which needs no root. */
+export async function openGuestNetwork(directory: string): Promise<GuestNetwork> {
+  const stream = (name: string): string =>
+    `stream,id=${name},server=off,addr.type=unix,addr.path=${join(directory, name).replaceAll(',', ',,')}`
+  const guestSwitch = await openGuestSwitch(join(directory, 'uplink'), join(directory, 'guest'))
+  const env = { ...process.env, SOCKETS: `${stream('uplink')}\n${stream('guest')}` }
+  const reaper = spawn('sh', ['-c', REAPER], { env, stdio: ['pipe', 'ignore', 'ignore'], detached: true })
+  const reaped = once(reaper, 'exit')
+  const processes = (): readonly number[] => processesWith(stream('guest'))
+  const close = async (): Promise<void> => {
+    if (reaper.stdin.writable) reaper.stdin.end('\n')
+    await reaped
+    // A killed QEMU holds its files until the kernel has freed its memory.
+    while (processes().length > 0) await delay(END_POLL_MS)
+    guestSwitch[Symbol.dispose]()
+  }
+  try {
+    const args = ['-netdev', stream('guest'), '-device', 'virtio-net-pci,netdev=guest,romfile=']
+    return { args, ...(await startUserNetwork(stream('uplink'))), processes, [Symbol.asyncDispose]: close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+function startUserNetwork(uplink: string): Promise<Pick<GuestNetwork, 'redisPort' | 'httpPort'>> {
+  const user = `user,id=user,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:0-:${REDIS_PORT},hostfwd=tcp:127.0.0.1:0-:${HTTP_PORT}`
+  const netdevs = [user, uplink, 'hubport,id=one,hubid=0,netdev=user', 'hubport,id=two,hubid=0,netdev=uplink']
+  const words = ['-machine', 'none', '-nodefaults', '-display', 'none', '-monitor', 'stdio', ...netdevs.flatMap((one) => ['-netdev', one])]
+  const child = spawn(QEMU, words, { detached: true })
+  child.stdin.on('error', () => undefined).write('info usernet\n')
+  return new Promise((resolve, reject) => {
+    let [answer, complaint] = ['', '']
+    const portOf = (guestPort: number): number =>
+      Number(new RegExp(`127\\.0\\.0\\.1 +(\\d+) +10\\.0\\.2\\.15 +${guestPort} `).exec(answer)?.[1])
+    child.stdout.on('data', (bytes: Buffer) => {
+      answer += bytes.toString()
+      const [redisPort, httpPort] = [portOf(REDIS_PORT), portOf(HTTP_PORT)]
+      if (redisPort > 0 && httpPort > 0) resolve({ redisPort, httpPort })
+    })
+    child.stderr.on('data', (bytes: Buffer) => (complaint += bytes.toString()))
+    child.on('error', reject)
+    child.on('close', () => reject(cliError('ERR_CLI_CHILD', `the QEMU that holds the guest's network has ended: ${complaint.trim()}`)))
+  })
+}
+
+function processesWith(word: string): readonly number[] {
+  const hasWord = (pid: number): boolean => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').includes(word)
+    } catch {
+      // The process has ended since it was listed.
+      return false
+    }
+  }
+  return readdirSync('/proc').map(Number).filter(Number.isInteger).filter(hasWord)
+}

@@ -1,0 +1,60 @@
+/**
+ * The first process of the guest. It starts the servers, and then writes files to the disk for as long as /rate names a size. Their
+ * checksums stay in memory, so a write that the disk has lost is found even if the file is whole in an older version.
+ */
+const INIT = `#!/bin/busybox sh
+/bin/busybox --install -s /bin
+export PATH=/bin
+mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t devtmpfs dev /dev
+for module in /modules/*; do insmod "$module"; done
+ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0
+if [ -b /dev/vda ] && ! mount -t ext4 /dev/vda /data 2>/dev/null; then
+  mke2fs -b 4096 -i 65536 /dev/vda >/dev/null && mount -t ext4 /dev/vda /data || poweroff -f
+fi
+echo 1 >/proc/sys/vm/overcommit_memory
+echo 0 >/rate
+redis-server --protected-mode no --save '' --loglevel warning >/dev/null &
+until echo PING | nc 127.0.0.1 6379 2>/dev/null | grep -q PONG; do sleep 0.1; done
+httpd -h /www
+echo READY
+count=0
+while :; do
+  sleep 0.2
+  read -r kib </rate
+  [ "\${kib:-0}" -gt 0 ] || { [ "$kib" != 0 ] || : >/idle; continue; }
+  count=$((count + 1))
+  name=written-$((count % 200))
+  dd if=/dev/urandom of="/data/$name" bs="\${kib}k" count=1 iflag=fullblock conv=fsync status=none
+  md5sum "/data/$name" >"/sums/$name"
+done
+`
+
+const STATUS = `#!/bin/sh
+read -r boot </proc/sys/kernel/random/boot_id
+printf '\\r\\n%s\\n' "$boot"
+`
+
+const WRITE = `#!/bin/sh
+echo "$QUERY_STRING" >/rate
+printf '\\r\\nok\\n'
+`
+
+/** Holds the writer, empties the page cache, and reads each file from the disk again. */
+const CHECK = `#!/bin/sh
+read -r kib </rate
+echo 0 >/rate
+rm -f /idle
+until [ -e /idle ]; do sleep 0.05; done
+sync; echo 3 >/proc/sys/vm/drop_caches
+cat /sums/* >/all-sums 2>/dev/null
+printf '\\r\\n%s %s\\n' "$(md5sum -c /all-sums 2>/dev/null | grep -c ': OK$')" "$(wc -l </all-sums)"
+echo "$kib" >/rate
+`
+
+/** The scripts of the guest, by their paths in it. */
+export const GUEST_SCRIPTS: Readonly<Record<string, string>> = {
+  init: INIT,
+  'www/cgi-bin/status': STATUS,
+  'www/cgi-bin/write': WRITE,
+  'www/cgi-bin/check': CHECK,
+}

@@ -5,9 +5,7 @@ export const COUNT = 1
 export const TRAP = 2
 export const SPIN = 3
 export const FINISH = 4
-export const GROW = 5
 export const RECURSE = 6
-export const LOOP = 7
 export const RAISE_FIRST_BYTE: number[] = [0x41, 0, 0x41, 0, 0x2d, 0, 0, 0x41, 1, 0x6a, 0x3a, 0, 0]
 export const REPLY_FIRST_BYTE: number[] = [0x41, 0, 0x41, 1, 0x10, 1]
 export const RECEIVE_FIRST_BYTE: number[] = [0x41, 0, 0x41, 1, 0x10, 0, 0x1a]
@@ -19,7 +17,6 @@ const sized = (...bytes: number[]): number[] => [
 const name = (text: string): number[] => sized(...Buffer.from(text))
 const onLength = (length: number, ...then: number[]): number[] => [0x20, 0, 0x41, length, 0x46, 0x04, 0x40, ...then, 0x0b]
 const RECEIVE_OR_RETURN = [0x41, 8, 0x41, 8, 0x10, 0, 0x21, 0, ...onLength(0x7f, 0x41, 0, 0x0f)]
-const COUNT_TO_2_POW_26 = [0x03, 0x40, 0x20, 0, 0x41, 1, 0x6a, 0x22, 0, 0x41, 0x80, 0x80, 0x80, 0x20, 0x47, 0x0d, 0, 0x0b]
 const CALL_RECURSION = [0x10, 7]
 /** `wake(now() + ms)` */
 const wakeAfter = (ms: number): number[] => [0x10, 3, 0x44, ...new Uint8Array(Float64Array.of(ms).buffer), 0xa0, 0x10, 2]
@@ -37,8 +34,6 @@ export function counting({ leave = REPLY_FIRST_BYTE, enter = RECEIVE_FIRST_BYTE,
     ...onLength(TRAP, 0),
     ...onLength(SPIN, 0x03, 0x40, 0x0c, 0, 0x0b),
     ...onLength(FINISH, 0x41, 2, 0x0f),
-    ...onLength(LOOP, ...COUNT_TO_2_POW_26),
-    ...onLength(GROW, 0x41, 1, 0x40, 0, 0x1a),
     ...onLength(RECURSE, ...CALL_RECURSION),
   ]
   const [wake, status] = waitMs === undefined ? [[], 1] : [wakeAfter(waitMs), 0]

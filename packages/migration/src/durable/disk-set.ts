@@ -48,8 +48,6 @@ export class DiskSet {
   index: number
   /** The error of this node's disk, while it has no room for records. */
   full: unknown
-  /** The check of the last record, if that is an announced slice which has run. It goes into the next record. */
-  check: Uint8Array | undefined
 
   constructor(local: LocalDisk, options: DiskSetOptions) {
     this.#local = local
@@ -65,15 +63,18 @@ export class DiskSet {
     })
   }
 
-  /** Writes the first record of this term. On every disk it replaces the records of earlier owners that this one does not have. */
-  begin(): void {
+  /**
+   * Writes the first record of this term. On every disk it replaces the records of earlier owners that this one does not have.
+   *
+   * @param check - Confirms the announced slice with which an earlier version has ended the log.
+   */
+  begin(check: Uint8Array | undefined): void {
     this.#feed.begin(this.index, [])
-    this.append(Uint8Array.of(RECORD_KINDS.start))
+    const start = Uint8Array.of(RECORD_KINDS.start)
+    this.append(check === undefined ? start : confirming(start, check))
   }
 
-  append(content: Uint8Array): void {
-    const data = this.check === undefined ? content : confirming(content, this.check)
-    this.check = undefined
+  append(data: Uint8Array): void {
     const record = { index: ++this.index, term: this.#options.term, data }
     this.records.push(record)
     this.logBytes += data.length

@@ -81,8 +81,7 @@ export class KeptWorkload implements DurableWorkload {
       onProgress: () => this.#review(),
       onError: (error) => this.fail(error),
     })
-    this.#disks.check = instance.lastCheck
-    this.#disks.begin()
+    this.#disks.begin(instance.lastCheck)
     this.#adopt(instance)
   }
 
@@ -301,16 +300,10 @@ export class KeptWorkload implements DurableWorkload {
     this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
     instance.startIndex = this.#disks.index
     instance.watch()
-    instance.thread.log = {
-      recorded: ({ busyMs, check, data }) => {
-        this.#schedule.busyMs = busyMs
-        if (check !== undefined) this.#disks.check = check
-        if (data !== undefined) this.#disks.append(data)
-        this.#review()
-      },
-      // Requests that come together should share a record and a sync.
-      wantsAnnouncement: () => this.#requests.count === 1,
-      announced: (record) => this.#disks.append(record),
+    instance.thread.onRecord = (data, busyMs) => {
+      this.#schedule.busyMs = busyMs
+      this.#disks.append(data)
+      this.#review()
     }
     void instance.thread.ended.then((end) => {
       if (end.kind === 'finished') this.#finish()
@@ -330,12 +323,12 @@ export class KeptWorkload implements DurableWorkload {
   /**
    * Goes back to the last recorded slice.
    *
-   * @param closing - Ends the log unless the worker has recorded a failure. It also settles whether an announced slice has run.
+   * @param failure - The record of a failure, in case the worker could not send one.
    */
-  async #reload(retired: Instance, closing: Uint8Array = Uint8Array.of(RECORD_KINDS.empty)): Promise<void> {
+  async #reload(retired: Instance, failure?: Uint8Array): Promise<void> {
     await retired.close()
     if (retired !== this.#instance || this.#ending.signal.aborted) return
-    if (kindOf(this.#disks.records.at(-1)?.data) !== RECORD_KINDS.failure) this.#disks.append(closing)
+    if (failure !== undefined && kindOf(this.#disks.records.at(-1)?.data) !== RECORD_KINDS.failure) this.#disks.append(failure)
     try {
       this.#adopt(await recover(this.#options.runtime, this.#options.disk, this.#disks.records))
     } catch (error) {

@@ -26,11 +26,6 @@ export class OpenRequests {
     this.#options = options
   }
 
-  /** How many wait for the program or for the disks. */
-  get count(): number {
-    return this.#unanswered.size
-  }
-
   /** The requests that the worker has. They are refused if it never ends its slice. */
   get inWorker(): readonly RequestName[] {
     return [...this.#inWorker]

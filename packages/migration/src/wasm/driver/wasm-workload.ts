@@ -119,7 +119,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     checkRequest(request)
     if (this.#refusal !== undefined) throw this.#refusal
     const { client, sequence, payload } = request
-    return await this.#thread.request({ client, sequence, payload: payload.slice() }, options)
+    return await this.#thread.call('request', { client, sequence, payload: payload.slice() }, options)
   }
 
   async *export(control: ExportControl, onCheckpoint?: OnCheckpoint): AsyncGenerator<StateChunk, void, undefined> {

@@ -2,9 +2,6 @@ import { Worker } from 'node:worker_threads'
 import { afterPromises, messageOf, onAbort } from '@dwcp/base'
 import type { DwcpError, Logger } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
-import { announce, type IdleProgram } from '../worker/announcement.js'
-import type { WorkloadRequest } from '../worker/client-requests.js'
-import type { RecordedSlices } from '../worker/recorder.js'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
@@ -28,20 +25,9 @@ export interface WorkerThreadOptions {
   readonly stackSizeMb?: number
 }
 
-/** The log of a durable workload. */
-interface WorkerLog {
-  /** Gets what the worker has recorded, before the calls that these slices have answered settle. */
-  recorded(slices: RecordedSlices): void
-  /** Whether the record of a request should be written while its slice runs. */
-  wantsAnnouncement(): boolean
-  readonly announced: (record: Uint8Array) => void
-}
-
 interface CallOptions {
   readonly signal?: AbortSignal | undefined
   readonly transfer?: readonly ArrayBuffer[]
-  /** Lets the I/O of this turn of the event loop set out first. Commands keep their order. */
-  readonly isDelayed?: boolean
 }
 
 interface OpenCall {
@@ -59,13 +45,11 @@ export class WorkerThread {
   readonly #exited: Promise<void>
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
-  log: WorkerLog | undefined
-  /** Set while the program is idle and no command is on its way to it. */
-  #idle: IdleProgram | undefined
+  /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
+  onRecord: ((data: Uint8Array, busyMs: number) => void) | undefined
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
-  #delayed: unknown
 
   constructor(options: WorkerThreadOptions) {
     this.#options = options
@@ -92,28 +76,16 @@ export class WorkerThread {
   call<Name extends CommandName>(
     name: Name,
     value: Commands[Name]['takes'],
-    { signal, transfer, isDelayed }: CallOptions = {},
+    { signal, transfer }: CallOptions = {},
   ): Promise<Commands[Name]['gives']> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
-      this.#idle = undefined
       const command: Command<Name> = { id, name, value }
-      this.#postDelayed()
-      if (isDelayed) {
-        this.#delayed = command
-        setImmediate(this.#postDelayed)
-      } else this.#worker.postMessage(command, transfer)
+      this.#worker.postMessage(command, transfer)
       this.#calls.set(id, { name, resolve, reject, abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)) })
     })
-  }
-
-  /** Settles when the program answers. */
-  request(request: WorkloadRequest, options: { readonly signal?: AbortSignal }): Promise<Uint8Array> {
-    const { log } = this
-    const announcement = this.#idle && !options.signal && log?.wantsAnnouncement() && announce(this.#idle, request, log.announced)
-    return announcement ? this.call('request', { announcement, ...request }, { isDelayed: true }) : this.call('request', request, options)
   }
 
   /** Rejects the open calls of the command `request`. This spares each of them an abort signal of its own. */
@@ -141,13 +113,7 @@ export class WorkerThread {
     await this.#exited
   }
 
-  readonly #postDelayed = (): void => {
-    if (this.#delayed !== undefined) this.#worker.postMessage(this.#delayed, [])
-    this.#delayed = undefined
-  }
-
   #take(message: WorkerMessage): void {
-    this.#idle = 'lastId' in message && message.lastId === this.#lastId ? message.idle : undefined
     switch (message.kind) {
       case 'done':
         return this.#settle(message.id)?.resolve(message.value)
@@ -156,7 +122,7 @@ export class WorkerThread {
       case 'record':
         return this.#options.onInput(message.input)
       case 'slices':
-        this.log?.recorded(message)
+        this.onRecord?.(message.data, message.busyMs)
         // The answers must wait for the disks anyway, so the record sets out first.
         return afterPromises(() => {
           for (const [id, payload] of message.replies) this.#settle(id)?.resolve(payload)
@@ -180,7 +146,6 @@ export class WorkerThread {
   #die(error: DwcpError<WasmErrorCode>): void {
     if (this.#dead !== undefined) return
     this.#dead = error
-    this.#idle = undefined
     this.#end({ kind: 'failed', error })
     for (const id of this.#calls.keys()) this.#settle(id)?.reject(error)
   }

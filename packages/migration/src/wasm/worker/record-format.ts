@@ -12,6 +12,7 @@ export type RecordContent =
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
   | { readonly kind: 'revival' | 'start' | 'empty' }
 
+/** Only earlier versions write `announced` and `empty`. */
 export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7 } as const
 /** Added to the kind of a record that confirms the announced slice before it. The check of that slice follows the kind. */
 const CONFIRMS = 0x80
@@ -28,12 +29,6 @@ export function writeInput(record: ByteWriter, { ticks, budget, requests }: Reco
   record.varint(ticks).varint(budget * (MANY + 1) + Math.min(requests.length, MANY))
   if (requests.length >= MANY) record.varint(requests.length)
   for (const { client, sequence, payload } of requests) record.text(client).varint(sequence).varint(payload.length).raw(payload)
-}
-
-export function announcedRecord(input: RecordedInput): Uint8Array {
-  const record = new ByteWriter().u8(RECORD_KINDS.announced)
-  writeInput(record, input)
-  return record.finish()
 }
 
 export const kindOf = (record: Uint8Array | undefined): number => (record?.[0] ?? 0) & ~CONFIRMS

@@ -2,7 +2,6 @@ import { ByteWriter, messageOf } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { wasmError } from '../errors.js'
 import { pageRange, union } from '../page-lists.js'
-import type { Announcement } from './announcement.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
 import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
@@ -35,10 +34,9 @@ export interface RecorderState extends Failures {
 
 type Reply = readonly [call: number, payload: Uint8Array]
 
-/** A record, the check of an announced slice, or both, together with the answers that depend on them. */
+/** A record, together with the answers that depend on it. */
 export interface RecordedSlices {
-  readonly data: Uint8Array | undefined
-  readonly check: Uint8Array | undefined
+  readonly data: Uint8Array
   readonly replies: readonly Reply[]
   readonly busyMs: number
 }
@@ -61,10 +59,8 @@ interface RecorderOptions {
   readonly hash: Hash
   readonly dirty: DirtyPages
   readonly failures: Failures
-  /** The answers of an announced slice that takes longer wait until its check is safe. */
-  readonly uncheckedMs: number
   hostState(): HostState
-  send(data: Uint8Array | undefined, check: Uint8Array | undefined, replies: readonly Reply[]): void
+  send(data: Uint8Array, replies: readonly Reply[]): void
 }
 
 /** How long slices without answers are gathered in one record. */
@@ -81,8 +77,6 @@ export class Recorder {
   #failure: string | null
   #record: ByteWriter | undefined
   #records = 0
-  /** Whether the last record is an announced slice that has run, and so needs a next record to confirm it. */
-  #isUnconfirmed = false
   /** In a replay, the announced slice of the last record. The next record says whether it has run. */
   #announced: RecordedInput | undefined
   #timer: NodeJS.Timeout | undefined
@@ -106,10 +100,6 @@ export class Recorder {
 
   get mayRun(): boolean {
     return this.#failure === null && !this.#isSpoiled
-  }
-
-  get hasSentAll(): boolean {
-    return this.#record === undefined
   }
 
   /** @throws `ERR_WORKLOAD_TRAPPED` if a trap keeps this request from being answered. */
@@ -139,34 +129,13 @@ export class Recorder {
     else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
   }
 
-  /** Counts a record that the main thread has written. */
-  countAnnounced(): void {
-    this.#records++
-    this.#isUnconfirmed = false
-  }
-
-  /** Runs the slice that the main thread has recorded. */
-  announcedSlice({ budget, ticks }: Announcement, onInput: (input: SliceInput) => void): void {
-    const [beganMs, memoryBytes] = [performance.now(), this.#program.memory.buffer.byteLength]
-    onInput(this.#program.slice(this.#clockAfter(ticks), budget))
-    this.#noteSlice()
-    const check = this.#takeCheck()
-    // A recovery drops an unconfirmed slice that traps or takes too long. On another machine a slice that grows the memory may trap, and a
-    // slow one may time out. So their answers wait for a confirmation.
-    if (this.#memoryBytes !== memoryBytes || performance.now() - beganMs > this.#options.uncheckedMs)
-      return this.#send(Uint8Array.of(RECORD_KINDS.empty), check)
-    this.#isUnconfirmed = true
-    this.#options.send(undefined, check, this.#replies.splice(0))
-  }
-
-  /** Makes the log complete: it has every slice and every check. */
+  /** Sends the slices that wait for a record. */
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const record = this.#record
     this.#record = undefined
     if (record !== undefined) this.#send(record.raw(this.#takeCheck()).finish())
-    else if (this.#isUnconfirmed) this.#send(Uint8Array.of(RECORD_KINDS.empty))
   }
 
   /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
@@ -286,10 +255,9 @@ export class Recorder {
     return this.#options.hash.xxh3_128(checked.finish()).subarray(0, CHECK_BYTES)
   }
 
-  #send(data: Uint8Array, check?: Uint8Array): void {
+  #send(data: Uint8Array): void {
     this.#records++
-    this.#isUnconfirmed = false
-    this.#options.send(data, check, this.#replies.splice(0))
+    this.#options.send(data, this.#replies.splice(0))
   }
 
   #refuse(requests: readonly RequestName[]): void {

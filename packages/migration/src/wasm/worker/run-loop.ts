@@ -62,13 +62,6 @@ export class RunLoop {
     return this.#running ? Math.max(0, performance.now() + this.#offsetMs - this.#program.nowMs) : this.#sinceMs
   }
 
-  /** How long after its last slice the next one is due, if the program only waits for that time or for a request. */
-  get waitMs(): number | undefined {
-    const { clientRequests, finished, more, nowMs, wakeMs } = this.#program
-    if (!this.#running || this.#isHeld || this.#throttleRatio > 0 || more || finished || clientRequests.hasArrivals) return undefined
-    return wakeMs === undefined ? this.#options.tickMs : wakeMs - nowMs
-  }
-
   start(): void {
     if (this.#running || this.#program.finished || this.#trapped) return
     this.#offsetMs = this.#program.nowMs + this.#sinceMs - performance.now()
@@ -103,13 +96,12 @@ export class RunLoop {
     if (this.#running) this.#schedule()
   }
 
-  /** Runs a slice at once, by this function. */
-  run(slice: RunLoopOptions['slice']): void {
+  readonly #runSlice = (): void => {
     this.#unschedule()
     if (!this.#running || this.#isHeld) return
     const startedMs = performance.now()
     try {
-      slice(Math.max(this.#program.nowMs, startedMs + this.#offsetMs), this.#budget)
+      this.#options.slice(Math.max(this.#program.nowMs, startedMs + this.#offsetMs), this.#budget)
     } catch (error) {
       this.#trapped = true
       this.stop()
@@ -126,8 +118,6 @@ export class RunLoop {
       this.#options.onFinished()
     } else this.#schedule()
   }
-
-  readonly #runSlice = (): void => this.run(this.#options.slice)
 
   /**
    * Adapts the budget to how long the slice took. A program that had nothing to do does not show how long its units take, unless the

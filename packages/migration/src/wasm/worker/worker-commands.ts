@@ -3,7 +3,6 @@ import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { union } from '../page-lists.js'
-import { type IdleProgram, sharedNowMs } from './announcement.js'
 import type { Answer } from './client-requests.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
@@ -22,9 +21,6 @@ export interface WorkerEvents {
   finished(): void
   trapped(error: unknown): void
 }
-
-/** A slice that takes at most this share of `stopTimeoutMs` has a wide margin to end in time when it is replayed. */
-const UNCHECKED_SHARE = 0.001
 
 /** One program with its run loop and its dirty pages. Its handlers carry out the commands of the main thread. */
 export class WorkerWorkload {
@@ -46,14 +42,6 @@ export class WorkerWorkload {
   constructor(hash: Hash, events: WorkerEvents) {
     this.#hash = hash
     this.#events = events
-  }
-
-  /** Set while the main thread may announce the next slice. */
-  get idle(): IdleProgram | undefined {
-    const loop = this.#loop
-    const waitMs = this.#recorder?.hasSentAll ? loop?.waitMs : undefined
-    if (loop === undefined || waitMs === undefined) return undefined
-    return { slices: this.#require(this.#program).slices, budget: loop.budget, sliceAtMs: sharedNowMs() - loop.sinceMs, waitMs }
   }
 
   readonly handlers: Handlers = {
@@ -146,20 +134,15 @@ export class WorkerWorkload {
         dirtyTracking: this.#dirty?.backend,
       }
     },
-    request: ({ client, sequence, payload, announcement }, id) => {
-      const request = { client, sequence, payload }
-      const { clientRequests, finished, slices } = this.#require(this.#program)
-      if (announcement !== undefined) this.#require(this.#recorder).countAnnounced()
+    request: (request, id) => {
+      const { clientRequests, finished } = this.#require(this.#program)
       this.#recorder?.check(request)
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
       if (known !== undefined) return known
       if (finished) throw wasmError('ERR_WORKLOAD_FINISHED', 'the program has finished and answers nothing new')
-      const key = requestKey(client, sequence)
+      const key = requestKey(request.client, request.sequence)
       this.#openCalls.set(key, [...(this.#openCalls.get(key) ?? []), id])
-      const loop = this.#require(this.#loop)
-      if (announcement?.slices === slices && clientRequests.hasArrivals)
-        loop.run(() => this.#require(this.#recorder).announcedSlice(announcement, this.#onInput))
-      else loop.onRequest()
+      this.#require(this.#loop).onRequest()
       return LATER
     },
     record: (failures) => {
@@ -167,9 +150,8 @@ export class WorkerWorkload {
         hash: this.#hash,
         dirty: this.#require(this.#dirty),
         failures,
-        uncheckedMs: this.#require(this.#setup).limits.stopTimeoutMs * UNCHECKED_SHARE,
         hostState: () => this.#hostState(),
-        send: (data, check, replies) => this.#events.sliced({ data, check, replies, busyMs: this.#require(this.#loop).busyMs }),
+        send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
       })
     },
     replay: (records) =>

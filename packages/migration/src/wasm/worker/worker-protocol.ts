@@ -1,6 +1,5 @@
 import type { Digest, LentMemory } from '@dwcp/interface'
 import type { WorkloadErrorCode } from '../errors.js'
-import type { Announcement, IdleProgram } from './announcement.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
 import type { CheckpointBatch, CheckpointEnd, Failures, RecordedSlices, RecorderState } from './recorder.js'
@@ -62,7 +61,7 @@ export interface Commands {
   readonly digest: { readonly takes: undefined; readonly gives: Digest }
   readonly stats: { readonly takes: undefined; readonly gives: WasmStats }
   /** Settles when the program gives the answer. */
-  readonly request: { readonly takes: WorkloadRequest & { readonly announcement?: Announcement }; readonly gives: Uint8Array }
+  readonly request: { readonly takes: WorkloadRequest; readonly gives: Uint8Array }
   /** Makes the workload durable: from now on its slices are recorded and its written pages tracked. */
   readonly record: { readonly takes: Failures; readonly gives: void }
   readonly replay: { readonly takes: readonly Uint8Array[]; readonly gives: void }
@@ -111,17 +110,11 @@ export interface PlainError {
   readonly details: Readonly<Record<string, unknown>>
 }
 
-/** Says that a durable program is idle. The report is outdated once the main thread has sent a command after `lastId`. */
-interface Idleness {
-  readonly idle?: IdleProgram
-  readonly lastId?: number
-}
-
 export type WorkerMessage =
-  | ({ readonly kind: 'done'; readonly id: number; readonly value: unknown } & Idleness)
+  | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
-  | ({ readonly kind: 'slices' } & RecordedSlices & Idleness)
+  | ({ readonly kind: 'slices' } & RecordedSlices)
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -9,25 +9,19 @@ import { type Command, type CommandName, LATER, type PlainError, type WorkerMess
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
 async function serve(port: MessagePort): Promise<void> {
   const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => port.postMessage(message, transfer)
-  let lastId = 0
-  const withIdleness = (message: Extract<WorkerMessage, { kind: 'done' | 'slices' }>): WorkerMessage => {
-    const { idle } = workload
-    return idle === undefined ? message : Object.assign(message, { idle, lastId })
-  }
-  const workload: WorkerWorkload = new WorkerWorkload(await loadHash(), {
+  const workload = new WorkerWorkload(await loadHash(), {
     answered: (id, value) => post({ kind: 'done', id, value }),
     recorded: (input) => post({ kind: 'record', input }),
-    sliced: (slices) => post(withIdleness({ kind: 'slices', ...slices })),
+    sliced: (slices) => post({ kind: 'slices', ...slices }),
     logged: (text) => post({ kind: 'log', text }),
     finished: () => post({ kind: 'finished' }),
     trapped: (error) => post({ kind: 'trapped', error: plain(error) }),
   })
   const obey = <Name extends CommandName>({ id, name, value }: Command<Name>): void => {
-    lastId = id
     try {
       const result = workload.handlers[name](value, id)
       if (result === LATER) return
-      post(withIdleness({ kind: 'done', id, value: result }), transferOf(name, result))
+      post({ kind: 'done', id, value: result }, transferOf(name, result))
     } catch (error) {
       post({ kind: 'refused', id, error: plain(error) })
     }

@@ -1,4 +1,4 @@
-import { messageOf } from '@dwcp/base'
+import { nearestWord, parseJsonText } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 
@@ -59,20 +59,14 @@ const FlagsSchema = v.strictObject({
  * @throws `ERR_CORE_FLAGS`, which names the key, what stood there and, for an unknown one, the nearest known.
  */
 export function parseFlags(text: string, source: string): Flags {
-  let value: unknown
-  try {
-    // Editors of Windows begin files with a byte order mark.
-    value = JSON.parse(text.replace(/^\uFEFF/, ''))
-  } catch (cause) {
-    throw new DwcpError('ERR_CORE_FLAGS', `${source} is not JSON: ${reasonOf(cause, text)}`, { cause })
-  }
+  const value = parseJsonText(text, (reason, cause) => new DwcpError('ERR_CORE_FLAGS', `${source} is not JSON: ${reason}`, { cause }))
   if (Array.isArray(value)) throw new DwcpError('ERR_CORE_FLAGS', `${source} holds a list; flags are one object`)
   if (typeof value === 'object' && value !== null) {
     for (const key of Object.keys(value)) {
       if (!Object.hasOwn(FLAG_DEFAULTS, key))
         throw new DwcpError(
           'ERR_CORE_FLAGS',
-          `${source}: there is no flag "${key}"; did you mean "${nearest(key, Object.keys(FLAG_DEFAULTS))}"?`,
+          `${source}: there is no flag "${key}"; did you mean "${nearestWord(key, Object.keys(FLAG_DEFAULTS))}"?`,
         )
     }
   }
@@ -80,13 +74,6 @@ export function parseFlags(text: string, source: string): Flags {
   if (result.success) return { ...FLAG_DEFAULTS, ...result.output }
   const [issue] = result.issues
   throw new DwcpError('ERR_CORE_FLAGS', `${source}: ${v.getDotPath(issue) ?? 'the file'}: ${issue.message}`)
-}
-
-/** The reason on one line, with the line number in the file, since Node 20 gives only the position. */
-function reasonOf(cause: unknown, text: string): string {
-  const reason = messageOf(cause).replaceAll(/\s+/g, ' ')
-  const [, position] = /at position (\d+)$/.exec(reason) ?? []
-  return position === undefined ? reason : `${reason} (line ${text.slice(0, Number(position)).split('\n').length})`
 }
 
 /** Whether `node` uses v3 of `component`. The same on every node that asks about `node`. */
@@ -102,25 +89,4 @@ export function rolloutBucket(node: NodeId): number {
   let hash = 0x811c9dc5
   for (const byte of new TextEncoder().encode(node)) hash = Math.imul(hash ^ byte, 0x01000193)
   return (hash >>> 0) % 100
-}
-
-function nearest(word: string, known: readonly string[]): string {
-  return (
-    [...known].sort((x, y) => editDistance(word.toLowerCase(), x.toLowerCase()) - editDistance(word.toLowerCase(), y.toLowerCase()))[0] ??
-    ''
-  )
-}
-
-/** The Levenshtein distance, computed row by row. `word` comes from a file, so it is cut. */
-function editDistance(word: string, known: string): number {
-  const from = word.slice(0, 64)
-  let row = Array.from({ length: known.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= from.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= known.length; j++) {
-      next.push(Math.min((row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1, (row[j - 1] ?? 0) + (from[i - 1] === known[j - 1] ? 0 : 1)))
-    }
-    row = next
-  }
-  return row[known.length] ?? 0
 }

@@ -62,6 +62,8 @@ export interface StateCodec {
     readonly regions: readonly Region[]
     readonly link?: LinkId
     readonly have?: readonly Digest[]
+    /** Whether both sides keep an image on any link, since the state is to become a baseline. @defaultValue false */
+    readonly keepsImage?: boolean
   }): Encoder
   decoder(options: { readonly workload: string; readonly regions: readonly Region[]; readonly limits?: DecodeLimits }): Decoder
 }

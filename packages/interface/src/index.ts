@@ -74,4 +74,5 @@ export type {
   WorkloadManifest,
   WorkloadSpec,
   WorkloadTarget,
+  WorkloadTiming,
 } from './workload.js'

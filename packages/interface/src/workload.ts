@@ -10,6 +10,8 @@ export interface Region {
   readonly lengthBytes: number
   /** The length to which it may grow. The target reserves room for it. */
   readonly maxLengthBytes: number
+  /** False for a region that is too large to be held in memory, such as a disk. Codecs keep no image and no baseline of it. */
+  readonly image?: false
 }
 
 /** What a target has to know of a workload before any state arrives. */
@@ -48,8 +50,10 @@ export interface ExportControl {
    * changes. @defaultValue false
    */
   readonly mayReturn?: boolean
-  /** The digest of a state that the target still has (`Workload.arrivedAs`). Only the changes since then have to be sent. */
+  /** The digest of a state that the target still has (`arrivedAs` or `knownStates`). Only the changes since then have to be sent. */
   readonly since?: Digest
+  /** Set for a prefetch, which ends with the first round. The target keeps what it got under this name. */
+  readonly prefetchAs?: Digest
 }
 
 /** A memory that native jobs of all threads of this process can access: `LentMemory` of `@dwcp/native-rdma/memory`. */
@@ -73,6 +77,16 @@ export interface PageCopy {
   release(): void
 }
 
+/** The times of a kind of workload that is slower to stop, start and receive than a program. */
+export interface WorkloadTiming {
+  /** How long a pause takes if nothing is left to send. */
+  readonly fixedPauseMs: number
+  /** The downtime of a migration that names none. */
+  readonly downtimeMs: number
+  /** By which factor the limits for the preparation and for a stall are longer, until the workload is stopped. */
+  readonly patience: number
+}
+
 /**
  * A running workload, as its driver presents it to the migration engine. The driver tracks changed pages, makes the rounds and pushes
  * the chunks; the engine controls it. State that is not in pages is opaque to the engine.
@@ -81,6 +95,14 @@ export interface Workload {
   readonly id: WorkloadId
   /** The digest of the state in which it arrived here, if an export can send only the changes since then. */
   readonly arrivedAs?: Digest | undefined
+  /**
+   * The states since which it knows the changes of its regions without an image. An export that gets one of them as `since` still gives
+   * all pages of the other regions. This is read after `describe`.
+   */
+  readonly knownStates?: readonly Digest[]
+  readonly timing?: WorkloadTiming
+  /** During an export, an estimate of the state that has yet to be sent. */
+  readonly pendingBytes?: number | undefined
   describe(): Promise<WorkloadManifest>
   /**
    * Exports the state: first all pages, then rounds of changed ones, with a `round` after each pass. When `stop` is aborted, the
@@ -128,9 +150,18 @@ export interface WorkloadTarget {
    * with `placed`. Undefined if the pages have to come with their bytes.
    */
   memory?(region: number, lengthBytes: number): Promise<LentMemory | undefined>
+  /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */
+  sync?(): Promise<void>
+  /**
+   * Receives a prefetch in the place of `import`, and keeps the regions without an image as the state `name`. `discard` follows, and
+   * leaves that state. A target without this method is not used for a prefetch.
+   */
+  store?(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void>
   /** Starts the workload under an activated grant. */
   start(grant: Grant): Promise<Workload>
   discard(): Promise<void>
+  /** Lets go of what has arrived without freeing it. A node that closes while it may own the workload calls this in the place of `discard`. */
+  detach?(): Promise<void>
 }
 
 /** The driver for one kind of workload on this node. */

@@ -4,7 +4,7 @@ export type {
   IncomingWorkload as Arrived,
   IncomingWorkload,
 } from './live/incoming-migration.js'
-export type { DurableArrivalTarget } from './live/incoming-migrations.js'
+export type { Arrival, DurableArrivalTarget } from './live/incoming-migrations.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './live/migration-context.js'
 export type { Whereabouts } from './live/migration-messages.js'
 export type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './live/migration-report.js'

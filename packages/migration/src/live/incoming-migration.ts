@@ -17,8 +17,6 @@ import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import { formerStateEntry, isDurable, MAX_BASELINES, type Outcome, parseStreamHeader } from './migration-messages.js'
 import { readFrames } from './state-framing.js'
 
-type Target = WorkloadTarget & { sync?(): Promise<void> }
-
 /** A workload that has begun to run on this node. */
 export interface IncomingWorkload {
   readonly workload: Workload
@@ -40,7 +38,7 @@ export class IncomingMigration {
   readonly finished: Promise<void>
   readonly #context: MigrationContext
   readonly #manifest: WorkloadManifest
-  readonly #target: Target
+  readonly #target: WorkloadTarget
   readonly #abort = new AbortController()
   readonly #verified: Promise<boolean>
   #resolveVerified: (verified: boolean) => void = () => undefined
@@ -59,7 +57,7 @@ export class IncomingMigration {
       readonly from: NodeId
       readonly epoch: number
       readonly manifest: WorkloadManifest
-      readonly target: Target
+      readonly target: WorkloadTarget
     },
     onIncoming: (incoming: IncomingWorkload) => Promise<void>,
   ) {
@@ -164,10 +162,12 @@ export class IncomingMigration {
   }
 
   async #discard(error: unknown): Promise<Outcome> {
-    const { logger } = this.#context
+    const { closing, logger } = this.#context
     const { workload, from } = this
     logger.warn({ workload, from, error }, 'the incoming migration failed: the workload does not start on this node')
-    await this.#target.discard().catch((cause: unknown) => logger.error({ workload, cause }, 'the received state could not be freed'))
+    const mayOwn = this.#granted && closing.aborted
+    const freed = mayOwn && this.#target.detach ? this.#target.detach() : this.#target.discard()
+    await freed.catch((cause: unknown) => logger.error({ workload, cause }, 'the received state could not be freed'))
     return { outcome: 'not-started', reason: reasonOf(error) }
   }
 

@@ -1,5 +1,5 @@
 import { LinkedAbort, onAbort } from '@dwcp/base'
-import { DwcpError, type Grant, type NodeId, type WorkloadId, type WorkloadTarget } from '@dwcp/interface'
+import { DwcpError, type Grant, type NodeId, type WorkloadId, type WorkloadManifest, type WorkloadTarget } from '@dwcp/interface'
 import { IncomingMigration, type IncomingWorkload } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
 import {
@@ -17,13 +17,17 @@ import { tellWhereabouts } from './workload-location.js'
 export interface DurableArrivalTarget extends WorkloadTarget {
   /** Cancels the migration, unless this node owns the workload already. */
   readonly abandoned?: AbortSignal
-  /** Syncs what has arrived so far. The source waits for this after each round. */
-  sync?(): Promise<void>
+}
+
+/** What a source wants to send. A prefetch takes no room, since nothing of it runs. */
+export interface Arrival {
+  readonly manifest: WorkloadManifest
+  readonly isPrefetch: boolean
 }
 
 export interface IncomingMigrationsOptions {
   readonly onIncoming: (incoming: IncomingWorkload) => Promise<void>
-  readonly admit: ((workload: WorkloadId, from: NodeId) => Promise<void>) | undefined
+  readonly admit: ((workload: WorkloadId, from: NodeId, arrival: Arrival) => Promise<void>) | undefined
   readonly durableTarget: ((source: Grant) => Promise<DurableArrivalTarget>) | undefined
   /** Whether a migration of this workload to another node is in progress. */
   readonly isLeaving: (workload: WorkloadId) => boolean
@@ -133,7 +137,7 @@ export class IncomingMigrations {
       const grant = await ownership.current(workload)
       if (grant?.owner === self && grant.ended === undefined)
         throw new DwcpError('ERR_OWNERSHIP_EPOCH', `this node already owns a workload named ${workload}`)
-      await this.#options.admit?.(workload, from)
+      await this.#options.admit?.(workload, from, { manifest, isPrefetch: false })
       signal.throwIfAborted()
       const { durableTarget } = this.#options
       const target: DurableArrivalTarget =

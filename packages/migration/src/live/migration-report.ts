@@ -2,7 +2,7 @@ import type { Digest, EncoderStats, NodeId, WorkloadId } from '@dwcp/interface'
 
 /** Options of one migration: its downtime, when to give up, how to follow and how to cancel it. */
 export interface MigrateOptions {
-  /** How long the workload may be stopped, in ms. @defaultValue 100 */
+  /** How long the workload may be stopped, in ms. @defaultValue 100, and 300 for a virtual machine */
   readonly downtimeMs?: number
   /** The most rounds before the migration gives up or, with `exceedDowntime`, stops the workload anyway. @defaultValue 30 */
   readonly maxRounds?: number
@@ -30,6 +30,8 @@ export interface MigrationProgress {
   /** Encoded state of all rounds so far. `ackedBytes` of it have arrived. */
   readonly wireBytes: number
   readonly ackedBytes: number
+  /** An estimate of the state that has yet to be sent, before it is encoded, if the driver has one. */
+  readonly pendingBytes?: number
 }
 
 /** The measurements of one round, that is, of one pass over the changed state. */

@@ -17,7 +17,7 @@ import {
 } from '@dwcp/interface'
 import { createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
-import { type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
+import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
 import { MIGRATION_LIMITS, type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
@@ -39,7 +39,7 @@ export interface MigratorOptions {
    */
   readonly onPhase?: (workload: WorkloadId, phase: MigrationPhase | undefined) => void
   /** Decides whether this node accepts `workload`. Throw to refuse it: the source gets the message. @defaultValue every workload */
-  readonly admit?: (workload: WorkloadId, from: NodeId) => Promise<void>
+  readonly admit?: (workload: WorkloadId, from: NodeId, arrival: Arrival) => Promise<void>
   /**
    * Gives the target for a workload whose manifest requires `durable`. Such a workload is never taken back or ended by its migration: if
    * this node owns it and has not started it, the caller must resume it from the disk. @defaultValue the target of its driver

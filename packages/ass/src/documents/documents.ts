@@ -1,8 +1,9 @@
 import { setMaxListeners } from 'node:events'
-import { LinkedAbort, Notifier, onAbort, SerialQueue, unlessAborted } from '@dwcp/base'
+import { checkArray, checkFunction, checkSignal, LinkedAbort, Notifier, onAbort, SerialQueue, unlessAborted } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { ChangeLog, DocumentLimits, SharedDocument } from './document-types.js'
-import { type Edit, recordEdits, recordTextEdit } from './edits.js'
+import { recordEdits } from './draft.js'
+import { type Edit, recordTextEdit } from './edits.js'
 import { MergeThread } from './merge-thread.js'
 import { type Answer, digestOf } from './steps.js'
 
@@ -35,9 +36,20 @@ export class Documents {
     return {
       read: async () => JSON.parse((await latest()).json),
       refused: async () => structuredClone((await latest()).refused),
-      change: (edit) => change((draft) => recordEdits(draft, edit)),
-      editText: (path, edit) => change((draft) => [recordTextEdit(draft, typeof path === 'string' ? [path] : path, edit)]),
-      watch: ({ signal } = {}) => this.#watch(log, latest, signal),
+      async change(edit) {
+        checkFunction('edit', edit)
+        return await change((draft) => recordEdits(draft, edit))
+      },
+      async editText(path, edit) {
+        if (typeof path !== 'string') checkArray('path', path)
+        checkFunction('edit', edit)
+        const steps = typeof path === 'string' ? [path] : [...path]
+        return await change((draft) => [recordTextEdit(draft, steps, edit)])
+      },
+      watch: ({ signal } = {}) => {
+        checkSignal(signal)
+        return this.#watch(log, latest, signal)
+      },
     }
   }
 

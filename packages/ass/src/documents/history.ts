@@ -17,7 +17,8 @@ export interface Selection {
   readonly accepted: ReadonlyMap<string, Candidate>
   /** Why the others are left out, by their ids. */
   readonly reasons: ReadonlyMap<string, string>
-  /** The share that is used of the tightest limit. */
+  readonly operations: number
+  /** The share that is used of the tightest of the other limits. */
   readonly usedRatio: number
 }
 
@@ -61,13 +62,8 @@ export class History {
       const operations = used.operations + change.operationCount
       const jsonBytes = used.jsonBytes + change.jsonBytes
       const actors = chains.size + (chain.length === 0 ? 1 : 0)
-      const ratio = Math.max(
-        (accepted.size + 1) / LIMITS.changes,
-        operations / LIMITS.operations,
-        actors / LIMITS.actors,
-        jsonBytes / LIMITS.jsonBytes,
-      )
-      if (ratio > 1) return 'the history of the document is full'
+      const ratio = Math.max((accepted.size + 1) / LIMITS.changes, actors / LIMITS.actors, jsonBytes / LIMITS.jsonBytes)
+      if (ratio > 1 || operations > LIMITS.operations) return 'the history of the document is full'
       const verdict = this.#verdicts.get(change) ?? this.#check(change, parents, chains)
       this.#verdicts.set(change, verdict)
       if (typeof verdict === 'string') return verdict
@@ -81,7 +77,7 @@ export class History {
       const reason = accept(change)
       if (reason !== undefined) reasons.set(change.id, reason)
     }
-    return { accepted, reasons, usedRatio: used.ratio }
+    return { accepted, reasons, operations: used.operations, usedRatio: used.ratio }
   }
 
   #check(change: Candidate, parents: readonly Candidate[], chains: ReadonlyMap<string, readonly Candidate[]>): Checked | string {

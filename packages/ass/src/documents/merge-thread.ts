@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { LinkedAbort, messageOf, packageFolder } from '@dwcp/base'
+import { checkNumber, checkPositive, LinkedAbort, messageOf, packageFolder, TIMER_MS_MAX } from '@dwcp/base'
 import { DwcpError, systemClock } from '@dwcp/interface'
 import type { AuthoredChange, DocumentLimits } from './document-types.js'
 import type { Edit } from './edits.js'
@@ -17,8 +17,8 @@ export class MergeThread {
   #worker: Worker | undefined
 
   constructor(self: string, { timeoutMs = 30_000, memoryBytes = 256 * 2 ** 20 }: DocumentLimits, closed: AbortSignal) {
-    if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs of documents must be above 0, not ${timeoutMs}`)
-    if (!(memoryBytes >= 16 * 2 ** 20)) throw new RangeError(`memoryBytes of documents must be at least 16 MiB, not ${memoryBytes}`)
+    checkPositive('documentLimits.timeoutMs', timeoutMs, { max: TIMER_MS_MAX })
+    checkNumber('documentLimits.memoryBytes', memoryBytes, { min: 16 * 2 ** 20, max: Infinity })
     this.#self = self
     this.#limits = { timeoutMs, memoryBytes }
     this.#closed = closed

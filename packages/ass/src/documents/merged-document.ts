@@ -8,10 +8,16 @@ import { type Candidate, History, type Selection } from './history.js'
 import { type Answer, changeId, type Step } from './steps.js'
 
 type Doc = Automerge.Doc<Record<string, unknown>>
+type Outcome = Pick<Answer, 'made' | 'failure'>
 type Backend = ReturnType<typeof Automerge.getBackend>
 
 /** A node stops writing at half of the limits, which leaves room for what others have written at the same time. */
 const WRITABLE_RATIO = 0.5
+/** A string takes an operation for each character as a text, and only one as a plain value. Texts get this many operations extra. */
+const TEXT_OPERATIONS = 50_000
+const WRITABLE_OPERATIONS = 100_000 + TEXT_OPERATIONS
+/** The longest string that becomes a text, in each attempt to make a change fit. */
+const TEXT_LENGTHS = [Infinity, 256, -1]
 /** A larger change would hardly fit once it is packed, and finding that out takes long. */
 const MAX_OPERATIONS = 20_000
 
@@ -39,11 +45,22 @@ export class MergedDocument {
     return { ...outcome, json: JSON.stringify(toPlain(this.#doc)), refused }
   }
 
-  #edit(edits: readonly Edit[]): Pick<Answer, 'made' | 'failure'> {
-    if (this.#selection.usedRatio >= WRITABLE_RATIO) return { failure: 'its history is full: copy its content into a new document' }
+  #edit(edits: readonly Edit[]): Outcome {
+    const { operations, usedRatio } = this.#selection
+    if (usedRatio >= WRITABLE_RATIO || operations >= WRITABLE_OPERATIONS)
+      return { failure: 'its history is full: copy its content into a new document' }
+    let outcome: Outcome = {}
+    for (const textLength of operations < TEXT_OPERATIONS ? TEXT_LENGTHS : TEXT_LENGTHS.slice(-1)) {
+      outcome = this.#attempt(edits, textLength)
+      if (outcome.failure === undefined) break
+    }
+    return outcome
+  }
+
+  #attempt(edits: readonly Edit[], textLength: number): Outcome {
     this.#actor ??= actorPrefix(this.#self) + randomBytes(8).toString('hex')
     const copy = Automerge.getBackend(this.#doc).fork(this.#actor)
-    const fits = edits.every((edit) => applyEdit(copy, edit))
+    const fits = edits.every((edit) => applyEdit(copy, edit, textLength))
     const binary = fits && copy.commit() ? copy.getLastLocalChange() : null
     copy.free()
     if (!fits) return { failure: `the change touches more than ${MAX_OPERATIONS} values and characters` }
@@ -138,33 +155,38 @@ function rethrowTrap(error: unknown): void {
   if (asError(error).name === 'RuntimeError') throw error
 }
 
-/** Returns false if the change has become too large. */
-function applyEdit(doc: Backend, edit: Edit): boolean {
+/** Makes the operations that Automerge's own draft makes for the call. Returns false if the change has become too large. */
+function applyEdit(doc: Backend, edit: Edit, textLength: number): boolean {
+  const fits = (addedOperations: number): boolean => doc.pendingOps() + addedOperations <= MAX_OPERATIONS
+  const write = (parent: string, key: string | number, value: unknown, inserts: boolean): boolean => {
+    const isText = typeof value === 'string' && value.length <= textLength
+    if (!fits(isText ? 1 + value.length : 1)) return false
+    if (!isText && !isObject(value)) {
+      // A plain value is stored as an immutable string of JSON, because `encodeChange` alters the last digit of some numbers.
+      if (inserts) doc.insert(parent, Number(key), JSON.stringify(value), 'str')
+      else doc.put(parent, key, JSON.stringify(value), 'str')
+      return true
+    }
+    const isList = Array.isArray(value)
+    const start = isText ? value : isList ? [] : {}
+    const object = inserts ? doc.insertObject(parent, Number(key), start) : doc.putObject(parent, key, start)
+    return isText || (isList ? [...value.entries()] : Object.entries(value)).every(([step, child]) => write(object, step, child, isList))
+  }
+
   const parent = edit.path.slice(0, -1).reduce<string>((object, step) => String(doc.getWithType(object, step)?.[1]), '_root')
   const key = edit.path.at(-1) ?? ''
-  const old = doc.getWithType(parent, key)
-  if (edit.kind === 'delete') doc.delete(parent, key)
-  else if (edit.kind === 'splice') {
-    for (let count = 0; count < edit.deleteCount; count++) doc.delete(parent, key)
-    edit.values.forEach((value, index) => write(doc, parent, Number(key) + index, value, true))
-  } else if (typeof edit.value === 'string' && (edit.kind === 'text' || old?.[0] === 'text')) {
+  if (edit.kind === 'put') return write(parent, key, edit.value, false)
+  if (edit.kind === 'splice') {
+    if (!fits(edit.deleteCount) || !edit.values.every((value, index) => write(parent, Number(key) + index, value, true))) return false
+    for (let count = 0; count < edit.deleteCount; count++) doc.delete(parent, Number(key) + edit.values.length)
+  } else if (edit.kind === 'delete') doc.delete(parent, key)
+  else {
+    const old = doc.getWithType(parent, key)
     const text = old?.[0] === 'text' ? old[1] : doc.putObject(parent, key, '')
-    if (Math.abs(edit.value.length - doc.length(text)) > MAX_OPERATIONS) return false
+    if (!fits(Math.abs(edit.value.length - doc.length(text)))) return false
     doc.updateText(text, edit.value)
-  } else write(doc, parent, key, edit.value, false)
-  return doc.pendingOps() <= MAX_OPERATIONS
-}
-
-/** A plain value is stored as an immutable string of JSON, because `encodeChange` alters the last digit of some numbers. */
-function write(doc: Backend, parent: string, key: string | number, value: unknown, inserts: boolean): void {
-  if (doc.pendingOps() > MAX_OPERATIONS) return
-  if (isObject(value)) {
-    const isList = Array.isArray(value)
-    const empty = isList ? [] : {}
-    const object = inserts ? doc.insertObject(parent, Number(key), empty) : doc.putObject(parent, key, empty)
-    for (const [childKey, child] of isList ? value.entries() : Object.entries(value)) write(doc, object, childKey, child, isList)
-  } else if (inserts) doc.insert(parent, Number(key), JSON.stringify(value), 'str')
-  else doc.put(parent, key, JSON.stringify(value), 'str')
+  }
+  return fits(0)
 }
 
 function toPlain(value: unknown): unknown {

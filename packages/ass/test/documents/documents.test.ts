@@ -42,7 +42,7 @@ function start(author: string, limits?: DocumentLimits) {
 
 const [a, b] = [start('a'), start('b')]
 
-test('concurrent edits of lists, their items and texts are all kept, and a plain string stays whole', async () => {
+test('concurrent edits of lists, their items and texts are all kept, and an assigned string stays whole', async () => {
   const [ours, theirs] = [a.open('rules'), b.open('rules')]
   await ours.change((draft) => Object.assign(draft, { title: 'old', other: 1, rules: ['x', 'y', 'z'].map((name) => ({ name, limit: 1 })) }))
   await ours.editText('notes', () => 'be kind')
@@ -50,9 +50,9 @@ test('concurrent edits of lists, their items and texts are all kept, and a plain
   await ours.change((draft) => {
     draft.rules = draft.rules?.filter(({ name }) => name === 'y') ?? []
     draft.title = 'old of a'
-    draft.notes = `please ${draft.notes}`
     delete draft.other
   })
+  await ours.editText('notes', (text) => `please ${text}`)
   await theirs.editText('notes', (text) => `${text} 🙂`)
   await theirs.change((draft) => {
     Object.assign(draft.rules?.[1] ?? {}, { limit: 1e300 })

@@ -11,7 +11,7 @@ import { root, show } from './workspace.mjs'
 const PNPM = 'pnpm@12.21.0'
 /** The first minor version that our tools run on, by major version. They run on all later major versions. */
 const OLDEST_NODE = { 20: 19, 22: 12 }
-const PURPOSES = ['start', 'test', 'bench', 'verbs', 'install']
+const PURPOSES = ['start', 'vm', 'test', 'bench', 'verbs', 'install']
 
 const { values } = parseArgs({ options: { for: { type: 'string', default: 'start' } } })
 if (!PURPOSES.includes(values.for)) fail(`--for ${values.for}: give one of ${PURPOSES.join(', ')}`)
@@ -21,6 +21,7 @@ installSystemPackages(values.for)
 installNpmPackages()
 console.log('setup: building')
 if (build() !== 0) fail('the build failed; what is wrong stands above')
+if (['test', 'bench'].includes(values.for)) await buildTestGuest()
 
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
@@ -41,6 +42,14 @@ function installNpmPackages() {
     fail('npm packages could not be installed: is the registry (`npm config get registry`) within reach, and pnpm-lock.yaml up to date?')
   }
   writeFileSync(stamp, wanted)
+}
+
+/** Tests download nothing, so the guest that they boot is built here. */
+async function buildTestGuest() {
+  const { buildGuest } = await import(new URL('../packages/cli/dist/guest.js', import.meta.url).href)
+  await buildGuest({ onBuild: () => console.log("setup: building the test guest from Debian's packages") }).catch((error) =>
+    console.log(`setup: going without virtual machines: ${error.message}`),
+  )
 }
 
 /** Returns one hash over everything that decides what is installed. */

@@ -1,11 +1,16 @@
 // Lists the Debian packages that make things faster or possible, and what is not available without each. None of them is needed to run:
 // every native kernel has a JavaScript twin.
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['start', 'test', 'bench', 'verbs']
+const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs']
 const LABS = ['test', 'bench']
+const MACHINES = ['vm', ...LABS]
+/** Debian 12 has QEMU 7.2, which works. This suite has one that a migration can hold until the pause. */
+const BACKPORTS = 'bookworm-backports'
+const BACKPORTS_SOURCE = `/etc/apt/sources.list.d/${BACKPORTS}.list`
+const QEMU = ['qemu-system-x86', 'qemu-utils']
 /** The path by which each package for the guest kernel is recognised. */
 const GUEST_TOOLS = {
   'qemu-system-x86': '/usr/bin/qemu-system-x86_64',
@@ -44,6 +49,10 @@ const PACKAGES = [
   },
   { name: 'libfabric-dev', for: ALWAYS, present: () => existsSync('/usr/include/rdma/fabric.h'), without: 'RDMA' },
   { name: 'iproute2', for: LABS, present: () => onPath('ip'), without: 'the WAN lab' },
+  { name: 'qemu-system-x86', for: MACHINES, present: () => onPath('qemu-system-x86_64'), without: 'virtual machines' },
+  { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },
+  { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },
+  { name: 'e2fsprogs', for: ['bench'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
   ...['clang', 'lld', 'rustc', 'libstd-rust-dev-wasm32'].map((name) => ({
     name,
     for: ['test'],
@@ -136,12 +145,37 @@ function isDebian() {
 
 function aptInstall(names) {
   console.log(`setup: apt-get install ${names.join(' ')}`)
+  const install = ['install', '-y', '--no-install-recommends']
+  aptGet('update')
+  // A QEMU that is there keeps its version, and gets the tools that match it.
+  if (names.includes(QEMU[0]) && enableBackports()) aptGet(...install, '-t', BACKPORTS, ...QEMU)
+  aptGet(...install, ...names)
+}
+
+/** Returns whether apt offers the backports of Debian 12. If it does not know them yet, they are added from the mirror that it uses. */
+function enableBackports() {
+  const mirrorOf = (release) =>
+    spawnSync('apt-get', ['indextargets', '--format', '$(REPO_URI)', `Codename: ${release}`, 'Identifier: Packages'], {
+      encoding: 'utf8',
+    }).stdout.match(/^\S+/)?.[0]
+  if (!/^VERSION_CODENAME=bookworm$/m.test(readFileSync('/etc/os-release', 'utf8'))) return false
+  if (mirrorOf(BACKPORTS) !== undefined) return true
+  const mirror = mirrorOf('bookworm')
+  if (mirror === undefined || existsSync(BACKPORTS_SOURCE)) return false
+  console.log(`setup: adding ${BACKPORTS_SOURCE} for a newer QEMU`)
+  writeFileSync(BACKPORTS_SOURCE, `deb ${mirror} ${BACKPORTS} main\n`)
+  aptGet('update')
+  if (mirrorOf(BACKPORTS) !== undefined) return true
+  console.log(`setup: the mirror has no ${BACKPORTS}: removing that file, and taking QEMU 7.2`)
+  rmSync(BACKPORTS_SOURCE)
+  return false
+}
+
+function aptGet(step, ...words) {
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
   const patience = ['-o', 'Acquire::http::Timeout=20', '-o', 'Acquire::Retries=1']
-  for (const step of [['update'], ['install', '-y', '--no-install-recommends', ...names]]) {
-    const { status, stderr } = spawnSync('apt-get', ['-qq', ...patience, ...step], { env, encoding: 'utf8' })
-    if (status !== 0) console.log(`setup: apt-get ${step[0]} ended with ${status}: ${stderr?.trim()}`)
-  }
+  const { status, stderr } = spawnSync('apt-get', ['-qq', ...patience, step, ...words], { env, encoding: 'utf8' })
+  if (status !== 0) console.log(`setup: apt-get ${step} ended with ${status}: ${stderr?.trim()}`)
 }
 
 /** Stops services that Debian started when it installed them. Tests start servers of their own, and nobody asked for one that stays. */

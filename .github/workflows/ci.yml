@@ -11,7 +11,8 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: node:20-bookworm
-      options: --privileged
+      # QEMU outlives the node that starts it, so an init process must collect it when it ends. The set-up installs QEMU.
+      options: --privileged --init
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4

@@ -1,0 +1,27 @@
+// The control protocol was released as a part of the command, so its errors have the command's codes.
+import { DwcpError } from '@dwcp/interface'
+import { codeOf, messageOf } from '../error-text.js'
+
+/** An error as it is sent to another process or printed as JSON. */
+export interface ErrorRecord {
+  readonly code: string
+  readonly message: string
+}
+
+/** The codes of a node's errors that callers know by another name. */
+const WIRE_CODES: Readonly<Record<string, string>> = {
+  ERR_CORE_ADDRESS: 'ERR_CLI_USAGE',
+  ERR_CORE_FILE: 'ERR_CLI_USAGE',
+  ERR_CORE_NODE_RUNNING: 'ERR_CLI_NODE_RUNNING',
+  ERR_CORE_OPERATION: 'ERR_CLI_CONTROL',
+  ERR_CORE_UNREACHABLE: 'ERR_CLI_NO_NODE',
+}
+
+export function controlError(code: 'ERR_CLI_CONTROL' | 'ERR_CLI_INTERRUPTED', message: string, cause?: unknown): DwcpError {
+  return new DwcpError(code, message, cause === undefined ? {} : { cause })
+}
+
+export const errorRecord = (error: unknown): ErrorRecord => ({
+  code: WIRE_CODES[codeOf(error)] ?? codeOf(error),
+  message: messageOf(error),
+})

@@ -1,0 +1,117 @@
+import { once } from 'node:events'
+import type { Readable, Writable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { isRecord } from '../is-record.js'
+import { controlError, type ErrorRecord, errorRecord } from './control-errors.js'
+import { readJsonLines } from './json-lines.js'
+
+/** The unchecked arguments of a call. */
+export type ControlArguments = Readonly<Record<string, unknown>>
+
+/** What an operation can use while it runs. */
+export interface ControlContext {
+  /** Aborts when the caller cancels or disconnects. */
+  readonly signal: AbortSignal
+  /** Sends a progress event to the caller. Events are dropped while the caller does not read. */
+  readonly emit: (event: object) => void
+  /** Sends an event that must not be dropped, and waits while the caller does not read. */
+  readonly send: (event: object) => Promise<void>
+}
+
+export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
+
+export interface ServeOptions {
+  /** The longest accepted line. @defaultValue 65536 */
+  readonly maxLineBytes?: number
+  /** How many operations may run at the same time. @defaultValue 16 */
+  readonly maxOpen?: number
+}
+
+/** A line from the caller: a call, or the cancellation of one. */
+export type ControlLine = { readonly id: number; readonly op: string; readonly args: ControlArguments } | { readonly cancel: number }
+export type ControlReply =
+  | { readonly id: number; readonly event: object }
+  | { readonly id: number; readonly result: unknown }
+  | { readonly id: number; readonly error: ErrorRecord }
+
+/** Events are dropped while more unsent bytes than this are waiting. Results are never dropped. */
+const MAX_UNSENT_BYTES = 256 * 1024
+
+/**
+ * Answers one caller until it disconnects. A line that violates the protocol ends the connection after an error reply. Resolves when the
+ * caller is gone and all its operations have ended.
+ */
+export async function serveControl(
+  stream: { readonly input: Readable; readonly output: Writable },
+  handlers: Readonly<Record<string, ControlHandler>>,
+  options: ServeOptions = {},
+): Promise<void> {
+  const { maxLineBytes = 65_536, maxOpen = 16 } = options
+  const { input, output } = stream
+  const open = new Map<number, { readonly controller: AbortController; readonly done: Promise<void> }>()
+  const send = (reply: ControlReply): void => {
+    if (output.writable) output.write(`${JSON.stringify(reply)}\n`)
+  }
+  const begin = (id: number, op: string, args: ControlArguments): void => {
+    const handler = Object.hasOwn(handlers, op) ? handlers[op] : undefined
+    if (handler === undefined)
+      throw controlError('ERR_CLI_CONTROL', `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`)
+    if (open.has(id)) throw controlError('ERR_CLI_CONTROL', `operation ${id} is under way already; number each one anew`)
+    if (open.size >= maxOpen) throw controlError('ERR_CLI_CONTROL', `${maxOpen} operations are under way; wait for one to end`)
+    const controller = new AbortController()
+    const emit = (event: object): void => {
+      if (output.writableLength < MAX_UNSENT_BYTES) send({ id, event })
+    }
+    const sendEvent = async (event: object): Promise<void> => {
+      send({ id, event })
+      if (output.writableNeedDrain) await once(output, 'drain', { signal: controller.signal })
+    }
+    const run = async (): Promise<void> => {
+      try {
+        send({ id, result: (await handler(args, { signal: controller.signal, emit, send: sendEvent })) ?? null })
+      } catch (error) {
+        send({ id, error: errorRecord(error) })
+      } finally {
+        open.delete(id)
+      }
+    }
+    open.set(id, { controller, done: Promise.resolve().then(run) })
+  }
+  try {
+    for await (const value of readJsonLines(input, maxLineBytes)) {
+      const line = parseLine(value)
+      if ('cancel' in line) open.get(line.cancel)?.controller.abort(controlError('ERR_CLI_INTERRUPTED', 'cancelled by the caller'))
+      else {
+        try {
+          begin(line.id, line.op, line.args)
+        } catch (error) {
+          send({ id: line.id, error: errorRecord(error) })
+        }
+      }
+    }
+  } catch (error) {
+    // The invalid line may have no usable number, so the reply has the number 0.
+    send({ id: 0, error: errorRecord(error) })
+  } finally {
+    const waiting = [...open.values()]
+    for (const { controller } of waiting) controller.abort(controlError('ERR_CLI_INTERRUPTED', 'the caller hung up'))
+    await Promise.all(waiting.map(({ done }) => done))
+    // The last replies are sent before the connection closes.
+    output.end()
+    await finished(output, { readable: false }).catch(() => undefined)
+  }
+}
+
+function parseLine(value: unknown): ControlLine {
+  if (isRecord(value)) {
+    const { cancel, id, op, args = {} } = value
+    if (isNumber(cancel)) return { cancel }
+    if (isNumber(id) && typeof op === 'string' && isRecord(args)) return { id, op, args }
+  }
+  throw controlError('ERR_CLI_CONTROL', 'a line that is neither { id, op, args } nor { cancel }')
+}
+
+/** Whether a value is a valid number of a call. Numbers begin with 1. */
+function isNumber(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0
+}

@@ -30,6 +30,10 @@ export class KeeperLab {
   readonly cuts: Set<string> = new Set()
   readonly stores: Record<Name, MemoryStore> = { a: new MemoryStore(), b: new MemoryStore(), c: new MemoryStore() }
   readonly processes: Map<Name, Process> = new Map()
+  /** The nodes that the keepers take for members. */
+  readonly members: Set<string> = new Set(NAMES)
+  /** Why the workload waits for another keeper's copy. */
+  waiting: string | undefined
   readonly random: () => number
   answered: readonly number[] = []
   /** The group's latest record. */
@@ -39,6 +43,10 @@ export class KeeperLab {
   readonly #timers = new Set<{ atMs: number; readonly process: Process | undefined; readonly callback: () => void }>()
   #nowMs = 0
   #grantIndex = 0
+  /** The number of keepers in the last order, which may still take effect. */
+  #orderedKeepers = 0
+  /** The nodes whose copies went back and have not caught up since, with the number of records that they may have acknowledged. */
+  readonly #wentBack = new Map<string, number>()
 
   constructor(seed: number) {
     this.random = seededRandom(seed)
@@ -65,6 +73,19 @@ export class KeeperLab {
     this.stop(name, Number.POSITIVE_INFINITY)
     void this.processes.get(name)?.objects.close()
     this.processes.delete(name)
+  }
+
+  /** Kills a node, and puts back the copy that it had so many records ago. */
+  goBack(name: Name, records: number): void {
+    const store = this.stores[name]
+    this.kill(name)
+    this.#wentBack.set(name, store.copy?.terms.length ?? 0)
+    store.copy &&= { ...store.copy, terms: store.copy.terms.slice(0, Math.max(1, store.copy.terms.length - records)) }
+  }
+
+  /** Whether a copy may go back now, and leave a keeper that has every answer. */
+  get mayGoBack(): boolean {
+    return this.#wentBack.size === 0 && Math.min(this.#orderedKeepers, this.grant?.keepers?.length ?? 0) > 1
   }
 
   stop(name: Name, forMs: number): void {
@@ -114,7 +135,9 @@ export class KeeperLab {
     }
     for (const name of this.grant?.ended === undefined ? (this.grant?.keepers ?? []) : []) {
       const { copy } = this.stores[name as Name]
-      if (copy?.terms[this.answered.length - 1] !== this.answered.at(-1)) throw new Error(`broken: the keeper ${name} lacks an answer`)
+      const isWhole = copy?.terms[this.answered.length - 1] === this.answered.at(-1)
+      if (!isWhole && !this.#wentBack.has(name)) throw new Error(`broken: the keeper ${name} lacks an answer`)
+      if (isWhole && this.answered.length > (this.#wentBack.get(name) ?? 0)) this.#wentBack.delete(name)
     }
   }
 
@@ -182,12 +205,20 @@ export class KeeperLab {
       return mount(partition, machine)
     }
     const ownership = ownershipOf(group, name, { clock, timeoutMs: 3000 })
+    const keep = ownership.keep.bind(ownership)
+    ownership.keep = async (grant, keepers) => {
+      if (this.processes.get(name) !== process) throw new Error('the process was killed')
+      this.#orderedKeepers = keepers.length
+      return keep(grant, keepers)
+    }
     process.ownership = ownership
     while ((await ownership.endFormerRun().catch(() => -1)) < 0) await sleep(clock, 100)
     store.sync = () => sleep(clock, this.random() * (2 + this.weather.delayMs))
     process.keepers = new Keepers({
       ...{ transport, ownership, store, clock, logger: silentLogger, onChange: () => undefined },
-      candidates: () => NAMES,
+      candidates: () => [...this.members],
+      members: () => [...this.members],
+      onWaiting: (_, reason) => (this.waiting = reason),
       isHere: () => process.isLoading === true || process.workload !== undefined,
       resume: (grant) => this.#resume(name, process, grant),
     })

@@ -2,7 +2,7 @@
 import type { Grant } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { KeeperLab, NAMES } from './keeper-lab.ts'
+import { KeeperLab, NAMES, type Name } from './keeper-lab.ts'
 
 const keepersOf = (lab: KeeperLab) => lab.grant?.keepers?.join('')
 const cut = (lab: KeeperLab, ...links: string[]): void => {
@@ -92,6 +92,94 @@ test('a keeper acknowledges nothing while the outcome of its order is unknown', 
   await lab.answers(6000)
 })
 
+/** Kills all nodes, and lets the copy of one go back by some answers. */
+async function powerCut(lab: KeeperLab, wentBack: Name): Promise<void> {
+  await lab.pass(1000)
+  for (const name of NAMES) lab.kill(name)
+  lab.goBack(wentBack, 5)
+}
+
+test.each<[string, Name, Name]>([
+  ['the owner', 'a', 'b'],
+  ['a keeper', 'b', 'a'],
+])('%s that comes back with an old copy says that it waits for the other one, and leaves the workload to it', async (_, old, whole) => {
+  const lab = await new KeeperLab(9).open()
+  await powerCut(lab, old)
+  lab.start(old)
+  lab.start('c')
+  await lab.until(20_000, () => lab.waiting)
+  expect(lab.waiting).toContain(`a newer copy may be on ${whole}`)
+  lab.start(whole)
+  await lab.answers(4000)
+  expect([lab.grant?.owner, lab.waiting]).toEqual([whole, undefined])
+})
+
+test('a keeper that was dropped just before the power cut has the newest copy, which wins', async () => {
+  const lab = await new KeeperLab(15).open()
+  await lab.pass(1000)
+  lab.stores.c.isFull = true
+  lab.stores.a.isFull = true
+  lab.kill('b')
+  await lab.until(1500, () => keepersOf(lab) === 'a')
+  lab.goBack('a', 5)
+  lab.stores.a.isFull = false
+  lab.start('a')
+  lab.start('b')
+  await lab.answers(6000)
+  expect(lab.grant?.owner).toBe('b')
+})
+
+test('a restarted owner goes on without its keeper once that is buried', async () => {
+  const lab = await new KeeperLab(10).open()
+  await powerCut(lab, 'b')
+  lab.start('a')
+  lab.start('c')
+  await lab.until(20_000, () => lab.waiting)
+  void lab.processes.get('c')?.ownership?.declareNodeDead('b')
+  await lab.answers(1000)
+})
+
+test('a restarted owner does not wait for a dead keeper if another one has been up all the time', async () => {
+  const lab = await new KeeperLab(11).open({ replicas: 2, whenFewer: 'wait' })
+  // This keeps "b" from taking over first.
+  Object.assign(lab.processes.get('b')?.ownership ?? {}, { succeed: () => Promise.reject(new Error('too late')) })
+  lab.kill('a')
+  lab.kill('c')
+  lab.start('a')
+  await lab.until(8000, () => lab.processes.get('a')?.workload)
+})
+
+test('a keeper that has come back with an old copy does not trust it before it has caught up', async () => {
+  const lab = await new KeeperLab(12).open({ replicas: 2, whenFewer: 'wait' })
+  await lab.pass(1000)
+  lab.goBack('b', 5)
+  lab.stores.b.isSlow = true
+  lab.start('b')
+  await lab.pass(4000)
+  lab.kill('a')
+  lab.stores.b.isSlow = false
+  await lab.until(5000, () => lab.processes.get('c')?.workload)
+})
+
+test.each<[Name, string]>([
+  ['a', 'bc'],
+  ['b', 'ac'],
+])('the workload leaves %s when that is removed from the group', async (removed, keepers) => {
+  const lab = await new KeeperLab(13).open()
+  lab.members.delete(removed)
+  await lab.until(5000, () => keepersOf(lab) === keepers)
+  await lab.answers(1000)
+})
+
+test('an owner that waits for the group and cannot reach it leaves the workload to its keeper', async () => {
+  const lab = await new KeeperLab(14).open()
+  cut(lab, 'ab group', 'ac group')
+  await lab.pass(5000)
+  expect(lab.grant?.owner).toBe('a')
+  Object.assign(lab.processes.get('a')?.workload ?? {}, { durableStats: () => ({ state: 'running', isStoppedForMove: true }) })
+  await lab.until(3500, () => lab.grant?.owner === 'b')
+})
+
 const SEEDS = Array.from({ length: 200 }, (_, index) => index + 1)
 
 test.each(shareOf('keeper storms', SEEDS, 2))('no answer is lost or contradicted in storm %i, and the workload goes on', async (seed) => {
@@ -111,6 +199,7 @@ test.each(shareOf('keeper storms', SEEDS, 2))('no answer is lost or contradicted
     () => cut(lab, ...NAMES.map(() => pick(NAMES) + pick(NAMES) + pick(['', ' keepers', ' group']))),
     () => (lab.stores[pick(NAMES)].isFull = true),
     () => lab.unload(pick(NAMES), 'failed'),
+    () => lab.mayGoBack && lab.goBack(pick(NAMES), pick([1, 20])),
     repair,
     repair,
   ]

@@ -11,6 +11,8 @@ interface Copy {
 export class MemoryStore {
   copy: Copy | undefined
   isFull = false
+  /** While this is set, appends hang, and they fail afterwards. */
+  isSlow = false
   /** Waits as long as a sync takes. */
   sync: () => Promise<void> = () => Promise.resolve()
 
@@ -32,9 +34,11 @@ export class MemoryStore {
     const { sync } = this
     return {
       append: async (records) => {
-        await sync()
+        const isLost = this.isSlow
+        do await sync()
+        while (this.isSlow)
         const kept = (records[0]?.index ?? 0) - 1
-        if (this.isFull || !this.copy || kept > this.copy.terms.length) throw new Error('the records cannot be written')
+        if (isLost || this.isFull || !this.copy || kept > this.copy.terms.length) throw new Error('the records cannot be written')
         this.copy = { ...this.copy, terms: [...this.copy.terms.slice(0, kept), ...records.map(({ term }) => term)] }
       },
       checkpoint: async (bytes, signal) => {

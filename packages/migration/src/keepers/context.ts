@@ -11,12 +11,18 @@ export interface KeepersOptions {
   readonly logger: Logger
   /** The members that may get a copy, the best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
+  /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
+  readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */
   readonly isHere: (workload: WorkloadId) => boolean
   /** Recovers the workload, calls {@link Keepers.lead} and starts it. If this rejects, another keeper takes over. */
   readonly resume: (grant: Grant) => Promise<void>
+  /** Called with the reason while a workload that this node owns waits long for another keeper's copy, and without one afterwards. */
+  readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
   /** Called when {@link Keepers.status} has changed. */
   readonly onChange: (workload: WorkloadId) => void
 }
 
 export const HEARTBEAT_MS = 250
+/** The group records 16 keepers at most, and the owner is one. */
+export const MAX_REPLICAS = 15

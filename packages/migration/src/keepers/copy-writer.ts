@@ -27,9 +27,10 @@ export class CopyWriter {
     this.#opening = this.#open(earlier).catch((error: unknown) => void this.close(messageOf(error)))
   }
 
-  receive(message: Message, isDraining: boolean): void {
-    if (message.kind === 'heartbeat') this.#reply({ kind: isDraining ? 'draining' : 'alive' })
-    else if (message.kind === 'open' && this.#opened !== undefined) this.#reply(this.#opened)
+  receive(message: Message, isDraining: boolean, isProven: boolean): void {
+    const isOpen = message.kind === 'open'
+    if (message.kind === 'heartbeat' || (isOpen && (isProven || isDraining))) this.#reply({ kind: isDraining ? 'draining' : 'alive' })
+    if (isOpen && this.#opened !== undefined) this.#reply(this.#opened)
     else if (message.kind === 'append' && message.token === this.#token && !this.#writing.has('append')) {
       const { sequence } = message
       const acknowledge = (): void => this.#reply({ kind: 'synced', sequence })

@@ -64,6 +64,11 @@ export class Keepers implements AsyncDisposable {
     return this.#led.get(workload)?.replication.status
   }
 
+  /** Whether this node would take the workload over now, if it were not arriving here. */
+  isOwnerOverdue(workload: WorkloadId): boolean {
+    return this.#standbys.get(workload)?.isOwnerOverdue ?? false
+  }
+
   /** Takes no further copies, and resolves when no other owner needs this node's disk. @throws `signal.reason` */
   async drain(signal?: AbortSignal): Promise<void> {
     using ending = new LinkedAbort(signal, this.#node.closing)

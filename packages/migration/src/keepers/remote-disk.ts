@@ -29,6 +29,7 @@ export class RemoteDisk implements StateDisk {
   #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waitedMs: number } | undefined
   /** This counts heartbeats and not time, so that a pause of this process does not make the keeper look silent. */
   #silentMs = 0
+  #isCaughtUp = false
 
   constructor(options: Pick<KeepersOptions, 'clock' | 'transport'>, to: NodeId, id: LinkId) {
     this.#options = options
@@ -49,6 +50,12 @@ export class RemoteDisk implements StateDisk {
     }
     ask(FIRST_OPEN_RETRY_MS)
     return this.#opened.promise
+  }
+
+  /** Tells the keeper that it has every answer. It takes the first heartbeat for that word, so none is sent before. */
+  caughtUp(): void {
+    this.#isCaughtUp = true
+    post(this.#options.transport, this.#to, this.#id, { kind: 'heartbeat' })
   }
 
   async append(records: readonly LogRecord[]): Promise<void> {
@@ -82,12 +89,12 @@ export class RemoteDisk implements StateDisk {
     else if (message.kind === 'draining' || message.kind === 'alive') this.isDraining = message.kind === 'draining'
   }
 
-  /** Sends a heartbeat, and repeats an append that may have been lost. */
+  /** Sends a sign of life, and repeats an append that may have been lost. */
   tick(silenceLimitMs: number): void {
     const { transport } = this.#options
     if (this.#silentMs >= silenceLimitMs) return this.close(`it has been silent for ${this.#silentMs} ms`)
     this.#silentMs += HEARTBEAT_MS
-    post(transport, this.#to, this.#id, { kind: 'heartbeat' })
+    post(transport, this.#to, this.#id, { kind: this.#isCaughtUp ? 'heartbeat' : 'open' })
     if (this.#pending === undefined) return
     if (this.#pending.waitedMs >= APPEND_TIMEOUT_MS) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
     if (this.#pending.waitedMs > 0) transport.send(this.#to, CHANNEL, this.#pending.bytes, { class: 'sync' })

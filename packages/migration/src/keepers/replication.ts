@@ -1,16 +1,15 @@
 import { Deferred, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
 import type { DurableWorkload } from '../durable/durable-types.js'
-import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
+import { COMPARISON_LINK } from './copy-comparison.js'
 import { type Message, post } from './messages.js'
 import { RemoteDisk } from './remote-disk.js'
 
 const KEEPER_SILENCE_MS = 1_000
 const LONGEST_RETRY_MS = 8_000
-/** How long the owner's disk may be full before a keeper is asked to take over. */
-const DISK_FULL_MS = 2_000
-/** The group records 16 keepers at most, and the owner is one. */
-const MAX_REPLICAS = 15
+/** How long the owner's disk may be full before a keeper is asked to take over. An owner waits at least as long for its group. */
+const STALL_MS = 2_000
 
 interface Link {
   readonly disk: RemoteDisk
@@ -37,8 +36,11 @@ export class Replication {
   /** Also has the nodes in orders whose outcome is unknown. */
   #listed: Set<NodeId>
   #order: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
-  #lastLink = 0
+  #lastLink = COMPARISON_LINK
   #diskFullMs = 0
+  /** For how long answers have waited for a decision of the group, which has not been heard meanwhile. */
+  #cutOffMs = 0
+  #isAskingGroup = false
   #isClosed = false
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
@@ -82,10 +84,19 @@ export class Replication {
   tick(): void {
     const { transport } = this.#options
     const noLink = { ...this.#grant, link: 0 }
-    for (const { disk } of [...this.#links.values()]) disk.tick(Math.max(KEEPER_SILENCE_MS, this.#workload.settings.takeOverMs / 3))
+    const { takeOverMs } = this.#workload.settings
+    for (const [node, { disk }] of [...this.#links]) {
+      if (this.#isMember(node)) disk.tick(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
+      else disk.close('it is no longer a member of the group')
+    }
     for (const node of this.#listed) if (!this.#links.has(node)) post(transport, node, noLink, { kind: 'heartbeat' })
-    this.#diskFullMs = this.#workload.durableStats().state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
-    if (this.#diskFullMs > DISK_FULL_MS) for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
+    const { isStoppedForMove, state } = this.#workload.durableStats()
+    this.#diskFullMs = state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
+    const needsGroup = isStoppedForMove || [...this.#listed].some((node) => this.#failures.has(node))
+    this.#cutOffMs = needsGroup ? this.#cutOffMs + HEARTBEAT_MS : 0
+    if (this.#cutOffMs > HEARTBEAT_MS && !this.#isAskingGroup) void this.#askGroup()
+    if (this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
+      for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
     if (this.#order === 'failed') this.#order = 'to repeat'
     this.#reconcile()
   }
@@ -95,6 +106,13 @@ export class Replication {
     this.#isClosed = true
     for (const { disk } of [...this.#links.values()]) disk.close('this node no longer runs the workload')
     this.#copied.resolve()
+  }
+
+  /** If only the link to the group's leader has failed, the keepers still hear this owner, and would wait for it without end. */
+  async #askGroup(): Promise<void> {
+    this.#isAskingGroup = true
+    if (await this.#options.ownership.current(this.#grant.workload).catch(() => undefined)) this.#cutOffMs = 0
+    this.#isAskingGroup = false
   }
 
   #reconcile(): void {
@@ -174,6 +192,7 @@ export class Replication {
       return onError(error)
     }
     link.isReady = true
+    disk.caughtUp()
     if (this.#failures.delete(node) && this.#listed.has(node)) this.#options.onChange(this.#grant.workload)
     this.#reconcile()
   }
@@ -206,7 +225,13 @@ export class Replication {
   }
 
   #mayConnect(node: NodeId): boolean {
-    return !this.#links.has(node) && (this.#failures.get(node)?.retryAtMs ?? 0) <= this.#options.clock.monotonicMs()
+    const isDue = (this.#failures.get(node)?.retryAtMs ?? 0) <= this.#options.clock.monotonicMs()
+    // A former member that is still listed gets one link, whose failure has it replaced.
+    return !this.#links.has(node) && isDue && (this.#isMember(node) || !this.#failures.has(node))
+  }
+
+  #isMember(node: NodeId): boolean {
+    return this.#options.members?.().includes(node) ?? true
   }
 
   #isSound(node: NodeId): boolean {

@@ -1,7 +1,8 @@
-import { codeOf, sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { type Grant, type NodeId } from '@dwcp/interface'
 import type { StoredWorkload } from '../durable/durable-types.js'
-import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
+import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
 import { type Message, post, protocolError } from './messages.js'
 
@@ -15,6 +16,10 @@ const FIRST_RETRY_MS = 2_000
 const LONGEST_RETRY_MS = 60_000
 /** How long a copy that is not needed stays after the owner's last message. */
 const SPARE_COPY_MS = 10_000
+/** After a power cut, machines come back at different times. A longer wait for another keeper is reported. */
+const PATIENCE_MS = 10_000
+/** How long a comparison waits for members that are no keepers. */
+const FORMER_KEEPERS_MS = 2_000
 
 export interface NodeState {
   readonly closing: AbortSignal
@@ -31,6 +36,13 @@ export class Standby {
   readonly #node: NodeState
   #grant: Grant
   #writer: CopyWriter | undefined
+  /**
+   * Whether this process knows that its copy has every answer: it has run the workload, or an owner has brought the copy up to date.
+   * What an earlier process has left may have come back from a snapshot of the disk.
+   */
+  #isProven = false
+  #comparison: CopyComparison | undefined
+  readonly #news = new Notifier()
   #isBusy = false
   /** While this is set, no link is opened. */
   #isSilent = false
@@ -54,6 +66,19 @@ export class Standby {
     return this.#isKeeper && !this.#isOwner
   }
 
+  get isOwnerOverdue(): boolean {
+    const stored = this.#options.store.list().find(({ id }) => id === this.#grant.workload)
+    return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isDue(stored)
+  }
+
+  get #isOwnerQuiet(): boolean {
+    return this.#nowMs >= Math.min(this.#heardMs + 2 * HEARTBEAT_MS, this.#disconnectedMs, this.#resignedMs)
+  }
+
+  get #otherKeepers(): readonly NodeId[] {
+    return (this.#grant.keepers ?? []).filter((node) => node !== this.#options.transport.self)
+  }
+
   get #nowMs(): number {
     return this.#options.clock.monotonicMs()
   }
@@ -75,12 +100,17 @@ export class Standby {
       this.#resignedMs = Number.POSITIVE_INFINITY
       this.#hear()
     }
+    const wasKeeper = this.#isKeeper
     this.#grant = grant
+    // An owner names a keeper only when it has caught up. Owners of former versions send no heartbeat at that moment.
+    if (!wasKeeper && this.#isKeeper && this.#writer !== undefined) this.#isProven = true
     this.isGone = false
+    this.#news.notify()
   }
 
   /** Notes that the workload runs here. If it is then closed, that is on purpose, and it is not resumed. */
   started(epoch: number): void {
+    this.#isProven = true
     if (epoch === this.#grant.epoch) this.#role = 'runs'
   }
 
@@ -99,14 +129,19 @@ export class Standby {
 
   receive(from: NodeId, message: Message): void {
     const { ended, epoch, owner } = this.#grant
+    if (this.#comparison !== undefined) {
+      this.#comparison.receive(from, message)
+      this.#news.notify()
+    }
     if (from !== owner || message.epoch !== epoch || ended !== undefined) return
-    if (message.kind === 'resign') {
+    if (message.kind === 'resign' || (message.kind === 'heartbeat' && this.#options.members?.().includes(from) === false)) {
       this.#resignedMs = Math.min(this.#resignedMs, this.#nowMs)
       return void this.check()
     }
     this.#hear()
     const link = this.#writer?.id.epoch === epoch ? this.#writer.id.link : 0
-    if (message.link === link) this.#writer?.receive(message, this.#node.isDraining)
+    if (message.kind === 'heartbeat' && message.link === link && link > 0) this.#isProven = true
+    if (message.link === link) this.#writer?.receive(message, this.#node.isDraining, this.#isProven)
     else if (message.kind === 'open' && message.link > link) this.#open(message)
   }
 
@@ -124,11 +159,13 @@ export class Standby {
 
   /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
   announce(): void {
-    const { keepers = [], owner, workload } = this.#grant
+    const { workload } = this.#grant
     const isLeaving = this.#role === 'failed' || this.#node.closing.aborted
     if (!this.#isOwner || !(isLeaving || this.#isSilent || this.#role === 'runs' || this.#options.isHere(workload))) return
-    for (const node of keepers)
-      if (node !== owner) post(this.#options.transport, node, { ...this.#grant, link: 0 }, { kind: isLeaving ? 'resign' : 'heartbeat' })
+    for (const node of this.#otherKeepers)
+      post(this.#options.transport, node, { ...this.#grant, link: 0 }, { kind: isLeaving ? 'resign' : 'heartbeat' })
+    this.#comparison?.ask(this.#otherKeepers)
+    this.#news.notify()
   }
 
   /** Takes the workload over, or deletes the copy, if it is time for that. */
@@ -145,7 +182,7 @@ export class Standby {
       if (grant !== undefined) this.update(grant)
       if (!this.#isUnattended() || !this.#isDue(stored)) return
       this.#isSilent = true
-      await (this.#isKeeper ? this.#takeOver(this.#grant) : this.#delete())
+      await (this.#isKeeper ? this.#takeOver(this.#grant) : this.#delete(stored))
     } catch (error) {
       if (!this.#node.closing.aborted) logger.warn({ workload, error }, 'the fate of a copy could not be settled; trying again')
     } finally {
@@ -175,13 +212,14 @@ export class Standby {
 
   #isUnattended(): boolean {
     if (this.#node.closing.aborted || this.#role === 'runs' || this.#options.isHere(this.#grant.workload)) return false
-    if (this.#isOwner || this.#grant.ended !== undefined) return true
-    return this.#nowMs >= Math.min(this.#heardMs + 2 * HEARTBEAT_MS, this.#disconnectedMs, this.#resignedMs)
+    return this.#isOwner || this.#grant.ended !== undefined || this.#isOwnerQuiet
   }
 
   #isDue(stored: StoredWorkload | undefined): boolean {
-    const { ended, keepers = [], owner } = this.#grant
+    const { ended, epoch, keepers = [], owner } = this.#grant
     const { replicas = 0, takeOverMs = 0 } = stored?.settings ?? {}
+    // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
+    if (!this.#isKeeper && (stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
     if (ended !== undefined) return true
     // While keepers are missing, this node may become one again, and then needs only what is new.
     if (!this.#isKeeper) return keepers.length > replicas && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
@@ -203,16 +241,53 @@ export class Standby {
     if (stored?.content === undefined && keepers.length > 1) return this.failed(epoch, new Error('its copy is missing or damaged'))
     const grant = await this.#succeed(former)
     if (grant === undefined || this.#node.closing.aborted) return
+    if (!this.#isProven && !(await this.#isNewest(grant, stored))) return
     this.formerOwner = owner === transport.self ? undefined : owner
     if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'this node takes the workload over')
     try {
-      await resume(grant)
+      // A keeper may have been buried meanwhile.
+      await resume(this.#grant.epoch === grant.epoch ? this.#grant : grant)
       this.#retryMs = FIRST_RETRY_MS
     } catch (error) {
       // A node closes its workloads before its keepers.
       if (!this.#node.closing.aborted && codeOf(error) !== 'ERR_CORE_CLOSED') this.failed(grant.epoch, error)
     } finally {
       this.formerOwner = undefined
+    }
+  }
+
+  /** Resolves with true when no other keeper can have a newer copy, and with false when this node no longer owns the workload. */
+  async #isNewest(grant: Grant, stored: StoredWorkload | undefined): Promise<boolean> {
+    const { logger, members, onWaiting, ownership, transport } = this.#options
+    const { epoch, workload } = grant
+    // A keeper that has failed shortly before its owner is no longer listed, and may still have the newest copy.
+    const isShort = this.#otherKeepers.length < Math.min(stored?.settings?.replicas ?? 0, MAX_REPLICAS)
+    const others = isShort ? (members?.() ?? []).filter((node) => node !== transport.self) : []
+    const comparison = new CopyComparison(transport, grant, stored?.content, others)
+    const beganMs = this.#nowMs
+    let reported: string | undefined
+    this.#comparison = comparison
+    comparison.ask(this.#otherKeepers)
+    try {
+      while (this.#isOwner && this.#grant.epoch === epoch) {
+        const objection = comparison.objection(this.#otherKeepers)
+        if (objection === undefined) {
+          const { newest } = comparison
+          if (newest !== undefined) this.update(await ownership.keep(grant, [transport.self, ...this.#otherKeepers, newest]))
+          else if (comparison.isComplete || this.#nowMs >= beganMs + FORMER_KEEPERS_MS) return true
+        } else if (objection !== reported && this.#nowMs >= beganMs + PATIENCE_MS) {
+          reported = objection
+          logger.error({ workload, reason: objection }, 'the workload cannot go on from the disk of this node')
+          onWaiting?.(workload, objection)
+        }
+        await unlessAborted(this.#node.closing, this.#news.wait())
+      }
+      if (this.#grant.ended === undefined)
+        logger.warn({ workload, node: this.#grant.owner }, 'this node leaves the workload to a keeper whose copy may be newer')
+      return false
+    } finally {
+      this.#comparison = undefined
+      if (reported !== undefined) onWaiting?.(workload, undefined)
     }
   }
 
@@ -232,11 +307,16 @@ export class Standby {
     }
   }
 
-  async #delete(): Promise<void> {
+  async #delete(stored: StoredWorkload | undefined): Promise<void> {
     const grant = this.#grant
     await this.#writer?.close()
     if (grant !== this.#grant || this.#options.isHere(grant.workload)) return
     await this.#options.store.remove(grant.workload)
     this.isGone = grant === this.#grant
+    if (stored === undefined) return
+    const reason = grant.ended ?? `its keepers are ${grant.keepers?.join(', ')}`
+    // The owner deletes its own copy when it ends a workload. If that copy is still here, somebody else has ended it.
+    const level = grant.owner === this.#options.transport.self ? 'warn' : 'info'
+    this.#options.logger[level]({ workload: grant.workload, reason }, 'the copy of the workload on this node was deleted')
   }
 }

@@ -1,0 +1,72 @@
+import type { Grant, MessageTransport, NodeId } from '@dwcp/interface'
+import type { DiskContent } from '../durable/state-disk.js'
+import { type LinkId, type Message, post } from './messages.js'
+
+/** The link of a comparison. The links over which the owner writes have higher numbers. */
+export const COMPARISON_LINK = 1
+
+/**
+ * Asks the other keepers of a workload what they have. A node does this before it goes on from a copy that an earlier process has left,
+ * because its disk may have come back from a snapshot. The log that ends with the highest term and index has every answer of the others.
+ */
+export class CopyComparison {
+  readonly #transport: MessageTransport
+  readonly #id: LinkId
+  readonly #own: DiskContent | undefined
+  readonly #others: readonly NodeId[]
+  readonly #contents = new Map<NodeId, DiskContent | undefined>()
+  /** The keepers that know that they have every answer. If one of them is heard, the others need not be. */
+  readonly #proven = new Set<NodeId>()
+
+  /** @param others - Members that are asked although they may be no keepers. */
+  constructor(transport: MessageTransport, { epoch, workload }: Grant, own: DiskContent | undefined, others: readonly NodeId[]) {
+    this.#transport = transport
+    this.#id = { workload, epoch, link: COMPARISON_LINK }
+    this.#own = own
+    this.#others = others
+  }
+
+  /** The node with the newest copy, keeper or not. Undefined if no copy is newer than this node's. */
+  get newest(): NodeId | undefined {
+    return this.#newest([...this.#contents.keys()])
+  }
+
+  /** Whether the members that are no keepers can add nothing. */
+  get isComplete(): boolean {
+    return this.#others.every((node) => this.#contents.has(node))
+  }
+
+  receive(from: NodeId, message: Message): void {
+    if (message.epoch !== this.#id.epoch || message.link !== this.#id.link) return
+    if (message.kind === 'opened') this.#contents.set(from, message.content)
+    if (message.kind === 'alive') this.#proven.add(from)
+  }
+
+  /** Asks each of these keepers for its copy, or to take over if it has the newest one. */
+  ask(keepers: readonly NodeId[]): void {
+    const newest = this.#newest(keepers)
+    for (const node of new Set([...keepers, ...this.#others]))
+      post(this.#transport, node, this.#id, { kind: node === newest ? 'resign' : 'open' })
+  }
+
+  /** Why these keepers stand against going on from this node's copy. Undefined if they do not. */
+  objection(keepers: readonly NodeId[]): string | undefined {
+    const newest = this.#newest(keepers)
+    if (newest !== undefined) return `${newest} has a newer copy, and was asked to take over`
+    const unheard = keepers.filter((node) => !this.#contents.has(node))
+    if (unheard.length === 0 || keepers.some((node) => this.#proven.has(node) && this.#contents.get(node))) return undefined
+    return `a newer copy may be on ${unheard.join(', ')}: start that node, or bury it if its disk is lost for good`
+  }
+
+  #newest(keepers: readonly NodeId[]): NodeId | undefined {
+    const newer = keepers.filter((node) => lead(this.#contents.get(node), this.#own) > 0)
+    return newer.toSorted((one, other) => lead(this.#contents.get(other), this.#contents.get(one)))[0]
+  }
+}
+
+/** Positive if the first log ends later than the second. Terms also grow from one workload to the next with the same name. */
+function lead(one: DiskContent | undefined, other: DiskContent | undefined): number {
+  const none = { index: -1, term: -1 }
+  const [ours, theirs] = [one?.ends.at(-1) ?? none, other?.ends.at(-1) ?? none]
+  return ours.term - theirs.term || ours.index - theirs.index
+}

@@ -1,6 +1,6 @@
 import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { asError } from '@dwcp/base'
+import { asError, isSystemError } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -30,6 +30,8 @@ export interface Disks {
   readonly thread: Disk
   readonly aside: Disk
 }
+
+export const isFull = (error: unknown): boolean => isSystemError(error, 'ENOSPC', 'EDQUOT')
 
 /**
  * The code of the thread. It is a text, so that it also works when a bundler moves this module. Node's own pool has only four threads, and

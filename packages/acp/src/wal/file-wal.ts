@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { isSystemError } from '@dwcp/base'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { DwcpError } from '@dwcp/interface'
-import type { Disks } from './disk.js'
+import { type Disks, isFull } from './disk.js'
 import { LogState } from './log-state.js'
 import { CONFIRMATION, type RecordContent, recordBytes } from './record.js'
 import { readSegments, segmentName } from './segment-files.js'
@@ -27,6 +27,7 @@ const MOST_NAME_LENGTH = 1024
 const MOST_SEGMENTS = 8
 /** After this time without a write, a confirmation is written. It tells later damage to the last write from one that was cut short. */
 const CONFIRM_MS = 1000
+const FULL_RETRY_MS = 25
 
 interface Job {
   readonly log: LogState | undefined
@@ -95,9 +96,11 @@ export class FileWal implements Wal {
     return state
   }
 
-  /** Begins a new segment, after which the log can be written. */
+  /** Begins a new segment. On a full disk the logs can only be read, and each write tries again. */
   async begin(): Promise<void> {
-    await this.#advance(0)
+    await this.#advance(0, false).catch((error: unknown) => {
+      if (!isFull(error)) throw error
+    })
   }
 
   /** @throws `ERR_ACP_WAL_CLOSED`, `ERR_ACP_WAL_STOPPED` */
@@ -178,7 +181,10 @@ export class FileWal implements Wal {
     clearTimeout(this.#confirming)
     try {
       if (this.#stopped) return
-      if (!this.#isConfirmed) await this.commit(undefined, CONFIRMATION)
+      if (!this.#isConfirmed)
+        await this.commit(undefined, CONFIRMATION).catch((error: unknown) => {
+          if (this.#stopped) throw error
+        })
       await this.#writer.close()
     } finally {
       await Promise.all([this.#disks.thread.close(), this.#disks.aside.close()])
@@ -218,16 +224,13 @@ export class FileWal implements Wal {
       // This reserves room for a confirmation, which must be possible on a full disk, too.
       jobs.some(({ log }) => log) ? recordBytes(CONFIRMATION) : 0,
     )
+    const freesSpace = jobs.some(({ content }) => content.snapshot ?? content.isRemoval)
     try {
-      if (!this.#writer.hasRoom(bytes)) await this.#advance(bytes)
+      if (!this.#writer.hasRoom(bytes)) await this.#advance(bytes, freesSpace)
     } catch (error) {
-      if (!isFull(error)) return void this.#stop(error, jobs)
-      const full = walError('ERR_ACP_WAL_FULL', `no space for another segment in ${this.#found.directory}`, error)
-      // Waiting writes may depend on these, so they are refused, too.
-      const refused = [...jobs, ...this.#jobs.splice(0)]
-      for (const { reject } of refused) reject(full)
-      return
+      return this.#refuse(error, jobs)
     }
+    const takeBack = this.#mark(jobs)
     const written: Job[] = []
     const records = jobs.flatMap((job) => {
       try {
@@ -242,10 +245,46 @@ export class FileWal implements Wal {
     try {
       if (records.length > 0) await this.#writer.append(records)
     } catch (error) {
-      return void this.#stop(error, written)
+      takeBack()
+      return this.#refuse(isFull(error) ? await this.#cutOff(error) : error, written)
     }
     for (const { resolve } of written) resolve()
-    if (written.some(({ content }) => content.snapshot ?? content.isRemoval)) await this.#tidy()
+    if (freesSpace) await this.#tidy()
+  }
+
+  /** Returns a function that puts the logs of these jobs back to their present state. */
+  #mark(jobs: readonly Job[]): () => void {
+    const { logs } = this.#found
+    const marks = new Map<LogState, readonly [takeBack: () => void, isListed: boolean]>()
+    for (const { log } of jobs) if (log && !marks.has(log)) marks.set(log, [log.mark(), logs.has(log.number)])
+    return () => {
+      for (const [log, [takeBack, isListed]] of marks) {
+        takeBack()
+        if (isListed) logs.set(log.number, log)
+        else logs.delete(log.number)
+      }
+    }
+  }
+
+  /** A write counts as refused only once no part of it can come back after a crash. @returns the error to report. */
+  async #cutOff(full: unknown): Promise<unknown> {
+    // Repeats until even this has found space, or the log is closed.
+    for (;;) {
+      try {
+        await this.#writer.cutOff()
+        return full
+      } catch (error) {
+        if (!isFull(error) || this.#closing) return this.#stop(error)
+      }
+      await sleep(FULL_RETRY_MS)
+    }
+  }
+
+  #refuse(cause: unknown, jobs: readonly Job[]): void {
+    if (this.#stopped || !isFull(cause)) return void this.#stop(cause, jobs)
+    const full = walError('ERR_ACP_WAL_FULL', `no space for the log in ${this.#found.directory}`, cause)
+    // Waiting writes may depend on these, so they are refused, too.
+    for (const { reject } of [...jobs, ...this.#jobs.splice(0)]) reject(full)
   }
 
   #recordsOf({ log, content }: Job): readonly LogRecord[] {
@@ -267,13 +306,14 @@ export class FileWal implements Wal {
     return [...records, { log: log.number, sequence: log.sequence, content: whole }]
   }
 
-  async #advance(roomBytes: number): Promise<void> {
+  async #advance(roomBytes: number, freesSpace: boolean): Promise<void> {
     const heads = [...this.#found.logs.values()].map((log) => ({ log: log.number, sequence: log.sequence, content: log.head }))
-    await this.#writer.prepare(heads.reduce((sum, { content }) => sum + recordBytes(content), roomBytes))
+    const bytes = heads.reduce((sum, { content }) => sum + recordBytes(content), roomBytes)
+    await this.#writer.prepare(bytes, freesSpace)
     try {
       await this.#writer.advance(heads, this.#found.mayLackLogs)
     } catch (error) {
-      throw this.#stop(error)
+      throw isFull(error) ? error : this.#stop(error)
     }
     await this.#tidy()
   }
@@ -290,7 +330,8 @@ export class FileWal implements Wal {
         this.#firstSegment += 1
       }
     } catch (error) {
-      this.#stop(error)
+      // Even a deletion may need space. The next snapshot or segment tries again.
+      if (!isFull(error)) this.#stop(error)
     }
   }
 
@@ -357,8 +398,11 @@ class FileLog implements WalLog {
     this.#wal.checkOpen()
     const state = this.#state
     this.#state = this.#wal.newState(this.#id, false)
-    return this.#wal.commit(state, { isRemoval: true, entries: [] })
+    try {
+      await this.#wal.commit(state, { isRemoval: true, entries: [] })
+    } catch (error) {
+      this.#state = state
+      throw error
+    }
   }
 }
-
-const isFull = (error: unknown): boolean => isSystemError(error, 'ENOSPC', 'EDQUOT')

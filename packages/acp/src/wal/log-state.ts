@@ -131,6 +131,16 @@ export class LogState {
     this.#reach = read.#reach
   }
 
+  /** Returns a function that takes back the records that are applied from now on. The entries must have been forgotten. */
+  mark(): () => void {
+    const { sequence, ballot, isBallotLost, snapshot, lastIndex, isTailLost } = this
+    const hidden = [this.#isBallotDamaged, this.#isTailDamaged, this.#terms.copy(), new Map(this.#reach)] as const
+    return () => {
+      Object.assign(this, { sequence, ballot, isBallotLost, snapshot, lastIndex, isTailLost })
+      ;[this.#isBallotDamaged, this.#isTailDamaged, this.#terms, this.#reach] = hidden
+    }
+  }
+
   /** Whether the entries are still in memory. They are until they are taken, or the log is written. */
   get hasEntries(): boolean {
     return this.#entries !== undefined
@@ -177,6 +187,12 @@ export class LogState {
 /** The terms of a log's entries. It stores only where each term begins. */
 class TermRuns {
   readonly #runs: { readonly from: Index; readonly term: Term }[] = []
+
+  copy(): TermRuns {
+    const copy = new TermRuns()
+    for (const run of this.#runs) copy.#runs.push(run)
+    return copy
+  }
 
   at(index: Index): Term | undefined {
     return this.#runs.findLast(({ from }) => from <= index)?.term

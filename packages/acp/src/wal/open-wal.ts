@@ -5,7 +5,7 @@ import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { type Disk, DiskThread } from './disk.js'
 import { FileWal } from './file-wal.js'
 import { type LastBatch, readSegments, segmentName } from './segment-files.js'
-import { SegmentWriter } from './segment-writer.js'
+import { LEAST_SEGMENT_BYTES, SegmentWriter } from './segment-writer.js'
 import { SnapshotFiles, snapshotName } from './snapshot-file.js'
 import type { Wal, WalErrorCode } from './wal.js'
 
@@ -23,7 +23,6 @@ export interface WalOptions {
 }
 
 const SEGMENT_BYTES = 16 << 20
-const LEAST_SEGMENT_BYTES = 4096
 const MOST_SEGMENT_BYTES = 1 << 30
 const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
 
@@ -86,8 +85,9 @@ function numbersOf(names: readonly string[], ending: string): readonly number[] 
 async function settleEnd(path: string, { atBytes, bytes }: LastBatch, disk: Disk): Promise<void> {
   const file = await disk.run([['open', path]])
   await disk.run([
-    ['write', file, new Uint8Array(bytes), atBytes],
+    // This comes first, since it frees the space that the write needs on a file system that copies on write.
     ['truncate', file, atBytes + bytes.length],
+    ['write', file, new Uint8Array(bytes), atBytes],
     ['sync', file],
     ['close', file],
   ])

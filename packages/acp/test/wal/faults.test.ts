@@ -95,6 +95,57 @@ test('a full disk refuses writes, keeps none of them, and takes them once there 
   expect((await readdir(directory)).filter((name) => name.endsWith('.snapshot'))).toHaveLength(1)
 })
 
+test('whichever step finds the disk full, nothing of a refused write stays, and the log goes on', async () => {
+  // The loop ends with the first run that has no step left to fail.
+  for (let failing = 1, isOver = false; !isOver; failing += 1) {
+    const directory = await emptyDirectory()
+    let steps = Number.NEGATIVE_INFINITY
+    // Three steps in a row fail, so that those which clean up do, too.
+    const disk = new DirectDisk(([name]) => {
+      if (name !== 'close' && name !== 'remove' && ++steps >= failing && steps < failing + 3) throw fault('ENOSPC')
+    })
+    const wal = await openWal(directory, { segmentBytes: 4096, disk })
+    const [log, gone] = [wal.log(ORDERS), wal.log({ ...ORDERS, epoch: 2 })]
+    await gone.write({ entries: [entry(1)] })
+    steps = 0
+    const kept: ReturnType<typeof entry>[] = []
+    const isDone = (work: Promise<void>): Promise<boolean> =>
+      work.then(
+        () => true,
+        (error: unknown) => (expect(error).toMatchObject({ code: 'ERR_ACP_WAL_FULL' }), false),
+      )
+    for (let term = 1; term <= 4; term += 1) {
+      const next = entry(kept.length + 1, term, String(term).repeat(1200))
+      if (await isDone(log.write({ entries: [next] }))) kept.push(next)
+    }
+    while (!(await isDone(gone.remove())));
+    isOver = steps < failing
+    await wal.close().catch(() => undefined)
+    await using again = await openWal(directory, { segmentBytes: 4096, disk: new DirectDisk() })
+    const { entries, unknownFrom } = await again.log(ORDERS).recover()
+    expect([failing, texts(entries), unknownFrom, again.logs()]).toEqual([failing, texts(kept), undefined, [ORDERS]])
+  }
+})
+
+test('a log opens on a full disk, and takes the little space that comes free', async () => {
+  const directory = await emptyDirectory()
+  const first = await openWal(directory, { segmentBytes: 65_536, disk: new DirectDisk() })
+  await first.log(ORDERS).write({ entries: [entry(1)] })
+  await first.close()
+  let freeBytes = 0
+  let isNew = false
+  const disk = new DirectDisk((step) => {
+    isNew ||= step[0] === 'create'
+    if (isNew && step[0] === 'write' && step[2].length > freeBytes) throw fault('ENOSPC')
+  })
+  await using wal = await openWal(directory, { segmentBytes: 65_536, disk })
+  const log = wal.log(ORDERS)
+  expect(texts((await log.recover()).entries)).toEqual(texts([entry(1)]))
+  await expect(log.write({ entries: [entry(2)] })).rejects.toMatchObject({ code: 'ERR_ACP_WAL_FULL' })
+  freeBytes = 5000
+  await log.write({ entries: [entry(2)] })
+})
+
 test('a segment goes once every log has a snapshot beyond it', async () => {
   const directory = await emptyDirectory()
   await using wal = await openWal(directory, { segmentBytes: 4096 })

@@ -6,19 +6,21 @@ import type { DurableParts } from './durable-parts.js'
 
 interface ArrivalParts extends DurableParts {
   readonly target: DurableTarget
+  /** Whether this node, as a keeper, has waited long enough for the source. */
+  readonly isOwnerOverdue: () => boolean
   readonly run: (workload: DurableWorkload, grant: Grant) => Promise<void>
   /** Called when the workload runs, or when this migration no longer touches its files. */
   readonly onOver: () => void
 }
 
-const CHECK_MS = 250
+const CHECK_MS = 100
 
 /**
  * Receives a durable workload from the owner of `source`. Meanwhile this node can neither take the workload over nor keep it for another
  * owner, so the migration is abandoned as soon as one of these may be needed.
  */
 export function durableArrival(parts: ArrivalParts, source: Grant): DurableArrivalTarget {
-  const { clock, group, isReachable, onOver, ownership, run, self, target } = parts
+  const { clock, group, isOwnerOverdue, onOver, run, self, target } = parts
   const { workload: id, owner: from } = source
   const [over, abandoned] = [new AbortController(), new AbortController()]
   over.signal.addEventListener('abort', onOver)
@@ -28,12 +30,10 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       throw new DwcpError('ERR_MIGRATION_NOT_OWNER', `${id} no longer belongs to ${from}`)
   }
   const watch = async (): Promise<void> => {
-    // One miss may be a connection that is being replaced.
-    for (let misses = 0; misses < 2; ) {
+    do {
       await sleep(clock, CHECK_MS, over.signal)
       requireSource()
-      misses = ownership.known(id)?.keepers?.includes(self) && !isReachable(from) ? misses + 1 : 0
-    }
+    } while (!isOwnerOverdue())
     throw new DwcpError('ERR_MIGRATION_CANCELLED', `${from} cannot be reached, and this node may have to take ${id} over`)
   }
   if (group !== undefined) watch().catch((error: unknown) => over.signal.aborted || abandoned.abort(error))

@@ -4,6 +4,7 @@ import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/inter
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import { type DurableStore, type DurableWorkload, Keepers, type StoredWorkload } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
+import { membersOf } from '../membership/group-members.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
@@ -128,8 +129,9 @@ export class DurableWorkloads implements AsyncDisposable {
     )
     await turn.promise
     const target = this.#store.target({ isKeeper: this.#parts.group?.ownership.known(id)?.keepers?.includes(this.#parts.self) === true })
+    const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false
     return durableArrival(
-      { ...this.#parts, target, run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
+      { ...this.#parts, target, isOwnerOverdue, run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
       source,
     )
   }
@@ -172,7 +174,7 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.#store.close()
   }
 
-  async #startKeepers({ ownership, recovered }: NonNullable<DurableParts['group']>): Promise<void> {
+  async #startKeepers({ group, ownership, recovered }: NonNullable<DurableParts['group']>): Promise<void> {
     const { candidates, clock, logger, onChange, transport } = this.#parts
     const { signal } = this.#closing
     await unlessAborted(signal, recovered)
@@ -182,8 +184,14 @@ export class DurableWorkloads implements AsyncDisposable {
       ownership,
       store: this.#store,
       candidates,
+      members: () => membersOf(group),
       isHere: (id) => signal.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
       resume: (grant) => this.#inTurn(grant.workload, () => this.#recover(grant)),
+      onWaiting: (workload, reason) => {
+        if (reason === undefined) this.loaded.failures.delete(workload)
+        else this.loaded.failures.set(workload, waitsForCopy(workload, reason))
+        onChange(workload)
+      },
       onChange,
       clock,
       logger,
@@ -272,4 +280,10 @@ export class DurableWorkloads implements AsyncDisposable {
         this.#parts.logger.error({ workload, error }, 'a durable workload could not be resumed or removed; its files stay')
     })
   }
+}
+
+function waitsForCopy(workload: WorkloadId, reason: string): DwcpError {
+  return new DwcpError('ERR_CORE_STORED_WORKLOAD', `${workload} does not go on after a restart, because ${reason}`, {
+    details: { workload },
+  })
 }

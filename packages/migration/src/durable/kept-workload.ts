@@ -121,6 +121,7 @@ export class KeptWorkload implements DurableWorkload {
       ...this.#disks.counters,
       state: this.#state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
+      isStoppedForMove: this.#move === 'stopped',
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
       checkpointAgeMs: ageMs,

@@ -11,7 +11,7 @@ import {
   encodeParts,
   type ImageLayout,
 } from './checkpoint-format.js'
-import { type DiskHealth, damaged, isDamage } from './disk-health.js'
+import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
 import { Image } from './image.js'
 import { endsOf } from './log-records.js'
 import type { DiskContent, LogPosition, LogRecord, StoredSnapshot, WorkloadLog } from './state-disk.js'
@@ -191,8 +191,17 @@ export class LocalDisk {
   }
 
   async remove(): Promise<void> {
+    const { directory, health, log } = this.#options
     await this.#logWrites.run(async () => {
-      await this.#options.health.guard(() => this.#options.log.remove())
+      try {
+        await health.guard(() => log.remove())
+      } catch (error) {
+        if (!isDiskFull(error) || this.imageName === undefined) throw error
+        // The image makes room for the record of the removal.
+        this.damage = damaged(this.id, 'it is being deleted')
+        await rm(join(directory, this.imageName), { force: true })
+        await health.guard(() => log.remove())
+      }
       this.#collectLater(this.#replace(undefined, 0, []))
     })
     await this.idle()

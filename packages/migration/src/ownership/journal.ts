@@ -59,8 +59,12 @@ async function openFile(path: string, lock: AsyncDisposable): Promise<Journal> {
   const state = bytes.length === 0 ? new Map<WorkloadId, OwnershipRecord>() : readRecords(bytes, path)
   const initial = encodeJournal(state.values())
   // What was read may be in the page cache only, and a torn record may follow it. A new file has neither problem.
-  let file = await replaceFile(path, initial).catch((cause: unknown) => {
-    throw writeFailure(path, cause)
+  let file = await replaceFile(path, initial).catch(async (cause: unknown) => {
+    if (!isSystemError(cause, ...DISK_FULL_CODES) || bytes.length === 0) throw writeFailure(path, cause)
+    // The node must start on a full disk, since ending a workload is the way to make room.
+    await using former = await open(path, 'r+')
+    await former.datasync()
+    return undefined
   })
   /** The length of all acknowledged records. What follows them in the file does not count, and is cut off. */
   let lengthBytes = initial.length
@@ -89,10 +93,11 @@ async function openFile(path: string, lock: AsyncDisposable): Promise<Journal> {
     lengthBytes = whole.length
     rewriteAboveBytes = rewriteThreshold(whole.length)
     mustRewrite = false
-    await former.close().catch(() => undefined)
+    await former?.close().catch(() => undefined)
   }
 
   const append = async (batch: readonly Waiting[]): Promise<void> => {
+    if (file === undefined) return rewrite(batch)
     if (mustRewrite || lengthBytes > rewriteAboveBytes) {
       try {
         return await rewrite(batch)
@@ -139,7 +144,7 @@ async function openFile(path: string, lock: AsyncDisposable): Promise<Journal> {
   const closeFile = async (): Promise<void> => {
     try {
       await writing
-      await file.close()
+      await file?.close()
     } finally {
       await lock[Symbol.asyncDispose]()
     }

@@ -1,7 +1,7 @@
-import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs'
-import { link, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { link, readFile, rename, rm } from 'node:fs/promises'
 import { constants } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { isSystemError } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
@@ -15,7 +15,7 @@ const RETRY_PAUSE_MS = 25
  * Keeps other processes out of `directory` until the lock is disposed or this process ends in whatever way. The lock is a file named `lock`
  * that the system locks for this process (`flock`), which also works between containers. The file also names the process by its pid and
  * start time. Without the addon, and for older nodes that know only this text, the lock works only between processes that see each other's
- * pids.
+ * pids. It can be taken on a full disk, and on a file system without hard links.
  *
  * @param code - The code of the error that is thrown when another process has the directory.
  * @throws `code`, `retryable` where the lock's owner changes too quickly; errors of the file system.
@@ -32,43 +32,72 @@ const RETRY_PAUSE_MS = 25
  */
 export async function lockDirectory(directory: string, code: string): Promise<AsyncDisposable> {
   const path = join(directory, 'lock')
-  const ownPath = join(directory, `lock.${process.pid}.${crypto.randomUUID()}`)
-  await writeFile(ownPath, await processIdentity(process.pid), { flag: 'wx', mode: 0o600 })
-  // This is a plain descriptor, because a FileHandle closes itself when it is garbage-collected. It is locked before any other process can
-  // see the file.
-  let file: number | undefined = openSync(ownPath, 'r+')
-  tryFlock(file)
-  try {
-    let owner: string | undefined
-    // link() is atomic and fails if the lock exists. A further attempt follows after a dead owner's lock was removed.
-    for (let round = 0; round < MAX_ATTEMPTS; round++) {
-      if (await tryLink(ownPath, path)) {
-        const held = file
-        file = undefined
-        return { [Symbol.asyncDispose]: releaseOnce(path, held) }
-      }
-      owner = await removeIfStale(path, `${ownPath}.stale`)
-      if (owner === undefined) continue
-      if (await isAlive(owner)) {
-        const text = `${directory} is in use by process ${owner.split(' ')[0]}: use another directory, or end that process`
-        throw new DwcpError(code, text, { details: { directory, owner } })
-      }
-      await setTimeout(RETRY_PAUSE_MS)
+  const self = await processIdentity(process.pid)
+  const claim = join(directory, `lock.${self.replaceAll(' ', '_')}.${crypto.randomUUID()}`)
+  let owner: string | undefined
+  // A further attempt follows after a dead owner's lock was removed.
+  for (let round = 0; round < MAX_ATTEMPTS; round++) {
+    const file = tryCreate(path, claim, self)
+    if (file !== undefined) return { [Symbol.asyncDispose]: releaseOnce(path, claim, file) }
+    owner = await removeIfStale(path, `${claim}.stale`)
+    if (owner === undefined) continue
+    if (await isAlive(owner)) {
+      const text = `${directory} is in use by process ${owner.split(' ')[0]}: use another directory, or end that process`
+      throw new DwcpError(code, text, { details: { directory, owner } })
     }
-    if (owner === undefined)
-      throw new DwcpError(code, `${directory} changes hands too fast to be locked`, { retryable: true, details: { directory } })
-    const text = `${directory} is in use by process ${owner.split(' ')[0]} of another container: use another directory, or end that process`
-    throw new DwcpError(code, text, { details: { directory, owner } })
+    await setTimeout(RETRY_PAUSE_MS)
+  }
+  if (owner === undefined)
+    throw new DwcpError(code, `${directory} changes hands too fast to be locked`, { retryable: true, details: { directory } })
+  const text = `${directory} is in use by process ${owner.split(' ')[0] || '?'} of another container: use another directory, or end that process`
+  throw new DwcpError(code, text, { details: { directory, owner } })
+}
+
+/**
+ * Creates the lock. While it has no text, the name of the empty file `claim` says whose it is. That needs neither space nor hard links.
+ *
+ * @returns a plain descriptor, because a FileHandle closes itself when it is garbage-collected. Undefined if there is a lock already.
+ */
+function tryCreate(path: string, claim: string, self: string): number | undefined {
+  let file: number | undefined
+  let isClaimNeeded = false
+  closeSync(openSync(claim, 'wx', 0o600))
+  try {
+    file = openSync(path, 'wx', 0o600)
+    // A process that cannot see this one may have taken the new file for a dead owner's.
+    if (!tryFlock(file) || !isNamed(file, path)) return undefined
+    isClaimNeeded = !tryWrite(file, self)
+    const held = file
+    file = undefined
+    return held
+  } catch (error) {
+    if (isSystemError(error, 'EEXIST')) return undefined
+    throw error
   } finally {
     if (file !== undefined) closeSync(file)
-    await rm(ownPath, { force: true })
+    if (!isClaimNeeded) rmSync(claim, { force: true })
   }
 }
 
-function releaseOnce(path: string, file: number): () => Promise<void> {
+/** @returns false if the disk is full. */
+function tryWrite(file: number, text: string): boolean {
+  try {
+    writeFileSync(file, text)
+    return true
+  } catch (error) {
+    if (isSystemError(error, 'ENOSPC', 'EDQUOT')) return false
+    throw error
+  }
+}
+
+const isNamed = (file: number, path: string): boolean => fstatSync(file).ino === statSync(path, { throwIfNoEntry: false })?.ino
+
+function releaseOnce(path: string, claim: string, file: number): () => Promise<void> {
   let release: Promise<void> | undefined
   return () => {
-    release ??= rm(path, { force: true }).finally(() => closeSync(file))
+    release ??= rm(path, { force: true })
+      .then(() => rm(claim, { force: true }))
+      .finally(() => closeSync(file))
     return release
   }
 }
@@ -92,37 +121,42 @@ async function removeIfStale(path: string, aside: string): Promise<string | unde
     throw error
   }
   try {
-    const owner = readFileSync(file, 'utf8')
+    // The owner removes its claim only after it has written the text, so the text is read last.
+    const claimed = fstatSync(file).size === 0 ? await claimant(dirname(path)) : undefined
+    const owner = readFileSync(file, 'utf8') || (claimed ?? '')
     if (!tryFlock(file) || (await isAlive(owner))) return owner
     // Only a process that has locked the file removes it, so no two do so at once. Another process may have removed and replaced it before.
-    if (fstatSync(file).ino === statSync(path, { throwIfNoEntry: false })?.ino) await removeStaleLock(path, owner, aside)
+    if (isNamed(file, path)) await removeStaleLock(path, file, aside)
     return undefined
   } finally {
     closeSync(file)
   }
 }
 
-async function tryLink(from: string, to: string): Promise<boolean> {
-  try {
-    await link(from, to)
-    return true
-  } catch (error) {
-    if (isSystemError(error, 'EEXIST')) return false
-    throw error
+/** The living process that has a claim in the directory. The claims of others are removed. */
+async function claimant(directory: string): Promise<string | undefined> {
+  for (const name of readdirSync(directory)) {
+    const owner = /^lock\.(\d[^.]*)\.[^.]+$/.exec(name)?.[1]?.replaceAll('_', ' ')
+    if (owner === undefined) continue
+    if (await isAlive(owner)) return owner
+    await rm(join(directory, name), { force: true })
   }
+  return undefined
 }
 
 /**
  * Moves a dead owner's lock aside and deletes it. If another process has replaced it by a live lock in the meantime, that one is put back.
  */
-async function removeStaleLock(path: string, owner: string, aside: string): Promise<void> {
+async function removeStaleLock(path: string, file: number, aside: string): Promise<void> {
   try {
     await rename(path, aside)
   } catch (error) {
     if (isSystemError(error, 'ENOENT')) return
     throw error
   }
-  if ((await readFile(aside, 'utf8')) !== owner) await tryLink(aside, path)
+  // Unlike a rename, a link replaces nothing. Some file systems have none.
+  if (!isNamed(file, aside))
+    await link(aside, path).catch((error: unknown) => (isSystemError(error, 'EEXIST') ? undefined : rename(aside, path)))
   await rm(aside, { force: true })
 }
 

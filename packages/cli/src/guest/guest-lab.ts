@@ -1,14 +1,14 @@
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { cliError } from '../errors.js'
 import { type BuildGuestOptions, buildGuest } from './build-guest.js'
 import { type GuestNetwork, openGuestNetwork, QEMU } from './guest-network.js'
+import { CHECK_FILES } from './guest-scripts.js'
+import { runInGuest, type ShellOptions } from './guest-shell.js'
 
 /** What a definition of the test guest says. */
 export interface GuestOptions {
@@ -40,6 +40,8 @@ export interface GuestLab extends GuestNetwork {
   define(options?: GuestOptions, folder?: string): Promise<{ readonly folder: string; readonly definition: GuestDefinition }>
   /** Waits until the guest answers, and resolves to an identifier that changes only when it boots again. */
   bootId(signal?: AbortSignal): Promise<string>
+  /** Runs a script in the guest's shell, and resolves to what it printed. @throws `ERR_CLI_CHILD` if its exit status is not 0. */
+  shell(script: string, options?: ShellOptions): Promise<string>
   /** Lets the guest write up to five files of this size to its disk each second, and sync each. It reuses 200 names. 0 stops it. */
   writeFiles(kibEach: number): Promise<void>
   /** Lets the guest read those files from its disk, and compare them with the checksums that it keeps in its memory. */
@@ -49,7 +51,6 @@ export interface GuestLab extends GuestNetwork {
 const BOOT_TIMEOUT_MS = 180_000
 const BOOT_POLL_MS = 100
 const ATTEMPT_TIMEOUT_MS = 1_000
-const ANSWER_TIMEOUT_MS = 120_000
 /** Older versions lose changed pages under emulation if the size of the memory is a multiple of 256 KiB. */
 const FIRST_EXACT_QEMU = 9
 
@@ -87,9 +88,10 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
       return { folder, definition }
     },
     bootId: (signal) => awaitBootId(network.httpPort, signal),
-    writeFiles: async (kibEach) => void (await ask(network.httpPort, `write?${kibEach}`)),
+    shell: (script, shellOptions) => runInGuest(network.httpPort, script, shellOptions),
+    writeFiles: async (kibEach) => void (await runInGuest(network.httpPort, `echo ${kibEach} >/rate`)),
     async checkFiles() {
-      const [good = Number.NaN, all = Number.NaN] = (await ask(network.httpPort, 'check')).split(' ').map(Number)
+      const [good = Number.NaN, all = Number.NaN] = (await runInGuest(network.httpPort, CHECK_FILES)).split(' ').map(Number)
       return { good, bad: all - good }
     },
     async [Symbol.asyncDispose]() {
@@ -116,17 +118,10 @@ async function awaitBootId(port: number, signal: AbortSignal | undefined): Promi
   for (let attempt = 0; performance.now() < deadlineMs; attempt++) {
     signal?.throwIfAborted()
     // The user network waits 6 s before it repeats a lost SYN, so a new connection is quicker. A busy host gets more time by and by.
-    const bootId = await ask(port, 'status', ATTEMPT_TIMEOUT_MS + attempt * BOOT_POLL_MS).catch(() => undefined)
+    const timeoutMs = ATTEMPT_TIMEOUT_MS + attempt * BOOT_POLL_MS
+    const bootId = await runInGuest(port, 'cat /proc/sys/kernel/random/boot_id', { timeoutMs }).catch(() => undefined)
     if (bootId !== undefined) return bootId
     await delay(BOOT_POLL_MS)
   }
   throw cliError('ERR_CLI_CHILD', `the guest has not answered within ${BOOT_TIMEOUT_MS / 1000} s`)
-}
-
-async function ask(port: number, script: string, timeoutMs = ANSWER_TIMEOUT_MS): Promise<string> {
-  const socket = connect({ port, host: '127.0.0.1', signal: AbortSignal.timeout(timeoutMs) })
-  socket.write(`GET /cgi-bin/${script} HTTP/1.0\r\n\r\n`)
-  const [head = '', body = ''] = (await text(socket)).split('\r\n\r\n')
-  if (!head.includes(' 200 ') || body === '') throw cliError('ERR_CLI_CHILD', `the guest did not answer the request for ${script}`)
-  return body.trim()
 }

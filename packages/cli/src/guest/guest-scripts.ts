@@ -29,32 +29,22 @@ while :; do
 done
 `
 
-const STATUS = `#!/bin/sh
-read -r boot </proc/sys/kernel/random/boot_id
-printf '\\r\\n%s\\n' "$boot"
+/** Runs the query as a script, with the request's body as its input. The last line of the answer is its exit status. */
+const RUN = `#!/bin/sh
+printf '\\r\\n'
+(eval "$(httpd -d "$QUERY_STRING")") 2>&1
+printf '\\nexit %s' $?
 `
 
-const WRITE = `#!/bin/sh
-echo "$QUERY_STRING" >/rate
-printf '\\r\\nok\\n'
-`
-
-/** Holds the writer, empties the page cache, and reads each file from the disk again. */
-const CHECK = `#!/bin/sh
-read -r kib </rate
+/** Holds the writer, empties the page cache, and reads each file from the disk again. It prints how many are right, and of how many. */
+export const CHECK_FILES = `read -r kib </rate
 echo 0 >/rate
 rm -f /idle
 until [ -e /idle ]; do sleep 0.05; done
 sync; echo 3 >/proc/sys/vm/drop_caches
 cat /sums/* >/all-sums 2>/dev/null
-printf '\\r\\n%s %s\\n' "$(md5sum -c /all-sums 2>/dev/null | grep -c ': OK$')" "$(wc -l </all-sums)"
-echo "$kib" >/rate
-`
+echo "$(md5sum -c /all-sums 2>/dev/null | grep -c ': OK$') $(wc -l </all-sums)"
+echo "$kib" >/rate`
 
 /** The scripts of the guest, by their paths in it. */
-export const GUEST_SCRIPTS: Readonly<Record<string, string>> = {
-  init: INIT,
-  'www/cgi-bin/status': STATUS,
-  'www/cgi-bin/write': WRITE,
-  'www/cgi-bin/check': CHECK,
-}
+export const GUEST_SCRIPTS: Readonly<Record<string, string>> = { init: INIT, 'www/cgi-bin/run': RUN }

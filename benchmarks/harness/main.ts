@@ -31,6 +31,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   transport: () => import('../suites/transport.js'),
   wan: () => import('../suites/wan.js'),
   migration: () => import('../suites/migration.js'),
+  machines: () => import('../suites/machines.js'),
   durable: () => import('../suites/durable.js'),
   membership: () => import('../suites/membership.js'),
 }

@@ -1,0 +1,74 @@
+import { buildGuest } from '@dwcp/cli/guest'
+import { CorpusAbsent } from '../corpora/corpora-folder.js'
+import { isInstalled } from '../harness/machine.js'
+import type { Case, Metric, Suite, SuiteContext } from '../harness/suite.js'
+import { labObstacle } from '../wanlab/host.js'
+import type { WanSettings } from '../wanlab/settings.js'
+import { debianDisk, debianFiles } from './machines/debian-files.js'
+import { movesCase } from './machines/moves-case.js'
+import { QEMU } from './machines/plain-qemu.js'
+import { qemuMover } from './machines/qemu-mover.js'
+
+const MIB = 2 ** 20
+const SLOW_LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
+const SLOW = '100 Mbit/s and 40 ms'
+
+const metric = (name: string, unit: string): Metric => ({ name, unit, better: 'lower', exact: false })
+/** The guest runs by the clock, so not even the bytes are the same in two runs. */
+const METRICS: readonly Metric[] = [
+  ...['first move', 'way back'].flatMap((move) => [
+    metric(`${move}: bytes`, 'B'),
+    metric(`${move}: time`, 'ms'),
+    metric(`${move}: longest wait`, 'ms'),
+  ]),
+  metric('memory of a node', 'B'),
+]
+
+export const suite: Suite = {
+  name: 'machines',
+  purpose: "An emulated Linux guest with Redis moves between two nodes, plaintext, beside QEMU's own migration of the same saved machine.",
+  tools: [QEMU],
+  async cases(context) {
+    const obstacle = (await isInstalled(QEMU)) ? await buildGuest().then(() => undefined, String) : `${QEMU} is not installed`
+    if (!canGoOn(context, 'machines', obstacle)) return []
+    const { short } = context
+    const guest = short ? { memoryMiB: 128, records: 5_000 } : { memoryMiB: 512, records: 60_000 }
+    const loopback = movesCase({
+      name: '512 MiB, loopback',
+      metrics: METRICS,
+      machine: guest,
+      movers: [qemuMover('plain TCP')],
+    })
+    const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
+    return [...(hasLab ? await slowCases(context, guest) : []), loopback]
+  },
+}
+
+async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: number; readonly records: number }): Promise<readonly Case[]> {
+  const { short } = context
+  const slow = { metrics: METRICS, link: SLOW_LINK, movers: [qemuMover('multifd with zstd')] }
+  const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: true })]
+  const [large, withDisk] = [`2 GiB with program files, ${SLOW}`, `disk with Debian's files, ${SLOW}`]
+  try {
+    if (context.wanted(large)) {
+      const heldFiles = await debianFiles('programs', (short ? 16 : 1536) * MIB)
+      cases.push(movesCase({ ...slow, name: large, machine: { ...guest, memoryMiB: short ? 160 : 2048, heldFiles } }))
+    }
+    if (context.wanted(withDisk)) {
+      const disk = await debianDisk((short ? 16 : 1024) * MIB)
+      const movers = [qemuMover('mirror, multifd with zstd')]
+      cases.push(movesCase({ ...slow, name: withDisk, movers, machine: { ...guest, dataDiskBytes: disk.bytes }, dataDisk: disk.path }))
+    }
+  } catch (error) {
+    if (!(error instanceof CorpusAbsent)) throw error
+    context.note(`without Debian's files: ${error.message}`)
+  }
+  return cases
+}
+
+/** In CI nothing may be skipped: what is missing there makes the case fail. */
+function canGoOn(context: SuiteContext, what: string, obstacle: string | undefined): boolean {
+  if (obstacle === undefined || process.env['CI'] === 'true') return true
+  context.note(`without ${what}: ${obstacle}`)
+  return false
+}

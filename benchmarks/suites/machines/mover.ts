@@ -1,0 +1,38 @@
+import type { GuestLab } from '@dwcp/cli/guest'
+import type { WanLab } from '../../wanlab/lab.js'
+import type { WanSide } from '../../wanlab/place.js'
+import type { SavedMachine } from './saved-machine.js'
+
+/** Everything that one run needs. */
+export interface Stage {
+  readonly lab: GuestLab
+  readonly machine: SavedMachine
+  /** The raw image of the second disk. */
+  readonly dataDisk?: string | undefined
+  /** The emulated link between the two sides. Without it both use the loopback. */
+  readonly wan?: WanLab | undefined
+}
+
+/** The saved machine, running on side a. */
+export interface MovableMachine extends AsyncDisposable {
+  /** Starts the target's QEMU, moves the machine there, and ends the source's. */
+  move(from: WanSide, to: WanSide): Promise<void>
+  disksOn(side: WanSide): readonly string[]
+  /** The processes of the nodes. QEMU alone has none. */
+  readonly nodePids: readonly number[]
+}
+
+/** One way to move a machine. */
+export interface Mover {
+  readonly name: string
+  readonly ours: boolean
+  start(stage: Stage): Promise<MovableMachine>
+}
+
+export function hostOf({ wan }: Stage, side: WanSide): string {
+  return wan?.address(side) ?? '127.0.0.1'
+}
+
+export function aroundFor({ wan }: Stage, side: WanSide): (command: readonly string[]) => readonly string[] {
+  return (command) => wan?.command(side, command) ?? command
+}

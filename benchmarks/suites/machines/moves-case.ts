@@ -1,0 +1,122 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { type GuestClient, openGuestLab, startGuestClient } from '@dwcp/cli/guest'
+import { runProgram } from '../../harness/program.js'
+import type { Case, Measurement, Metric } from '../../harness/suite.js'
+import { openWanLab } from '../../wanlab/lab.js'
+import type { WanSide } from '../../wanlab/place.js'
+import type { WanSettings } from '../../wanlab/settings.js'
+import { peakMemoryBytes } from '../migration/peak-memory.js'
+import { rejectLate } from '../wan/late.js'
+import type { MovableMachine, Mover, Stage } from './mover.js'
+import { CHECK_HELD_FILES, type MachineRecipe, savedMachine } from './saved-machine.js'
+
+export interface MovesPlan {
+  readonly name: string
+  readonly metrics: readonly Metric[]
+  readonly machine: MachineRecipe
+  readonly movers: readonly Mover[]
+  readonly dataDisk?: string
+  readonly link?: WanSettings
+  readonly comesBack?: boolean
+}
+
+interface RunPlan extends Omit<Stage, 'lab'> {
+  readonly short: boolean
+  readonly comesBack?: boolean | undefined
+}
+
+export const RUN_TIMEOUT_MS = 1_800_000
+const FILE_KIB = 64
+/** The client is watched before a move and after it, since the emulator must translate the guest's code again in a new process. */
+const SETTLE_MS = 2_000
+const STAY_MS = 10_000
+const SHORT_MS = 300
+
+export function movesCase({ name, metrics, machine: recipe, movers, dataDisk, link, comesBack }: MovesPlan): Case {
+  return {
+    name,
+    metrics,
+    // Each run has new processes, so there is nothing to warm up.
+    warmups: 0,
+    async open(context) {
+      const machine = await savedMachine(recipe)
+      const wan = link === undefined ? undefined : await openWanLab(link)
+      const plan = { machine, dataDisk, wan, comesBack, short: context.short }
+      return {
+        data: { kind: describe(recipe), bytes: recipe.memoryMiB * 2 ** 20 + (recipe.dataDiskBytes ?? 0) },
+        contenders: movers.map((mover) => ({
+          name: mover.name,
+          ours: mover.ours,
+          timeoutMs: RUN_TIMEOUT_MS,
+          run: () => measureMoves(mover, plan),
+        })),
+        async [Symbol.asyncDispose]() {
+          await using used = wan
+          if (used !== undefined) await rejectLate(used, context)
+        },
+      }
+    },
+  }
+}
+
+/** Starts the saved machine, moves it while a client uses it, and checks its memory and disks. */
+export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measurement> {
+  const { machine, dataDisk, short } = plan
+  await using lab = await openGuestLab()
+  const stage = { ...plan, lab }
+  await using moving = await mover.start(stage)
+  const bootId = await lab.bootId()
+  if (machine.diskBytes.length > 0) await lab.writeFiles(FILE_KIB)
+  using client = await startGuestClient(lab.redisPort, machine)
+  const move = async (name: string, from: WanSide, to: WanSide, afterMs: number): Promise<Measurement> => {
+    await delay(short ? SHORT_MS : afterMs)
+    const figures = await measureMove(stage, client, () => moving.move(from, to))
+    return Object.fromEntries(Object.entries(figures).map(([figure, value]) => [`${name}: ${figure}`, value]))
+  }
+  const there = await move('first move', 'a', 'b', SETTLE_MS)
+  const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
+  const measurement = { ...there, ...back, ...(await nodeMemory(moving)) }
+  console.error(
+    `  ${Object.entries(measurement)
+      .map(([figure, value]) => `${figure} ${Math.round(value)}`)
+      .join(', ')}`,
+  )
+
+  const [differing, files] = [await client.checkRecords(), await lab.checkFiles()]
+  if (client.wrong + differing > 0) throw new Error(`${client.wrong} answers and ${differing} records are wrong`)
+  if (files.bad !== 0 || files.good < Math.min(1, machine.diskBytes.length)) throw new Error(`the guest's files: ${JSON.stringify(files)}`)
+  if ((await lab.bootId()) !== bootId) throw new Error('the guest has booted again')
+  if (machine.heldFiles !== undefined) await lab.shell(CHECK_HELD_FILES, { timeoutMs: RUN_TIMEOUT_MS })
+  if (dataDisk !== undefined) await runProgram('qemu-img', ['compare', '-U', dataDisk, moving.disksOn(plan.comesBack ? 'a' : 'b')[1] ?? ''])
+  return measurement
+}
+
+async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: () => Promise<void>): Promise<Measurement> {
+  const linkBytes = async (): Promise<number> => {
+    const stats = await wan?.stats()
+    return stats === undefined ? 0 : stats.ab.inBytes + stats.ba.inBytes
+  }
+  const bytesBefore = await linkBytes()
+  await client.answers(1)
+  client.takeLongestWaitMs()
+  const beganMs = performance.now()
+  await move()
+  const time = performance.now() - beganMs
+  await Promise.all([client.answers(1), delay(short ? SHORT_MS : SETTLE_MS)])
+  const waitMs = client.takeLongestWaitMs()
+  return { ...(wan && { bytes: (await linkBytes()) - bytesBefore }), time, 'longest wait': waitMs }
+}
+
+async function nodeMemory({ nodePids }: MovableMachine): Promise<Measurement> {
+  return nodePids.length === 0 ? {} : { 'memory of a node': Math.max(...(await Promise.all(nodePids.map(peakMemoryBytes)))) }
+}
+
+function describe({ memoryMiB, records, heldFiles, dataDiskBytes }: MachineRecipe): string {
+  return [
+    `a guest of ${memoryMiB} MiB whose Redis has ${records} records of 1 KiB, of which 100 change each second`,
+    ...(heldFiles === undefined ? [] : ["program files of this host's Debian packages in its memory"]),
+    ...(dataDiskBytes === undefined
+      ? []
+      : ["a disk that is half full of files of this host's Debian packages", 'a small disk that it writes to']),
+  ].join('; ')
+}

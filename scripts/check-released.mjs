@@ -1,8 +1,8 @@
-// Refuses a change with which a program written against the release would no longer compile: every export must still be there, take what it
-// took and give what it gave. `--write COMMIT` saves what this checkout has built as the release.
+// Refuses a change with which a program written against a release would no longer compile: every export must still be there, take what it
+// took and give what it gave. `--write COMMIT` saves what this checkout has built as a release.
 import { dirname, join } from 'node:path'
 import ts from 'typescript'
-import { readReleased, writeReleased } from './released-types.mjs'
+import { readReleased, releases, writeReleased } from './released-types.mjs'
 import { publishable, root, typedEntries } from './workspace.mjs'
 
 const OPTIONS = {
@@ -17,11 +17,11 @@ const OPTIONS = {
 
 const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
-else check()
+else for (const release of releases()) check(release)
 
-function check() {
+function check(release) {
   const place = join(root, 'released')
-  const { files, entries: then } = readReleased(place)
+  const { files, entries: then } = readReleased(release, place)
   const now = new Map(publishable().flatMap((one) => typedEntries(one).map(({ specifier, file }) => [specifier, file])))
   const faults = [...then.keys()].filter((specifier) => !now.has(specifier)).map((specifier) => `${specifier} can no longer be imported`)
   const checks = [...then.keys()]
@@ -48,9 +48,9 @@ function check() {
     const diagnostics = program.getSemanticDiagnostics(program.getSourceFile(file))
     faults.push(...diagnostics.map(({ messageText }) => `${specifier}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`))
   }
-  for (const fault of faults) console.error(`check:released: ${fault}`)
+  for (const fault of faults) console.error(`check:released: since ${release}, ${fault}`)
   if (faults.length > 0) process.exitCode = 1
-  else console.log(`check:released: programs written against the release compile with all ${checks.length} entries`)
+  else console.log(`check:released: programs written against ${release} compile with all ${checks.length} entries`)
 }
 
 /**

@@ -1,15 +1,21 @@
-// Reads and writes scripts/released/: the declarations of the released packages, one text for each package.
+// Reads and writes scripts/released/: one folder for each release, with the declarations of each package in one text.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import ts from 'typescript'
 import { publishable, root, typedEntries } from './workspace.mjs'
 
-const folder = join(root, 'scripts', 'released')
+const RELEASES = join(root, 'scripts', 'released')
 const ENTRY = '// entry: '
 const FILE = '// file: '
 
-/** Saves the declarations that this checkout has built as those of the release. */
+/** Returns the commits of all releases. */
+export function releases() {
+  return readdirSync(RELEASES)
+}
+
+/** Saves the declarations that this checkout has built as those of a release. */
 export function writeReleased(options, commit) {
+  const folder = join(RELEASES, commit)
   mkdirSync(folder, { recursive: true })
   const printer = ts.createPrinter({ removeComments: true })
   for (const one of publishable()) {
@@ -26,8 +32,9 @@ export function writeReleased(options, commit) {
   }
 }
 
-/** Returns the release as files with paths in `place`, and the file of each entry. */
-export function readReleased(place) {
+/** Returns a release as files with paths in `place`, and the file of each entry. */
+export function readReleased(commit, place) {
+  const folder = join(RELEASES, commit)
   const files = new Map()
   const entries = new Map()
   for (const name of readdirSync(folder)) {

@@ -1,7 +1,7 @@
 // Runs the suite with its long tests in full: every mistake, step and kill, of which `npm test` takes a share that changes with the commit,
-// and nodes of the release beside today's. Sizes that are set in the environment take precedence.
+// and nodes of the releases beside today's. Sizes that are set in the environment take precedence.
 import { join } from 'node:path'
-import { releasedBuild } from './released-build.mjs'
+import { FIRST_RELEASE, LAST_RELEASE, releasedBuild } from './released-build.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
 
 const LONG = {
@@ -18,7 +18,8 @@ const LONG = {
   DWCP_DRIVER_SWITCHES: '5000',
   DWCP_CORE_SWITCHES: '100000',
   DWCP_STORMS: '1000',
-  DWCP_RELEASED: releasedBuild(),
+  DWCP_FIRST_RELEASE: releasedBuild(FIRST_RELEASE),
+  DWCP_RELEASED: releasedBuild(LAST_RELEASE),
 }
 
 process.exit(show(process.execPath, [join(root, 'scripts', 'test.mjs'), ...process.argv.slice(2)], { env: { ...LONG, ...toolEnv } }))

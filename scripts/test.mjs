@@ -10,7 +10,7 @@ import { slowestFiles } from './slowest-files.mjs'
 import { offlineEnv, readJson, root, show } from './workspace.mjs'
 
 /** How long a run may take on two cores. A longer one prints a warning. */
-const LIMIT_MINUTES = 10
+const LIMIT_MINUTES = 12
 
 const startMs = performance.now()
 const parameters = process.argv.slice(2)

@@ -8,7 +8,7 @@ import { type DwcpNode, type NodeOptions, startNode } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 import { acquainted, eventually } from './fleet/nodes.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
 const STRONG = { consistency: 'strong' } as const
 vi.setConfig({ testTimeout: 300_000 })
 

@@ -10,7 +10,7 @@ import { Counter } from './counter.ts'
 import { hasTurn } from './turns.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
 const program = await loadWorkload('kv')
 /** The same code with an empty custom section. */
 const otherProgram = Uint8Array.from([...program, 0, 2, 1, 120])

@@ -31,7 +31,7 @@ export {
 export { allocateBytes, type DeltaMatchOptions, type DeltaStreams, deltaApply, deltaBackend, deltaMatch, deltaReference } from './delta.js'
 export { openSyncWriter, type SyncWriter } from './file.js'
 export { type Blake3, type Blake3Stream, type Hash, type HashStream, type LoadHashOptions, loadBlake3, loadHash } from './hash.js'
-export { lockDirectory } from './lock.js'
+export { lockDirectory, lockOwner } from './lock.js'
 export { type DirtyTracker, type TrackDirtyPagesOptions, trackDirtyPages } from './memory.js'
 export {
   openRdma,

@@ -1,9 +1,15 @@
+import fs from 'node:fs'
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { loadAddon } from './addon/addon.ts'
-import { lockDirectory } from './lock.ts'
+import { lockDirectory, lockOwner } from './lock.ts'
+
+const failing = (code: string) => (): never => {
+  throw Object.assign(new Error(code), { code })
+}
 
 async function emptyDirectory(onTestFinished: (done: () => Promise<void>) => void): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-lock-'))
@@ -30,6 +36,26 @@ test.for(['', 'no process', `${process.pid} of another start`, `${process.pid} g
     expect(await readdir(directory)).toEqual(['lock'])
   },
 )
+
+test('a lock needs neither space nor hard links, and names its owner all the same', async ({ onTestFinished }) => {
+  const directory = await emptyDirectory(onTestFinished)
+  await writeFile(join(directory, 'lock'), '')
+  await writeFile(join(directory, `lock.${process.pid}_of_another_start.1`), '')
+  expect(await lockOwner(directory)).toBeUndefined()
+  vi.spyOn(fs, 'writeFileSync').mockImplementation(failing('ENOSPC'))
+  vi.spyOn(fs.promises, 'link').mockImplementation(failing('EPERM'))
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    vi.restoreAllMocks()
+    syncBuiltinESMExports()
+  })
+  const lock = await lockDirectory(directory, 'ERR_TEST_LOCKED')
+  expect(fs.readFileSync(join(directory, 'lock'), 'utf8')).toBe('')
+  expect(await lockOwner(directory)).toBe(process.pid)
+  await expect(lockDirectory(directory, 'ERR_TEST_LOCKED')).rejects.toThrow(`process ${process.pid}:`)
+  await lock[Symbol.asyncDispose]()
+  expect([await readdir(directory), await lockOwner(directory)]).toEqual([[], undefined])
+})
 
 // A process in another container writes a pid that does not exist here.
 test.skipIf('problem' in loadAddon())('a lock that is held counts, whatever process it names', async ({ onTestFinished }) => {

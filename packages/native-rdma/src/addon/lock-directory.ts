@@ -54,6 +54,21 @@ export async function lockDirectory(directory: string, code: string): Promise<As
 }
 
 /**
+ * The pid of the living process that has the lock of `directory`, if this process can see it. This changes nothing.
+ *
+ * @public
+ */
+export async function lockOwner(directory: string): Promise<number | undefined> {
+  try {
+    const text = await readFile(join(directory, 'lock'), 'utf8')
+    for (const owner of text === '' ? claimsIn(directory).values() : [text]) if (await isAlive(owner)) return Number(owner.split(' ')[0])
+  } catch (error) {
+    if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
+  }
+  return undefined
+}
+
+/**
  * Creates the lock. While it has no text, the name of the empty file `claim` says whose it is. That needs neither space nor hard links.
  *
  * @returns a plain descriptor, because a FileHandle closes itself when it is garbage-collected. Undefined if there is a lock already.
@@ -135,13 +150,17 @@ async function removeIfStale(path: string, aside: string): Promise<string | unde
 
 /** The living process that has a claim in the directory. The claims of others are removed. */
 async function claimant(directory: string): Promise<string | undefined> {
-  for (const name of readdirSync(directory)) {
-    const owner = /^lock\.(\d[^.]*)\.[^.]+$/.exec(name)?.[1]?.replaceAll('_', ' ')
-    if (owner === undefined) continue
+  for (const [name, owner] of claimsIn(directory)) {
     if (await isAlive(owner)) return owner
     await rm(join(directory, name), { force: true })
   }
   return undefined
+}
+
+/** The process of each claim, by the name of its file. */
+function claimsIn(directory: string): ReadonlyMap<string, string> {
+  const claims = readdirSync(directory).filter((name) => /^lock\.\d[^.]*\.[^.]+$/.test(name))
+  return new Map(claims.map((name) => [name, name.split('.')[1]?.replaceAll('_', ' ') ?? '']))
 }
 
 /**

@@ -30,17 +30,22 @@ export function receiveEntries(
     log.append(entry)
   }
   if (recoveryNumber !== undefined && recoveryNumber === bootstrapId) checkStartState(log, entries, bootstrapId)
+  // A member with an old copy does not wait until its admission is committed, since the group may have no majority without it.
+  if (state.hasGoneBack && entries.some(({ payload }) => payload.kind === 'admission' && payload.admissionNumber === recoveryNumber))
+    state.finishRecovery()
   const index = previousIndex + entries.length
   state.commit(Math.min(commitIndex, index))
   acknowledge(state, from, index)
 }
 
 export function answerHeartbeat(state: MemberState, { from, commitIndex, round }: Message & { readonly kind: 'heartbeat' }): void {
-  const { admissionNumber, id, log, ready, term } = state
+  const { id, log, ready, term } = state
   // A leader sends a commit index only up to what the member has acknowledged.
-  if (admissionNumber === undefined && commitIndex > log.lastIndex)
+  if (state.admissionNumber === undefined && commitIndex > log.lastIndex && !state.goBack())
     throw new Error(`${from} has this member's word for entry ${commitIndex}, and its log ends at ${log.lastIndex}: its disk went back`)
-  state.commit(Math.min(commitIndex, log.lastIndex))
+  const { admissionNumber } = state
+  // An old copy may end with entries that were replaced later.
+  if (!state.hasGoneBack) state.commit(Math.min(commitIndex, log.lastIndex))
   // The leader must learn that this member is recovering. Round 0 keeps reads from relying on its answer.
   if (admissionNumber !== undefined) acknowledge(state, from, state.commitIndex)
   if (round > 0) ready.send({ from: id, to: from, term, kind: 'heartbeat-reply', round: admissionNumber === undefined ? round : 0 })

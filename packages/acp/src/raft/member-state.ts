@@ -2,7 +2,7 @@ import type { Entry, SnapshotMark, Term } from './entry.js'
 import { EntryLog } from './entry-log.js'
 import type { Index, MemberId } from './quorum.js'
 import { type HardState, ReadyBuilder } from './ready-builder.js'
-import { admissionNumberOf, countsAsVote } from './voting-status.js'
+import { admissionNumberOf, countsAsVote, UNKNOWN_BOOTSTRAP_ID } from './voting-status.js'
 
 /** What a member finds on its disk when it starts. */
 export interface Recovered extends HardState {
@@ -11,6 +11,8 @@ export interface Recovered extends HardState {
   readonly entries: readonly Entry[]
   /** Set if more is known to be committed than the snapshot contains. */
   readonly commitIndex?: Index | undefined
+  /** A random recovery number, for the case that the disk turns out to be an old copy. Without one, the member then stops. */
+  readonly spareNumber?: number | undefined
 }
 
 export type Role = 'follower' | 'asking' | 'candidate' | 'leader'
@@ -28,6 +30,9 @@ export class MemberState {
   /** The leader, as far as this member knows. */
   leaderId: MemberId | undefined
   commitIndex: Index
+  /** Whether this member has found that its disk is an old copy, and has not caught up since. */
+  hasGoneBack = false
+  #spareNumber: number | undefined
 
   constructor(id: MemberId, recovered: Recovered) {
     this.id = id
@@ -37,6 +42,7 @@ export class MemberState {
     this.vote = recovered.vote
     this.recoveryNumber = recovered.recoveryNumber
     this.bootstrapId = recovered.bootstrapId
+    this.#spareNumber = recovered.spareNumber
     this.commitIndex = recovered.commitIndex ?? recovered.snapshot.index
     // The recovery number may have been drawn just now. Calling it unwritten makes sure that it is on disk before any message carries it.
     this.ready = new ReadyBuilder(this.log, { ...this.hardState, recoveryNumber: undefined })
@@ -48,6 +54,24 @@ export class MemberState {
 
   commit(index: Index): void {
     this.commitIndex = Math.max(this.commitIndex, index)
+  }
+
+  /** Takes back this member's word for what it has acknowledged, by becoming a newcomer. @returns false if it has no number for that. */
+  goBack(): boolean {
+    if (this.#spareNumber === undefined) return false
+    this.recoveryNumber = this.#spareNumber
+    this.bootstrapId = UNKNOWN_BOOTSTRAP_ID
+    this.#spareNumber = undefined
+    this.hasGoneBack = true
+    return true
+  }
+
+  /** Ends the time as a newcomer. */
+  finishRecovery(): void {
+    this.recoveryNumber = undefined
+    this.hasGoneBack = false
+    // This member may have voted for this leader and then lost that vote. It must not vote for another candidate in the same term.
+    this.vote = this.leaderId ?? this.vote
   }
 
   /** The number that this member sends with its votes and acknowledgements, until it is admitted: see `VotingStatus`. */

@@ -97,6 +97,11 @@ export class Raft {
     return this.#state.isNewcomer
   }
 
+  /** Whether this member has found that its disk is an old copy, and has not caught up since. */
+  get hasGoneBack(): boolean {
+    return this.#state.hasGoneBack
+  }
+
   /** Whether an entry of the current term is committed. Then all entries before it are, too. */
   get hasCommittedThisTerm(): boolean {
     return this.#log.termAt(this.#state.commitIndex) === this.#state.term
@@ -315,10 +320,8 @@ export class Raft {
 
   #finishRecovery(committed: readonly Entry[]): void {
     const { admissionNumber } = this.#state
-    if (!committed.some(({ payload }) => payload.kind === 'admission' && payload.admissionNumber === admissionNumber)) return
-    this.#state.recoveryNumber = undefined
-    // This member may have voted for this leader and then lost that vote. It must not vote for another candidate in the same term.
-    this.#state.vote = this.#state.leaderId ?? this.#state.vote
+    if (committed.some(({ payload }) => payload.kind === 'admission' && payload.admissionNumber === admissionNumber))
+      this.#state.finishRecovery()
   }
 
   /** Whether this member follows a leader or leads itself. Then it helps nobody to be elected. */

@@ -54,6 +54,24 @@ test('a voter that lost its disk does not help to lose what it had acknowledged,
   expect(read((await left.log.read(text(''))).result)).toBe('first second third')
 })
 
+test.for([3, 2])('one of %i members that comes back with an old copy of its disk catches up, and counts again', async (size) => {
+  const members = MEMBERS.slice(0, size)
+  // The leader must outlast the restart.
+  const testGroup = new TestGroup(members, { electionTimeoutMs: 300 })
+  for (const id of members) await testGroup.join(id)
+  const leader = await testGroup.leader()
+  const [old = '', other] = members.filter((id) => id !== leader.group.id)
+  await leader.log.propose(text('first'), { id: 'first', version })
+  await testGroup.member(old).log.read(text(''))
+  const copy = new Map([...testGroup.member(old).disk].map(([name, log]) => [name, { ...log, entries: [...log.entries] }]))
+  if (other !== undefined) await testGroup.leave(other)
+  await leader.log.propose(text('second'), { id: 'second', version })
+  await testGroup.leave(old)
+  const { log } = await testGroup.join(old, copy)
+  await log.propose(text('third'), { id: 'third', version })
+  expect(read((await log.read(text(''))).result)).toBe('first second third')
+})
+
 test('a member whose log is damaged gets from the others what it cannot read, and is whole again', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-damaged-'))
   onTestFinished(() => rm(directory, { recursive: true }))

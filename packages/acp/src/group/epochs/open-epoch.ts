@@ -21,7 +21,7 @@ import type { Protocol, ProtocolHost } from '../protocol.js'
 import { RaftProtocol } from '../raft/raft-protocol.js'
 import { groupError } from '../state/group-errors.js'
 import { headOf } from '../state/machine-state.js'
-import { MemberLog } from '../state/member-log.js'
+import { drawRecoveryNumber, MemberLog } from '../state/member-log.js'
 import { beginEpoch, firstMembers, isSame } from './first-state.js'
 import { Founding } from './founding.js'
 import type { GroupSettings } from './group-options.js'
@@ -117,7 +117,8 @@ export class EpochOpener {
     const first = voters.includes(id) ? configurationFrom(votersOnly(voters)) : NO_MEMBERS
     const snapshot = storedSnapshot?.mark ?? { index: 0, term: 0, configuration: first }
     const appendBytes = Math.min(settings.appendBytes ?? Number.POSITIVE_INFINITY, transport.maxMessageBytes / 2)
-    const raft = new Raft(id, { ...hardState, snapshot, entries, commitIndex }, seedOf(id), { ...settings, appendBytes })
+    const found = { ...hardState, snapshot, entries, commitIndex, spareNumber: drawRecoveryNumber() }
+    const raft = new Raft(id, found, seedOf(id), { ...settings, appendBytes })
     if (end && number > 1) raft.epochBegan()
     const present = [...raft.configuration.voters.incoming]
     if (stored.isDamaged) {

@@ -40,7 +40,10 @@ export class RaftProtocol implements Protocol<Write, Message> {
     this.#messenger = new RaftMessenger(environment.transport, environment.name, environment.envelope, {
       message: (message) => {
         this.#untrusted.delete(message.from)
+        const { hasGoneBack } = raft
         host.step(() => raft.step(message))
+        if (raft.hasGoneBack && !hasGoneBack)
+          environment.logger.warn({}, 'the disk of this member is an old copy: it has no vote until it has caught up with the others')
       },
       request: (from, bytes) => this.#router.receive(from, bytes),
       store: (pieces) => host.snapshots.store(pieces),

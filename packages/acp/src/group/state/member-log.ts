@@ -11,6 +11,8 @@ import { headOf } from './machine-state.js'
 /** Recovery numbers are below this one, so that two members hardly ever draw the same. */
 const NUMBERS = 2 ** 47
 
+export const drawRecoveryNumber = (): number => randomInt(1, NUMBERS)
+
 /** The state of all machines after the entries up to the mark. */
 export interface StoredSnapshot {
   readonly mark: SnapshotMark
@@ -52,7 +54,7 @@ export class MemberLog {
       hardState: {
         term: lastTerm,
         vote: lastTerm === stored.term ? stored.vote : undefined,
-        recoveryNumber: isNew ? randomInt(1, NUMBERS) : stored.recoveryNumber,
+        recoveryNumber: isNew ? drawRecoveryNumber() : stored.recoveryNumber,
         bootstrapId: this.#isDamaged ? UNKNOWN_BOOTSTRAP_ID : stored.bootstrapId,
       },
       isDamaged: this.#isDamaged,

@@ -1,17 +1,23 @@
-import type { Row } from './rows.js'
 import type { SuiteResult } from './run-suite.js'
+import { quantileOf } from './statistics.js'
 
-/** A figure that people ask for first, beside the strongest program that does the same. */
+/** A figure that people ask for first, beside the strongest program or baseline that does the same. */
 interface Headline {
   readonly what: string
   readonly suite: string
   readonly case: string
   readonly metric: string
+  /** Only these contenders do the same. By default all do. */
+  readonly like?: RegExp
+  /** The ratios of runs of the whole suite that were not saved. They count as long as the saved run is of that day. */
+  readonly otherRuns?: { readonly day: string; readonly ratios: readonly number[] }
 }
 
 const COPY = { suite: 'migration', case: 'there and back' } as const
 const BUSY = { suite: 'migration', case: 'loopback' } as const
-const TLS = { suite: 'transport', case: 'loopback, TLS 1.3, amst ×4' } as const
+const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
+const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
+const RELEASE = { suite: 'delta', metric: 'bytes' } as const
 const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost' } as const
 const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
 const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
@@ -26,15 +32,20 @@ const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   readme: [
     { what: 'A program of 256 MiB moves: its clients wait for', ...BUSY, metric: 'downtime p50' },
+    { what: 'A program of 512 MiB moves to a node that has never seen it', ...COPY, metric: 'there' },
+    { what: '… and back', ...COPY, metric: 'back' },
     { what: 'Sending over 500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY, metric: 'goodput' },
+    { what: 'Sending over loopback, four streams', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'Writes to a store on three nodes, by 64 clients', ...WRITES, metric: 'commits' },
-    { what: 'An update of git, for someone who has the version before', suite: 'delta', case: 'git, dwcp delta balanced', metric: 'bytes' },
+    { what: 'Linearizable reads of that store', ...READS, metric: 'reads' },
+    { what: 'An update of git, the best of four releases', ...RELEASE, case: 'git, dwcp delta balanced' },
+    { what: 'An update of vite, the worst of them', ...RELEASE, case: 'vite, dwcp delta balanced' },
   ],
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
     { what: '… and back', ...COPY, metric: 'back' },
     { what: '1 GiB moves through shared memory', suite: 'migration', case: '1 GiB on one host', metric: 'total' },
-    { what: 'Longest silence that a client notices, 256 MiB', ...BUSY, metric: 'downtime p50' },
+    { what: '256 MiB move: a client waits for', ...BUSY, metric: 'downtime p50' },
     {
       what: '100 small programs leave at once: longest pause of one',
       suite: 'migration',
@@ -49,13 +60,23 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     },
   ],
   transport: [
-    { what: 'One object over loopback, plaintext', suite: 'transport', case: 'loopback, plaintext, amst ×4', metric: 'goodput' },
-    // The figure was measured with this setting. By default OpenSSL encrypts.
-    { what: 'The same over TLS 1.3, by `DWCP_CIPHER=vaes`', ...TLS, metric: 'goodput' },
+    { what: 'One object over loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
+    { what: 'The same on one stream', ...LOOPBACK, case: 'loopback, plaintext, amst ×1', like: /×1/ },
+    { what: 'The same on one stream over TLS 1.3', ...LOOPBACK, case: 'loopback, TLS 1.3, amst ×1', like: /×1/ },
   ],
   rdma: [
-    { what: '1 MiB writes by libfabric over TCP', suite: 'rdma', case: '1 MiB writes, 16 under way, tcp;ofi_rxm', metric: 'throughput' },
-    { what: 'The same in shared memory', suite: 'rdma', case: '1 MiB writes, 16 under way, shm', metric: 'throughput' },
+    {
+      what: '1 MiB writes by libfabric over TCP',
+      ...LARGE_WRITES,
+      case: '1 MiB writes, 16 under way, tcp;ofi_rxm',
+      otherRuns: { day: '2026-12-25', ratios: [0.96, 0.97] },
+    },
+    {
+      what: 'The same in shared memory',
+      ...LARGE_WRITES,
+      case: '1 MiB writes, 16 under way, shm',
+      otherRuns: { day: '2026-12-25', ratios: [2.8, 2.9] },
+    },
     {
       what: "8 bytes in shared memory, answered by the peer's JavaScript",
       suite: 'rdma',
@@ -99,16 +120,17 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   delta: [
     ...['vite', 'typescript', 'git', 'postgresql'].map((name) => ({
       what: `The next release of ${name}`,
-      suite: 'delta',
+      ...RELEASE,
       case: `${name}, dwcp delta balanced`,
-      metric: 'bytes',
     })),
+    { what: 'The memory of a guest with Redis, 30 s later', ...RELEASE, case: 'redis guest, 0 to 30 s, dwcp delta balanced' },
   ],
   durable: [
     { what: 'Nodes were killed, and no answer was lost, repeated or given by two', suite: 'durable', case: 'kills', metric: 'kills' },
     { what: 'An answer to one client, from one disk', suite: 'durable', case: 'one client', metric: 'latency' },
     { what: 'The same with a replica', suite: 'durable', case: 'one client with a replica', metric: 'latency' },
     { what: 'Answers to 64 clients', suite: 'durable', case: '64 clients', metric: 'answers' },
+    { what: 'The same with a replica', suite: 'durable', case: '64 clients with a replica', metric: 'answers' },
     { what: 'Links that `hash-chain` computes', suite: 'durable', case: 'compute', metric: 'links' },
     { what: 'A node with 256 MiB restarts: first answer after', suite: 'durable', case: 'restart', metric: 'first answer' },
     { what: 'The owner is killed: a client waits for', suite: 'durable', case: 'take-over after kill -9', metric: 'longest silence' },
@@ -147,11 +169,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '100,000 nodes with 10 fields: memory', ...LARGE_STATE, metric: 'memory' },
     { what: '… and the time to load them', ...LARGE_STATE, metric: 'load' },
   ],
-  placement: [{ what: 'GPUs of a recorded cluster that were given away', ...GPUS, metric: 'GPUs given away' }],
+  placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs given away' }],
 }
 
 /** These contenders are no competitors: they are variants of DWCP, or bounds that no program can reach. */
 const NO_PEER = /^(v1|v3)\b|^no placement/
+/** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
+const BASELINE = /^(stop-and-copy|plain socket copy|tcp|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {
@@ -166,14 +190,13 @@ export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<str
 }
 
 function tableOf(headlines: readonly Headline[], results: readonly SuiteResult[]): string {
-  const lines = headlines.map((headline) => {
-    const rows = results.find(({ suite }) => suite === headline.suite)?.rows ?? []
-    return lineOf(
-      headline.what,
-      rows.filter((row) => row.case === headline.case && row.metric === headline.metric),
-    )
-  })
-  return ['| | DWCP | the strongest other | times as good |', '| --- | --- | --- | --- |', ...lines].join('\n')
+  const lines = headlines.map((headline) =>
+    lineOf(
+      headline,
+      results.find(({ suite }) => suite === headline.suite),
+    ),
+  )
+  return ['| | DWCP | beside | ratio |', '| --- | --- | --- | --- |', ...lines].join('\n')
 }
 
 /** Says by which command each suite was measured, when and on what machine. */
@@ -188,15 +211,29 @@ function runsOf(headlines: readonly Headline[], results: readonly SuiteResult[])
     .join('\n')
 }
 
-function lineOf(what: string, rows: readonly Row[]): string {
+function lineOf(headline: Headline, result: SuiteResult | undefined): string {
+  const { like, otherRuns, what } = headline
+  const rows = result?.rows.filter((row) => row.case === headline.case && row.metric === headline.metric) ?? []
   const [own] = rows
   if (own?.value === undefined) throw new Error(`${what}: there is no such figure in results/`)
   const isLower = own.better === 'lower'
-  const peers = rows.filter(({ peer, peerValue }) => peer !== undefined && peerValue !== undefined && !NO_PEER.test(peer))
+  const ours = withWorst(own.value, isLower ? own.max : own.min, own.runs, own.unit)
+  const peers = rows.filter(({ peer, peerValue }) => peer && peerValue !== undefined && !NO_PEER.test(peer) && (like?.test(peer) ?? true))
   const [best] = peers.sort((one, other) => ((one.peerValue ?? 0) - (other.peerValue ?? 0)) * (isLower ? 1 : -1))
-  if (best?.peerValue === undefined) return `| ${what} | ${figure(own.value, own.unit)} | | |`
-  const timesAsGood = isLower ? best.peerValue / own.value : own.value / best.peerValue
-  return `| ${what} | ${figure(own.value, own.unit)} | ${best.peer}: ${figure(best.peerValue, own.unit)} | ${timesAsGood >= 10 ? Math.round(timesAsGood) : timesAsGood.toPrecision(2)} |`
+  if (best?.peer === undefined || best.peerValue === undefined) return `| ${what} | ${ours} | | |`
+  const name = BASELINE.test(best.peer) ? `${best.peer} (baseline)` : best.peer
+  const theirs = withWorst(best.peerValue, isLower ? best.peerMax : best.peerMin, best.peerRuns, own.unit)
+  const others = otherRuns !== undefined && result?.date.startsWith(otherRuns.day) ? otherRuns.ratios : []
+  const ratio = quantileOf([isLower ? best.peerValue / own.value : own.value / best.peerValue, ...others], 0.5)
+  const note = others.length === 0 ? '' : `, the median of ${others.length + 1} runs of the suite`
+  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratio >= 10 ? Math.round(ratio) : ratio.toPrecision(2)}${note} |`
+}
+
+/** A figure that is the same in all runs, such as a number of bytes, stands alone. */
+function withWorst(median: number, worst: number | undefined, runs: number | undefined, unit: string): string {
+  if (runs === 1 && unit !== 'B' && unit !== 'times') return `${figure(median, unit)} (one run)`
+  if (worst === undefined || worst === median) return figure(median, unit)
+  return `${figure(median, unit)} (worst of ${runs}: ${short(worst)})`
 }
 
 const figure = (value: number, unit: string): string =>

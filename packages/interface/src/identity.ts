@@ -32,7 +32,7 @@ export interface Identity {
   rotations(): AsyncIterable<TlsCredentials>
 }
 
-/** Whether a peer is trusted. This is configured, and never inferred from the speed of a link (DESIGN § 3). */
+/** Whether a peer is trusted. This is configured, and never inferred from the speed of a link. */
 export type TrustDomain = 'trusted' | 'untrusted'
 
 /** The peer at the other end of a session. */

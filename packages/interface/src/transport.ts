@@ -1,6 +1,6 @@
 import type { Digest, NodeId, Principal } from './identity.js'
 
-/** The class of this node's link to one peer, as it was measured (DESIGN § 3). */
+/** The class of this node's link to one peer, as it was measured. */
 export type NetworkMode = 'datacenter' | 'internet' | 'hybrid'
 
 /** The classes of traffic, from the most to the least urgent. */

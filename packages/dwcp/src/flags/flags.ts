@@ -2,7 +2,7 @@ import { nearestWord, parseJsonText } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 
-/** The content of a flags file (DESIGN § 4). By default every component uses v3. */
+/** The content of a flags file. By default every component uses v3. */
 export interface Flags {
   readonly enableV3Transport: boolean
   readonly enableV3Compression: boolean

@@ -4,7 +4,7 @@ import { setBounded } from './bounded-map.js'
 const NONE: ReadonlyMap<TrafficClass, number> = new Map()
 
 /**
- * Forecasts that the next sample will be like the last one, without a spread, as v1 does (DESIGN § 4). The rate is 0 until the network
+ * Forecasts that the next sample will be like the last one, without a spread, as v1 does. The rate is 0 until the network
  * has limited a sample: other samples only prove that the link carries at least as much.
  */
 export function createLastValueAdvisor(clock: Clock): RateAdvisor {

@@ -1,6 +1,6 @@
 import type { LinkSample, NetworkMode } from '@dwcp/interface'
 
-/** The limits of the classes, from DESIGN § 3. A gigabit port delivers 0.94 Gbit/s of payload at best. */
+/** A datacenter link is near and has a gigabit, and an internet link is far or slow. A gigabit port delivers 0.94 Gbit/s of payload at best. */
 const DATACENTER_RTT_MS = 10
 export const DATACENTER_BYTES_PER_SECOND: number = 0.9e9 / 8
 const INTERNET_RTT_MS = 50
@@ -93,7 +93,7 @@ export class LinkClassifier {
   }
 }
 
-/** Classifies by the limits of DESIGN § 3, moved so that the link tends to stay in its present class. */
+/** Classifies by the limits of the classes, moved so that the link tends to stay in its present class. */
 function classify(rttMs: number, bytesPerSecond: number | undefined, now: NetworkMode): NetworkMode {
   const rttMargin = (mode: NetworkMode): number => (mode === now ? 1 + RTT_HYSTERESIS_RATIO : 1)
   if (rttMs > INTERNET_RTT_MS / rttMargin('internet')) return 'internet'

@@ -2,10 +2,12 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type { openRdma, probeRdma, RdmaEndpoint, RdmaRegion } from '../src/rdma.ts'
+import { whyNoShm } from '../src/rdma/shm-limits.ts'
+import { type openRdma, probeRdma, type RdmaEndpoint, type RdmaRegion } from '../src/rdma.ts'
 
 const chosen = process.env['DWCP_RDMA_PROVIDER']
-export const providers: string[] = chosen ? [chosen] : ['tcp;ofi_rxm', 'shm']
+export const hasShm: boolean = whyNoShm(probeRdma().version ?? '') === undefined
+export const providers: string[] = chosen ? [chosen] : ['tcp;ofi_rxm', ...(hasShm ? ['shm'] : [])]
 export const host: string = process.env['DWCP_RDMA_HOST'] ?? '127.0.0.1'
 
 interface State {

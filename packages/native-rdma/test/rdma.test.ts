@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { openRdma, probeRdma, type RdmaEndpoint } from '../src/rdma.ts'
-import { allocateIn, host, openIn, providers, type Remote, remoteOfTest, startRemote } from './rdma-remote.ts'
+import { allocateIn, hasShm, host, openIn, providers, type Remote, remoteOfTest, startRemote } from './rdma-remote.ts'
 
 const MIB = 1 << 20
 const endless = Array.from({ length: 100_000 }, () => ({ offset: 0, remoteOffset: 0, length: 4 * MIB }))
@@ -285,7 +285,12 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
   })
 })
 
-test.runIf(probe.available)('the setting chooses the provider', async () => {
+test.runIf(probe.available && hasShm)('shm refuses a peer with another version of libfabric at once', async () => {
+  await using endpoint = await openRdma({ provider: 'shm' })
+  await expect(endpoint.connect(endpoint.address.replace(/[^/]+$/, '0.1'))).rejects.toThrow('it has loaded libfabric 0.1')
+})
+
+test.runIf(probe.available && hasShm)('the setting chooses the provider', async () => {
   const remote = remoteOfTest('export DWCP_RDMA_PROVIDER=shm')
   expect((await remote.run((state) => state.probeRdma())).providers).toEqual([{ name: 'shm', kind: 'shared-memory' }])
   expect(await remote.run(async (state) => (await state.openRdma()).provider)).toBe('shm')

@@ -1,4 +1,5 @@
 import { loadAddon } from './addon.js'
+import { checkInteger } from './check-arguments.js'
 import { outOfMemory } from './errors.js'
 
 /** Allocates zeroed memory. If the runtime refuses the length, the error is `ERR_NATIVE_OUT_OF_MEMORY`. */
@@ -18,6 +19,7 @@ export function allocate(what: string, lengthBytes: number): Uint8Array<ArrayBuf
  * @public
  */
 export function allocateBytes(lengthBytes: number): Uint8Array<ArrayBuffer> {
+  checkInteger('lengthBytes', lengthBytes, 0, Number.MAX_SAFE_INTEGER)
   const found = loadAddon()
   if ('problem' in found) return Buffer.allocUnsafeSlow(lengthBytes)
   const bytes = found.addon.allocate(lengthBytes)

@@ -1,4 +1,5 @@
 import { isArrayBuffer, isUint8Array } from 'node:util/types'
+import { checkObject, checkOneOf, checkSignal } from '@dwcp/base'
 
 /**
  * Throws for an argument that a native job cannot borrow: one that is no Uint8Array, or one in a resizable buffer, whose memory could be
@@ -11,6 +12,13 @@ export function checkBorrowable(values: Readonly<Record<string, unknown>>): void
     if (isArrayBuffer(buffer) && 'resizable' in buffer && buffer.resizable === true)
       throw new TypeError(`${name} lies in a resizable ArrayBuffer, which may shrink while it is read: pass a copy`)
   }
+}
+
+/** Throws unless `options` is an object whose `signal` and `backend`, if it has them, can be used. */
+export function checkOptions(options: unknown, backends: readonly string[] = ['native', 'js']): void {
+  checkObject('options', options)
+  if ('signal' in options) checkSignal(options.signal)
+  if ('backend' in options && options.backend !== undefined) checkOneOf('backend', options.backend, backends)
 }
 
 /** Throws unless `value` is an integer from `min` to `max`. */

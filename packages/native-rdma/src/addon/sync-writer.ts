@@ -1,5 +1,6 @@
 import { getSystemErrorName } from 'node:util'
 import { loadAddon, type NativeHandle } from './addon.js'
+import { checkBorrowable, checkInteger } from './check-arguments.js'
 import { closed } from './errors.js'
 
 /** Writes to files, and syncs them while the event loop goes on. @public */
@@ -50,6 +51,9 @@ export function openSyncWriter(): SyncWriter | undefined {
   return {
     write: (file, bytes, atBytes) =>
       new Promise((resolve, reject) => {
+        checkInteger('file', file, -1, 2 ** 31 - 1)
+        checkBorrowable({ bytes })
+        checkInteger('atBytes', atBytes, 0, Number.MAX_SAFE_INTEGER)
         if (typeof handle !== 'object') return reject(closed('a writer'))
         if (waiting) return reject(new TypeError('another write is running: wait for its promise first'))
         waiting = { resolve, reject }

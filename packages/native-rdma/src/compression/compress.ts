@@ -1,4 +1,4 @@
-import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
+import { checkBorrowable, checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { corrupt, tooLarge } from '../addon/errors.js'
 import { MAX_TABLE_LOG, ZSTD_LEVELS } from './codec-backend.js'
 import { chosenCodecs } from './codec-choice.js'
@@ -45,6 +45,7 @@ const NO_BYTES = new Uint8Array()
  * @public
  */
 export function zstdCompress(source: Uint8Array, options: ZstdCompressOptions = {}): Promise<Uint8Array> {
+  checkOptions(options)
   const { level = ZSTD_LEVELS.default, prefix = NO_BYTES, tableLogMax = MAX_TABLE_LOG, signal } = options
   checkBorrowable({ source, prefix })
   checkInteger('level', level, ZSTD_LEVELS.min, ZSTD_LEVELS.max)
@@ -60,6 +61,7 @@ export function zstdCompress(source: Uint8Array, options: ZstdCompressOptions = 
  * @public
  */
 export function zstdDecompress(frame: Uint8Array, options: ZstdDecompressOptions): Promise<Uint8Array> {
+  checkOptions(options)
   const { maxBytes, prefix = NO_BYTES } = options
   checkBorrowable({ frame, prefix })
   checkInteger('maxBytes', maxBytes, 0, Number.MAX_SAFE_INTEGER)
@@ -93,6 +95,7 @@ const MAX_PREFIX_BYTES = 64 << 10
  * @public
  */
 export function lz4Compress(source: Uint8Array, options: Lz4CompressOptions = {}): Promise<Uint8Array> {
+  checkOptions(options)
   const { prefix = NO_BYTES } = options
   checkBorrowable({ source, prefix })
   if (source.length > MAX_BYTES) {
@@ -108,6 +111,7 @@ export function lz4Compress(source: Uint8Array, options: Lz4CompressOptions = {}
  * @public
  */
 export function lz4Decompress(block: Uint8Array, options: Lz4DecompressOptions): Promise<Uint8Array> {
+  checkOptions(options)
   const { lengthBytes, prefix = NO_BYTES } = options
   checkBorrowable({ block, prefix })
   checkInteger('lengthBytes', lengthBytes, 0, MAX_BYTES)

@@ -1,5 +1,6 @@
+import { checkArray } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
-import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
+import { checkBorrowable, checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { corrupt, tooLarge, unavailable } from '../addon/errors.js'
 import { withAddonError } from '../addon/native-job.js'
 import { ZSTD_LEVELS } from './codec-backend.js'
@@ -103,6 +104,8 @@ export function dictionaryBackend(): DictionaryBackend {
  * @public
  */
 export async function zstdTrain(samples: readonly Uint8Array[], options: { readonly dictionaryBytes?: number } = {}): Promise<Uint8Array> {
+  checkOptions(options)
+  checkArray('samples', samples)
   const { dictionaryBytes = DEFAULT_DICTIONARY_BYTES } = options
   for (const sample of samples) checkBorrowable({ sample })
   checkInteger('dictionaryBytes', dictionaryBytes, MIN_DICTIONARY_BYTES, MAX_DICTIONARY_BYTES)
@@ -126,6 +129,7 @@ export async function zstdCompressWith(
   dictionary: Uint8Array,
   options: { readonly level?: number } = {},
 ): Promise<Uint8Array> {
+  checkOptions(options)
   const { level = ZSTD_LEVELS.default } = options
   checkBorrowable({ source, dictionary })
   checkInteger('level', level, ZSTD_LEVELS.min, ZSTD_LEVELS.max)
@@ -145,6 +149,7 @@ export async function zstdDecompressWith(
   dictionary: Uint8Array,
   options: { readonly maxBytes: number },
 ): Promise<Uint8Array> {
+  checkOptions(options)
   checkBorrowable({ frame, dictionary })
   checkInteger('maxBytes', options.maxBytes, 0, Number.MAX_SAFE_INTEGER)
   return codec().decompress(frame, dictionary, options.maxBytes)

@@ -1,5 +1,6 @@
+import { checkBytes, checkObject, checkOneOf } from '@dwcp/base'
 import { addonWith, type Backend, loadAddon } from '../addon/addon.js'
-import { checkBorrowable } from '../addon/check-arguments.js'
+import { checkBorrowable, checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
 import { applyStreamsJs } from './delta-apply.js'
 import { matchStreamsJs } from './delta-match.js'
@@ -43,8 +44,10 @@ export function deltaBackend(): Backend {
  * @public
  */
 export async function deltaMatch(target: Uint8Array, base: Uint8Array, options: DeltaMatchOptions = {}): Promise<DeltaStreams> {
+  checkOptions(options)
   const { position = 0, effort = 'balanced', signal } = options
   checkBorrowable({ target, base })
+  checkOneOf('effort', effort, Object.keys(EFFORTS))
   requirePosition(position)
   const found = loadAddon()
   signal?.throwIfAborted()
@@ -66,7 +69,10 @@ export async function deltaApply(
   base: Uint8Array,
   options: { readonly lengthBytes: number; readonly position?: number; readonly signal?: AbortSignal },
 ): Promise<Uint8Array> {
+  checkOptions(options)
   const { lengthBytes, position = 0, signal } = options
+  checkObject('streams', streams)
+  for (const name of Object.keys(NO_STREAMS)) checkBytes(name, Reflect.get(streams, name))
   checkBorrowable({ base })
   requirePosition(position)
   if (!Number.isSafeInteger(lengthBytes) || lengthBytes < 0) throw new RangeError(`lengthBytes is ${lengthBytes}: it must be 0 or more`)
@@ -91,14 +97,19 @@ export async function deltaReference(
   base: Uint8Array,
   options: { readonly lengthBytes: number; readonly literalBytes: number; readonly position?: number },
 ): Promise<Uint8Array> {
+  checkOptions(options)
   const { lengthBytes, literalBytes, position = 0 } = options
+  checkObject('operations', operations)
+  const { literalLengths, copyLengths, shifts } = operations
+  for (const [name, stream] of Object.entries({ literalLengths, copyLengths, shifts })) checkBytes(name, stream)
   checkBorrowable({ base })
   requirePosition(position)
+  checkInteger('lengthBytes', lengthBytes, 0, Number.MAX_SAFE_INTEGER)
+  checkInteger('literalBytes', literalBytes, 0, Number.MAX_SAFE_INTEGER)
   if (literalBytes === 0) return new Uint8Array()
   const found = loadAddon()
   if ('problem' in found) return deltaReferenceJs(operations, base, position, lengthBytes, literalBytes)
   // The caller may pass all streams of a delta. Its literals can be long and are not needed here, so they are left out.
-  const { literalLengths, copyLengths, shifts } = operations
   const script = joinStreams({ ...NO_STREAMS, literalLengths, copyLengths, shifts })
   return withAddonError('a delta', lengthBytes, found.addon.reference(script, base, position, lengthBytes, literalBytes))
 }

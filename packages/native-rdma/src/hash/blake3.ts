@@ -1,4 +1,6 @@
+import { checkBytes } from '@dwcp/base'
 import type { Addon, Backend } from '../addon/addon.js'
+import { checkOptions } from '../addon/check-arguments.js'
 import { runJob } from '../addon/native-job.js'
 
 /** BLAKE3 (O'Connor, Aumasson, Neves, Wilcox-O'Hearn 2020) without a key. Digests are 32 bytes. @public */
@@ -28,6 +30,7 @@ export function nativeBlake3(addon: Addon, backend: Backend): Blake3 {
   return {
     backend,
     digest(bytes) {
+      checkBytes('bytes', bytes)
       const digest = new Uint8Array(DIGEST_BYTES)
       addon.blake3(bytes, digest)
       return digest
@@ -35,8 +38,10 @@ export function nativeBlake3(addon: Addon, backend: Backend): Blake3 {
     stream() {
       const state = new Uint8Array(addon.blake3StateBytes)
       return {
-        async update(bytes, { signal } = {}) {
-          await runJob('BLAKE3', bytes.length, signal, (stop) => addon.blake3Update(bytes, state, stop))
+        async update(bytes, options = {}) {
+          checkBytes('bytes', bytes)
+          checkOptions(options)
+          await runJob('BLAKE3', bytes.length, options.signal, (stop) => addon.blake3Update(bytes, state, stop))
         },
         digest() {
           const digest = new Uint8Array(DIGEST_BYTES)
@@ -55,12 +60,17 @@ export async function wasmBlake3(reason: string): Promise<Blake3> {
   const hasher = await createBLAKE3()
   return {
     backend: { kind: 'js', reason },
-    digest: (bytes) => hasher.init().update(bytes).digest('binary').slice(),
+    digest(bytes) {
+      checkBytes('bytes', bytes)
+      return hasher.init().update(bytes).digest('binary').slice()
+    },
     stream() {
       let state = hasher.init().save()
       return {
-        async update(bytes, { signal } = {}) {
-          signal?.throwIfAborted()
+        async update(bytes, options = {}) {
+          checkBytes('bytes', bytes)
+          checkOptions(options)
+          options.signal?.throwIfAborted()
           state = hasher.load(state).update(bytes).save()
         },
         digest: () => hasher.load(state).digest('binary').slice(),

@@ -1,5 +1,7 @@
 import { isUint8Array } from 'node:util/types'
+import { checkBoolean, checkOneOf } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
+import { checkOptions } from '../addon/check-arguments.js'
 import { runJob } from '../addon/native-job.js'
 import { cutChunksJs } from './chunk-js.js'
 import type { ChunkList, ChunkSizes, DigestKind } from './chunk-types.js'
@@ -43,9 +45,12 @@ export function chunkBackend(): Backend {
  * @public
  */
 export async function cutChunks(bytes: Uint8Array, options: CutChunksOptions): Promise<ChunkList> {
+  checkOptions(options)
   const { digest, isLast = true, signal, ...sizes } = options
   if (!isUint8Array(bytes)) throw new TypeError('bytes must be a Uint8Array')
   requireSizes(sizes)
+  checkBoolean('isLast', isLast)
+  checkOneOf('digest', digest ?? 'none', Object.keys(DIGEST_CODES))
   signal?.throwIfAborted()
   const kind = digest ?? 'none'
   const addon = digest === 'xxh3-128' ? addonWith('hash').addon : addonWith('chunk').addon
@@ -76,5 +81,7 @@ function requireSizes({ leastBytes, averageBytes, mostBytes }: ChunkSizes): void
   const isBounded = leastBytes >= MIN_BYTES && averageBytes >= LEAST_AVERAGE_BYTES && averageBytes <= MOST_AVERAGE_BYTES
   if (isOrdered && isBounded && mostBytes <= MOST_BYTES) return
   const bounds = `${MIN_BYTES} <= leastBytes <= averageBytes <= mostBytes <= ${MOST_BYTES}`
-  throw new RangeError(`chunk sizes ${sizes.join(', ')}: ${bounds}, and ${LEAST_AVERAGE_BYTES} <= averageBytes <= ${MOST_AVERAGE_BYTES}`)
+  throw new RangeError(
+    `chunk sizes ${sizes.join(', ')}: they must be integers with ${bounds}, and ${LEAST_AVERAGE_BYTES} <= averageBytes <= ${MOST_AVERAGE_BYTES}`,
+  )
 }

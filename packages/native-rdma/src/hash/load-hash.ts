@@ -1,4 +1,5 @@
 import { addonWith } from '../addon/addon.js'
+import { checkOptions } from '../addon/check-arguments.js'
 import { unavailable } from '../addon/errors.js'
 import { type Blake3, nativeBlake3, wasmBlake3 } from './blake3.js'
 import type { Hash } from './hash-contract.js'
@@ -25,6 +26,7 @@ export interface LoadHashOptions {
  * @public
  */
 export async function loadHash(options: LoadHashOptions = {}): Promise<Hash> {
+  checkOptions(options)
   if (options.backend === 'js') return wasmHash('asked for')
   const { addon, backend } = addonWith('hash')
   if (addon !== undefined) return nativeHash(addon, backend)
@@ -40,6 +42,7 @@ export async function loadHash(options: LoadHashOptions = {}): Promise<Hash> {
  * @public
  */
 export async function loadBlake3(options: LoadHashOptions = {}): Promise<Blake3> {
+  checkOptions(options)
   if (options.backend === 'js') return wasmBlake3('asked for')
   const { addon, backend } = addonWith('blake3')
   if (addon !== undefined) return nativeBlake3(addon, backend)

@@ -1,3 +1,4 @@
+import { checkBytes } from '@dwcp/base'
 import type { Addon, Backend } from '../addon/addon.js'
 import { outOfMemory } from '../addon/errors.js'
 import { withAddonError } from '../addon/native-job.js'
@@ -9,12 +10,17 @@ export function nativeHash(addon: Addon, backend: Backend): Hash {
   return {
     backend,
     xxh3_128(bytes) {
+      checkBytes('bytes', bytes)
       const digest = new Uint8Array(DIGEST_BYTES)
       addon.hash(bytes, digest)
       return digest
     },
-    xxh3_128Async: (bytes) => withAddonError('XXH3-128', bytes.length, addon.hashAsync(bytes, NO_BYTES)),
+    xxh3_128Async(bytes) {
+      checkBytes('bytes', bytes)
+      return withAddonError('XXH3-128', bytes.length, addon.hashAsync(bytes, NO_BYTES))
+    },
     hashPages(bytes, pageBytes) {
+      checkBytes('bytes', bytes)
       const digests = digestsOf(bytes, pageBytes)
       addon.hashPages(bytes, pageBytes, digests)
       return digests
@@ -23,7 +29,10 @@ export function nativeHash(addon: Addon, backend: Backend): Hash {
       const stream = addon.hashStreamCreate()
       if (stream === undefined) throw outOfMemory('XXH3-128', 'no memory for a stream')
       return {
-        update: (bytes) => addon.hashStreamUpdate(stream, bytes),
+        update(bytes) {
+          checkBytes('bytes', bytes)
+          addon.hashStreamUpdate(stream, bytes)
+        },
         digest() {
           const digest = new Uint8Array(DIGEST_BYTES)
           addon.hashStreamDigest(stream, digest)
@@ -44,6 +53,7 @@ export async function wasmHash(reason: string): Promise<Hash> {
   const hasher = await createXXHash128()
 
   function xxh3_128(bytes: Uint8Array): Uint8Array {
+    checkBytes('bytes', bytes)
     return hasher.init().update(bytes).digest('binary').slice()
   }
 
@@ -52,6 +62,7 @@ export async function wasmHash(reason: string): Promise<Hash> {
     xxh3_128,
     xxh3_128Async: async (bytes) => xxh3_128(bytes),
     hashPages(bytes, pageBytes) {
+      checkBytes('bytes', bytes)
       const digests = digestsOf(bytes, pageBytes)
       for (let page = 0; page * pageBytes < bytes.length; page += 1) {
         digests.set(xxh3_128(bytes.subarray(page * pageBytes, (page + 1) * pageBytes)), page * DIGEST_BYTES)
@@ -62,6 +73,7 @@ export async function wasmHash(reason: string): Promise<Hash> {
       let state = hasher.init().save()
       return {
         update(bytes) {
+          checkBytes('bytes', bytes)
           state = hasher.load(state).update(bytes).save()
         },
         digest: () => hasher.load(state).digest('binary').slice(),

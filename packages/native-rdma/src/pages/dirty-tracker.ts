@@ -1,4 +1,7 @@
+import { isAnyArrayBuffer } from 'node:util/types'
+import { checkFunction, wrongType } from '@dwcp/base'
 import { type Addon, loadAddon, type NativeHandle } from '../addon/addon.js'
+import { checkOptions } from '../addon/check-arguments.js'
 import { closed, unavailable } from '../addon/errors.js'
 
 /** Options of {@link trackDirtyPages}. @public */
@@ -59,10 +62,14 @@ interface Tracking {
  * @public
  */
 export function trackDirtyPages(memory: () => ArrayBuffer, options: TrackDirtyPagesOptions = {}): DirtyTracker {
+  checkFunction('memory', memory)
+  checkOptions(options, ['userfaultfd', 'compare'])
   const { backend } = options
   const pageBytes: number = options.pageBytes ?? PAGE_BYTES
   if (pageBytes !== PAGE_BYTES) throw new RangeError(`pageBytes must be ${PAGE_BYTES}, not ${pageBytes}`)
-  let tracking: Tracking | undefined = startTracking(memory(), backend)
+  const buffer = memory()
+  if (!isAnyArrayBuffer(buffer)) throw wrongType('what memory returns', 'an ArrayBuffer', buffer)
+  let tracking: Tracking | undefined = startTracking(buffer, backend)
   if (backend === 'userfaultfd' && tracking.backend !== backend) throw unavailable('dirty-page tracking by userfaultfd', tracking.reason)
   let { backend: kind, reason } = tracking
 

@@ -1,5 +1,6 @@
+import { checkBytes } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
-import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
+import { checkBorrowable, checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { withAddonError } from '../addon/native-job.js'
 import { ZSTD_LEVELS } from '../compression/codec-backend.js'
 import { chosenCodecs } from '../compression/codec-choice.js'
@@ -60,6 +61,7 @@ export function pageDeltaBackend(): Backend {
  * @public
  */
 export async function encodePageDelta(newPages: Uint8Array, oldPages: Uint8Array, options: PageDeltaEncodeOptions): Promise<Uint8Array> {
+  checkOptions(options)
   const { pageBytes, level = ZSTD_LEVELS.default } = options
   checkBorrowable({ newPages, oldPages })
   requirePages(newPages, oldPages, pageBytes)
@@ -79,6 +81,7 @@ export async function encodePageDelta(newPages: Uint8Array, oldPages: Uint8Array
  * @public
  */
 export async function applyPageDelta(delta: Uint8Array, pages: Uint8Array, options: PageDeltaApplyOptions): Promise<Uint8Array> {
+  checkOptions(options)
   const { pageBytes, count = pages.length / pageBytes } = options
   checkBorrowable({ delta, pages })
   requirePages(pages, pages, pageBytes)
@@ -96,6 +99,8 @@ export async function applyPageDelta(delta: Uint8Array, pages: Uint8Array, optio
  * @public
  */
 export function scanPages(newPages: Uint8Array, oldPages: Uint8Array, pageBytes: number): Uint8Array {
+  checkBytes('newPages', newPages)
+  checkBytes('oldPages', oldPages)
   requirePages(newPages, oldPages, pageBytes)
   const kinds = new Uint8Array(newPages.length / pageBytes)
   const { addon } = addonWith('pages')

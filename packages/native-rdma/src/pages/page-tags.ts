@@ -1,3 +1,4 @@
+import { checkBytes } from '@dwcp/base'
 import { addonWith } from '../addon/addon.js'
 import { PAGE_STEP_BYTES, WORD_BYTES, wordsOf } from './page-format.js'
 
@@ -19,6 +20,7 @@ const SEED_UNITS = 8
  * @public
  */
 export function tagPages(pages: Uint8Array, pageBytes: number): Uint32Array {
+  checkBytes('pages', pages)
   if (!Number.isInteger(pageBytes) || pageBytes < PAGE_STEP_BYTES || pageBytes % PAGE_STEP_BYTES !== 0 || pages.length % pageBytes !== 0)
     throw new RangeError(`${pages.length} bytes are no whole pages of ${pageBytes}, which must be a multiple of ${PAGE_STEP_BYTES}`)
   const tags = new Uint32Array((pages.length / pageBytes) * TAGS_PER_PAGE)

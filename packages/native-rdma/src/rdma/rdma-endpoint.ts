@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { checkObject, checkString } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { type Addon, addonWith, type NativeHandle } from '../addon/addon.js'
 import { closed, tooManyNotifications, unavailable } from '../addon/errors.js'
@@ -7,6 +8,7 @@ import { checkWait, Jobs, type RdmaWaitOptions, watch } from './rdma-jobs.js'
 import { Peer, type PeerContext, type RdmaPeer } from './rdma-peer.js'
 import { providersToTry } from './rdma-providers.js'
 import { type RdmaRegion, type RdmaRegionOptions, REMOTE_BYTES, Regions } from './rdma-region.js'
+import { reserveShmFile, whyNoShm } from './shm-limits.js'
 
 /** The options of {@link openRdma}. @public */
 export interface RdmaOptions {
@@ -53,15 +55,26 @@ const CONNECT_PAUSE_MS = 12
  * @throws `ERR_NATIVE_UNAVAILABLE`, with the reason of each provider.
  * @public
  */
-export async function openRdma({ provider, host = '' }: RdmaOptions = {}): Promise<RdmaEndpoint> {
+export async function openRdma(options: RdmaOptions = {}): Promise<RdmaEndpoint> {
+  checkObject('options', options)
+  const { provider, host = '' } = options
   if (typeof host !== 'string' || typeof (provider ?? '') !== 'string') throw new TypeError('provider and host must be strings')
   const { addon, backend } = addonWith('fabric')
   if (addon === undefined) throw unavailable('RDMA', backend.reason)
   const problems = new Set<string>()
   for (const name of providersToTry(provider)) {
     const handle = await addon.fabricOpen(name, host)
-    if (typeof handle !== 'string') return new Endpoint(addon, handle, name)
-    problems.add(handle)
+    if (typeof handle === 'string') {
+      problems.add(handle)
+      continue
+    }
+    const found = name === 'shm' ? addon.fabricProbe(name) : ''
+    const shmVersion = typeof found === 'string' ? undefined : found.version
+    const endpoint = new Endpoint(addon, handle, name, shmVersion)
+    const refusal = shmVersion === undefined ? undefined : whyNoShm(shmVersion)
+    if (refusal === undefined) return endpoint
+    await endpoint.close()
+    problems.add(refusal)
   }
   throw unavailable('RDMA', [...problems].join(', and '))
 }
@@ -78,11 +91,14 @@ class Endpoint implements RdmaEndpoint {
   readonly #receivers = new Set<Receiver>()
   /** A peer that connects reads the first byte of this, into the second byte of its own. The values mean nothing. */
   readonly #greeting: RdmaRegion
+  /** The version of libfabric, if the provider is `shm`, whose files differ between versions. */
+  readonly #shmVersion: string | undefined
   #closing: Promise<void> | undefined
 
-  constructor(addon: Addon, endpoint: NativeHandle<'endpoint'>, provider: string) {
+  constructor(addon: Addon, endpoint: NativeHandle<'endpoint'>, provider: string, shmVersion: string | undefined) {
     const [jobs, regions] = [new Jobs(addon, endpoint), new Regions(addon, endpoint)]
     this.provider = provider
+    this.#shmVersion = shmVersion
     this.#context = { addon, endpoint, jobs, regions, peers: new Set(), isShm: provider === 'shm' }
     this.#greeting = regions.allocate(2, { remote: 'read-write' })
     const token = randomBytes(TOKEN_BYTES)
@@ -90,7 +106,7 @@ class Endpoint implements RdmaEndpoint {
       jobs.take()
       this.#serveReceivers()
     })
-    this.address = `${provider}/${token.toString('hex')}/${this.#greeting.remote}/${Buffer.from(name).toString('hex')}`
+    this.address = `${provider}/${token.toString('hex')}/${this.#greeting.remote}/${Buffer.from(name).toString('hex')}${shmVersion ? `/${shmVersion}` : ''}`
   }
 
   allocate(lengthBytes: number, options?: RdmaRegionOptions): RdmaRegion {
@@ -101,10 +117,17 @@ class Endpoint implements RdmaEndpoint {
   async connect(address: string, options: RdmaWaitOptions = {}): Promise<RdmaPeer> {
     this.#checkOpen()
     checkWait(options)
-    const [provider, token, greeting, name] = address.split('/')
+    checkString('address', address)
+    const [provider, token, greeting, name, version = this.#shmVersion] = address.split('/')
     if (token?.length !== 2 * TOKEN_BYTES || greeting?.length !== 2 * REMOTE_BYTES || name === undefined)
       throw new TypeError('address must be the `address` of an endpoint')
     if (provider !== this.provider) throw unavailable('RDMA with this peer', `it uses ${provider}, and this endpoint ${this.provider}`)
+    if (version !== this.#shmVersion)
+      throw unavailable(
+        'shm with this peer',
+        `it has loaded libfabric ${version}, and this process ${this.#shmVersion}: restart the older one`,
+      )
+    using _room = this.#shmVersion === undefined ? undefined : reserveShmFile()
     for (let tries = 1; tries < CONNECT_TRIES; tries += 1) {
       try {
         return await this.#greet(name, token, greeting, options)
@@ -113,7 +136,7 @@ class Endpoint implements RdmaEndpoint {
         await sleep(CONNECT_PAUSE_MS)
       }
     }
-    return this.#greet(name, token, greeting, options)
+    return await this.#greet(name, token, greeting, options)
   }
 
   receive(options: RdmaWaitOptions = {}): Promise<number[]> {

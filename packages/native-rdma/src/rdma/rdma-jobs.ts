@@ -1,5 +1,5 @@
 import type { Addon, NativeHandle } from '../addon/addon.js'
-import { checkInteger } from '../addon/check-arguments.js'
+import { checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { rdmaError } from '../addon/errors.js'
 
 /** What ends a wait early. @public */
@@ -16,7 +16,9 @@ const POLL_US = 50
 /** After so many polled waits, one goes through the event loop, which would starve otherwise. */
 const POLLS_IN_A_ROW = 64
 
-export function checkWait({ signal, timeoutMs }: RdmaWaitOptions): void {
+export function checkWait(options: RdmaWaitOptions): void {
+  checkOptions(options)
+  const { signal, timeoutMs } = options
   if (timeoutMs !== undefined) checkInteger('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX)
   signal?.throwIfAborted()
 }

@@ -1,3 +1,4 @@
+import { checkArray } from '@dwcp/base'
 import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
 import { closed, rdmaError } from '../addon/errors.js'
@@ -77,7 +78,7 @@ export class Peer implements RdmaPeer {
     length: number,
     options: RdmaWaitOptions = {},
   ): Promise<void> {
-    onePiece.set([offset, remoteOffset, length])
+    onePiece.set([numberOf(offset), numberOf(remoteOffset), numberOf(length)])
     return this.#transfer('write', region, remote, onePiece, options)
   }
 
@@ -89,20 +90,21 @@ export class Peer implements RdmaPeer {
     length: number,
     options: RdmaWaitOptions = {},
   ): Promise<void> {
-    onePiece.set([offset, remoteOffset, length])
+    onePiece.set([numberOf(offset), numberOf(remoteOffset), numberOf(length)])
     return this.#transfer('read', region, remote, onePiece, options)
   }
 
   batch(region: RdmaRegion, remote: string, pieces: readonly RdmaPiece[], options: RdmaBatchOptions = {}): Promise<void> {
     const { direction = 'write' } = options
     if (direction !== 'write' && direction !== 'read') throw new TypeError(`direction must be write or read, not ${String(direction)}`)
+    checkArray('pieces', pieces)
     checkInteger('the number of pieces', pieces.length, 0, PIECES_MAX)
     const numbers = new Float64Array(3 * pieces.length)
     let at = 0
     for (const piece of pieces) {
-      numbers[at++] = piece.offset
-      numbers[at++] = piece.remoteOffset
-      numbers[at++] = piece.length
+      numbers[at++] = numberOf(piece.offset)
+      numbers[at++] = numberOf(piece.remoteOffset)
+      numbers[at++] = numberOf(piece.length)
     }
     return this.#transfer(direction, region, remote, numbers, options)
   }
@@ -179,5 +181,8 @@ export class Peer implements RdmaPeer {
     })
   }
 }
+
+/** A Float64Array would turn a string or null into a number. The addon refuses NaN. */
+const numberOf = (value: unknown): number => (typeof value === 'number' ? value : Number.NaN)
 
 const lost = (what: string): Error => rdmaError('ERR_NATIVE_PEER_LOST', what)

@@ -1,4 +1,5 @@
 import { addonWith } from '../addon/addon.js'
+import { whyNoShm } from './shm-limits.js'
 
 /** A provider of libfabric that has a device on this host. @public */
 export interface RdmaProvider {
@@ -42,7 +43,9 @@ export function probeRdma(): RdmaReport {
     const found = addon.fabricProbe(name)
     if (typeof found === 'string') return { ...none, reason: found }
     const { version, memlockBytes, hasDevice } = found
-    const providers = hasDevice ? [...report.providers, { name, kind: kindOf(name) }] : report.providers
+    const refusal = name === 'shm' ? whyNoShm(version) : undefined
+    if (refusal !== undefined && report.providers.length === 0) report = { ...report, reason: refusal }
+    const providers = hasDevice && refusal === undefined ? [...report.providers, { name, kind: kindOf(name) }] : report.providers
     const reason = providers[0] === undefined ? report.reason : `libfabric ${version} with ${providers[0].name}`
     report = { available: providers.length > 0, reason, version, memlockBytes, providers }
   }

@@ -1,5 +1,6 @@
+import { checkObject, checkString } from '@dwcp/base'
 import type { Addon, NativeHandle } from '../addon/addon.js'
-import { checkInteger } from '../addon/check-arguments.js'
+import { checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { closed, outOfMemory, unavailable } from '../addon/errors.js'
 
 /** The options of `allocate`. @public */
@@ -36,7 +37,9 @@ export class Regions {
     this.#endpoint = endpoint
   }
 
-  allocate(lengthBytes: number, { remote = 'none', pin = false }: RdmaRegionOptions = {}): RdmaRegion {
+  allocate(lengthBytes: number, options: RdmaRegionOptions = {}): RdmaRegion {
+    checkOptions(options)
+    const { remote = 'none', pin = false } = options
     checkInteger('lengthBytes', lengthBytes, 1, REGION_BYTES_MAX)
     if (!ACCESS.includes(remote)) throw new TypeError(`remote must be one of ${ACCESS.join(', ')}, not ${remote}`)
     if (typeof pin !== 'boolean') throw new TypeError('pin must be a boolean')
@@ -54,6 +57,7 @@ export class Regions {
   }
 
   handleOf(region: RdmaRegion): NativeHandle<'region'> {
+    checkObject('region', region)
     const handle = this.#open.get(region)
     if (handle === undefined) throw closed('the region belongs to another endpoint, or')
     return handle
@@ -65,6 +69,7 @@ export class Regions {
 }
 
 export function parseRemote(remote: string): Uint8Array {
+  checkString('remote', remote)
   const bytes = Buffer.from(remote, 'hex')
   if (bytes.length !== REMOTE_BYTES) throw new TypeError('remote must be the `remote` of a region')
   return bytes

@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net'
+import { checkBytes, checkObject } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
+import { checkOptions } from '../addon/check-arguments.js'
 import { streamError, unavailable } from '../addon/errors.js'
 import { loadHash } from '../hash/load-hash.js'
 import { descriptorOf } from './socket-options.js'
@@ -41,6 +43,10 @@ export function streamBackend(sealed = false): Backend {
  * @public
  */
 export async function openFrameStream(socket: Socket, options: FrameStreamOptions): Promise<FrameStream> {
+  checkObject('socket', socket, 'pause', 'setNoDelay')
+  checkOptions(options)
+  checkObject('bodyBytesMax', options.bodyBytesMax, 'get')
+  if (options.received !== undefined) checkBytes('received', options.received)
   const settings = streamSettings(options)
   const { addon, backend } = choose(settings.secrets !== undefined)
   const isPlain = !('encrypted' in socket)

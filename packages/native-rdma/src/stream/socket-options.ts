@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net'
+import { checkObject, checkString, wrongType } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
+import { checkInteger } from '../addon/check-arguments.js'
 
 /**
  * The kernel's statistics of a TCP connection, from the side of the sender (Linux `TCP_INFO`, 4.19 or newer). Totals count from the start
@@ -59,6 +61,7 @@ export function socketBackend(): Backend {
  * after the socket has closed, the number may name another file, so call this again before each use. @public
  */
 export function descriptorOf(socket: Socket): number | undefined {
+  checkObject('socket', socket)
   const handle: unknown = '_handle' in socket ? socket._handle : undefined
   if (typeof handle !== 'object' || handle === null || !('fd' in handle)) return undefined
   return typeof handle.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined
@@ -70,16 +73,21 @@ export function descriptorOf(socket: Socket): number | undefined {
  * @public
  */
 export function setCongestionControl(fd: number, name: string): boolean {
+  checkDescriptor(fd)
+  checkString('name', name)
   return addonWith('socket').addon?.setCongestionControl(fd, name) ?? false
 }
 
 /** The congestion control of a TCP socket, such as `bbr`; undefined where it cannot be read. @public */
 export function getCongestionControl(fd: number): string | undefined {
+  checkDescriptor(fd)
   return addonWith('socket').addon?.getCongestionControl(fd) || undefined
 }
 
 /** Sets `SO_MAX_PACING_RATE`: the kernel spreads packets over time to stay below this rate. `Infinity` removes the limit. @public */
 export function setMaxPacingRate(fd: number, bytesPerSecond: number): boolean {
+  checkDescriptor(fd)
+  if (typeof bytesPerSecond !== 'number') throw wrongType('bytesPerSecond', 'a number', bytesPerSecond)
   if (!(bytesPerSecond > 0)) throw new RangeError(`bytesPerSecond must be above 0, not ${bytesPerSecond}; Infinity removes the limit`)
   return addonWith('socket').addon?.setMaxPacingRate(fd, bytesPerSecond) ?? false
 }
@@ -89,12 +97,15 @@ export function setMaxPacingRate(fd: number, bytesPerSecond: number): boolean {
  * send next. @public
  */
 export function setNotSentLowWater(fd: number, bytes: number): boolean {
+  checkDescriptor(fd)
+  if (typeof bytes !== 'number') throw wrongType('bytes', 'a number', bytes)
   if (!(bytes >= 0)) throw new RangeError(`bytes must not be negative, not ${bytes}`)
   return addonWith('socket').addon?.setNotSentLowWater(fd, bytes) ?? false
 }
 
 /** The kernel's TCP_INFO of a socket; undefined where it cannot be read. @public */
 export function tcpInfo(fd: number): TcpInfo | undefined {
+  checkDescriptor(fd)
   const fields = addonWith('socket').addon?.tcpInfo(fd)
   if (fields === undefined) return undefined
   // The order is that of native/stream/socket.cc.
@@ -145,3 +156,6 @@ export function tcpInfo(fd: number): TcpInfo | undefined {
     bytesReceived,
   }
 }
+
+/** A negative descriptor is that of a closed socket, for which the functions do nothing. */
+const checkDescriptor = (fd: number): void => checkInteger('fd', fd, -(2 ** 31), 2 ** 31 - 1)

@@ -1,3 +1,4 @@
+import { checkBytes } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
 import type { Backend } from '../addon/addon.js'
 import { type NativeErrorCode, streamError } from '../addon/errors.js'
@@ -118,8 +119,11 @@ export function streamSettings(options: FrameStreamOptions): StreamSettings {
   }
   within('sendQueueBytes', sendQueueBytes, 1, Number.MAX_SAFE_INTEGER)
   within('receiveQueueBytes', receiveQueueBytes, 1, Number.MAX_SAFE_INTEGER)
-  for (const secret of secrets ? [secrets.send, secrets.receive] : [])
+  for (const secret of secrets ? [secrets.send, secrets.receive] : []) {
+    checkBytes('a secret', secret)
     within('the length of a secret', secret.byteLength, SECRET_BYTES, SECRET_BYTES)
+  }
+  if (options.rekeyBytes !== undefined) within('rekeyBytes', options.rekeyBytes, 1, Number.MAX_SAFE_INTEGER)
   return { bodyBytesMax, secrets, sendQueueBytes, receiveQueueBytes, rekeyBytes: options.rekeyBytes ?? REKEY_BYTES }
 }
 

@@ -1,3 +1,5 @@
+import { checkBytes, checkObject } from '@dwcp/base'
+import { checkInteger } from '../addon/check-arguments.js'
 import type { Hash } from '../hash/hash-contract.js'
 
 /** A frame to send. The protocol above defines what the fields mean (docs/wire/amst.md). @public */
@@ -77,3 +79,15 @@ export function isOpenHead(hash: Hash, bytes: Buffer): boolean {
 
 const checkOf = (hash: Hash, head: Buffer): Uint8Array =>
   hash.xxh3_128(head.subarray(0, CHECKED_BYTES)).subarray(0, OPEN_HEAD_BYTES - CHECKED_BYTES)
+
+export function checkFrame(frame: StreamFrame): void {
+  checkObject('frame', frame)
+  checkInteger('type', frame.type, 0, 0xff)
+  checkInteger('id', frame.id, 0, Number.MAX_SAFE_INTEGER)
+  checkInteger('sequence', frame.sequence, 0, Number.MAX_SAFE_INTEGER)
+  checkInteger('ack', frame.ack, 0, Number.MAX_SAFE_INTEGER)
+  checkBytes('body', frame.body)
+  if (frame.digest === undefined) return
+  checkBytes('digest', frame.digest)
+  checkInteger('the length of digest', frame.digest.length, CHECKED_BYTES - HEAD_BYTES, CHECKED_BYTES - HEAD_BYTES)
+}

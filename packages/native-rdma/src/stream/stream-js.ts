@@ -4,7 +4,7 @@ import type { Backend } from '../addon/addon.js'
 import type { Hash } from '../hash/hash-contract.js'
 import { descriptorOf } from './socket-options.js'
 import { endError, type FrameStream, STREAM_END, type StreamSettings } from './stream-contract.js'
-import { encodeHead, encodeOpenHead, HEAD_BYTES, type ReceivedStreamFrame, type StreamFrame } from './stream-frame.js'
+import { checkFrame, encodeHead, encodeOpenHead, HEAD_BYTES, type ReceivedStreamFrame, type StreamFrame } from './stream-frame.js'
 import { StreamParser } from './stream-parser.js'
 import { Sealer } from './stream-seal.js'
 
@@ -76,6 +76,7 @@ export class SocketFrameStream implements FrameStream {
   }
 
   write(frame: StreamFrame): boolean {
+    checkFrame(frame)
     if (this.#end !== STREAM_END.open || this.#isEnding) return false
     const parts = this.#sealer
       ? this.#sealer.frame(encodeHead(frame, HEAD_BYTES), frame.body)

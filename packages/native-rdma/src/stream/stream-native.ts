@@ -2,7 +2,7 @@ import { afterPromises, Notifier } from '@dwcp/base'
 import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
 import { unavailable } from '../addon/errors.js'
 import { endError, type FrameStream, STREAM_END, type StreamSettings } from './stream-contract.js'
-import type { ReceivedStreamFrame, StreamFrame } from './stream-frame.js'
+import { checkFrame, type ReceivedStreamFrame, type StreamFrame } from './stream-frame.js'
 
 /** What a frame counts in the queue in addition to its body, as in native/stream/stream_link.cc. */
 const FRAME_COST = 256
@@ -76,6 +76,7 @@ export class NativeFrameStream implements FrameStream {
   }
 
   write(frame: StreamFrame): boolean {
+    checkFrame(frame)
     if (this.#end !== STREAM_END.open || this.#isEnding) return false
     this.#unsentBodies.push(frame.body)
     this.#queuedBytes += frame.body.byteLength + FRAME_COST

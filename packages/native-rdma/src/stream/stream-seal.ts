@@ -1,6 +1,9 @@
 // AES-256-GCM (NIST SP 800-38D) with keys and nonces derived as in TLS 1.3 (RFC 8446, 5.3, 7.2 and 7.3): the JavaScript counterpart of
 // native/stream/stream_seal.cc.
+
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from 'node:crypto'
+import { checkBoolean, checkBytes } from '@dwcp/base'
+import { checkOptions } from '../addon/check-arguments.js'
 
 /**
  * The secrets of one connection, 32 bytes for each direction. Two connections must never share them: the record numbers of both begin at 0,
@@ -37,6 +40,9 @@ export const REKEY_BYTES: number = 2 ** 35
  * @public
  */
 export function streamSecrets(options: StreamSecretsOptions): StreamSecrets {
+  checkOptions(options)
+  checkBytes('shared', options.shared)
+  checkBoolean('isCaller', options.isCaller)
   const { shared, serial, isCaller } = options
   if (shared.byteLength < SECRET_BYTES) throw new RangeError(`shared must have ${SECRET_BYTES} bytes or more, not ${shared.byteLength}`)
   if (!Number.isSafeInteger(serial) || serial < 0) throw new RangeError(`serial must be a safe integer, not ${serial}`)

@@ -1,0 +1,160 @@
+import { once } from 'node:events'
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { inspect } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import * as n from '../src/index.ts'
+
+/** A function and right arguments for it. */
+type Call = readonly [run: (...values: never[]) => unknown, ...values: unknown[]]
+
+/** The wrong values in the place of a right one. An object is also tried with each of its fields wrong. */
+function wrongFor(right: unknown, name: string): unknown[] {
+  if (typeof right === 'number')
+    return ['1', {}, NaN, -Infinity, ...(name === 'position' ? [] : [-(2 ** 40)]), ...(MAY_BE_HUGE.test(name) ? [] : [1e300, Infinity])]
+  if (typeof right === 'string') return [7, {}]
+  if (typeof right === 'boolean') return ['no']
+  if (Array.isArray(right)) return ['text', 7, [7]]
+  if (Object.getPrototypeOf(right) !== Object.prototype) return ['text', 7, [1]]
+  const fields = Object.entries(right as object)
+  return ['text', 7, ...fields.flatMap(([key, value]) => wrongFor(value, key).map((wrong) => ({ ...(right as object), [key]: wrong })))]
+}
+const MAY_BE_HUGE = /(setMaxPacingRate|setNotSentLowWater) 1/
+
+/** Tries each argument with wrong values. 0 may be right, but must not end the process. @returns what was not refused clearly. */
+async function unclearOf(calls: Readonly<Record<string, Call>>): Promise<string[]> {
+  const unclear: string[] = []
+  for (const [name, [run, ...right]] of Object.entries(calls)) {
+    const outcome = async (values: unknown[]): Promise<unknown> => run(...(values as never[]))
+    await outcome(right)
+    for (const [index, value] of right.entries()) {
+      if (typeof value === 'number' && index > 0) await outcome(right.with(index, 0)).catch(() => undefined)
+      for (const wrong of wrongFor(value, `${name} ${index}`)) {
+        const said = await outcome(right.with(index, wrong)).then(() => 'accepted', String)
+        if (!/^(Type|Range)Error: .*\b(must|give)\b/.test(said) || said.includes('The "'))
+          unclear.push(`${name} ${index} ${inspect(wrong, { breakLength: Infinity, maxArrayLength: 0, depth: 0 })}: ${said}`)
+      }
+    }
+  }
+  return unclear
+}
+
+const { signal } = new AbortController()
+const bytes = Uint8Array.from({ length: 4096 }, (_, at) => (at * at) >> 3)
+
+test('the functions on bytes refuse wrong types, and negative, huge and infinite numbers', async () => {
+  const [hash, blake3, streams] = [await n.loadHash(), await n.loadBlake3(), await n.deltaMatch(bytes, bytes)]
+  const [jsHash, jsBlake3] = [await n.loadHash({ backend: 'js' }), await n.loadBlake3({ backend: 'js' })]
+  const { literalLengths, copyLengths, shifts } = streams
+  const [lengthBytes, pageBytes, maxBytes] = [4096, 4096, 4096]
+  const samples = Array.from({ length: 100 }, (_, at) => Buffer.from(`{"name":"sample ${at}","size":${at * 7919},"kind":"ordinary"}`))
+  const memory = new WebAssembly.Memory({ initial: 1 })
+  const calls: Record<string, Call> = {
+    allocateBytes: [n.allocateBytes, 1],
+    applyPageDelta: [n.applyPageDelta, await n.encodePageDelta(bytes, bytes, { pageBytes }), bytes.slice(), { pageBytes, count: 1 }],
+    cutChunks: [n.cutChunks, bytes, { leastBytes: 256, averageBytes: 1024, mostBytes: 4096, digest: 'blake3', isLast: true, signal }],
+    deltaApply: [n.deltaApply, streams, bytes, { lengthBytes, position: 0, signal }],
+    deltaMatch: [n.deltaMatch, bytes, bytes, { position: 0, effort: 'fast', signal }],
+    deltaReference: [n.deltaReference, { literalLengths, copyLengths, shifts }, bytes, { lengthBytes, literalBytes: 0, position: 0 }],
+    encodePageDelta: [n.encodePageDelta, bytes, bytes, { pageBytes, level: 1 }],
+    loadBlake3: [n.loadBlake3, { backend: 'js' }],
+    loadHash: [n.loadHash, { backend: 'js' }],
+    lz4Compress: [n.lz4Compress, bytes, { prefix: bytes }],
+    lz4Decompress: [n.lz4Decompress, await n.lz4Compress(bytes), { lengthBytes, prefix: bytes }],
+    scanPages: [n.scanPages, bytes, bytes, pageBytes],
+    streamSecrets: [n.streamSecrets, { shared: bytes.subarray(0, 32), serial: 1, isCaller: true }],
+    tagPages: [n.tagPages, bytes, pageBytes],
+    trackDirtyPages: [
+      (...values) => Reflect.apply(n.trackDirtyPages, undefined, values).close(),
+      () => memory.buffer,
+      { pageBytes, backend: 'compare' },
+    ],
+  }
+  for (const [kind, one, other] of [
+    ['native', hash, blake3],
+    ['js', jsHash, jsBlake3],
+  ] as const) {
+    calls[`${kind} xxh3_128`] = [(x) => one.xxh3_128(x), bytes]
+    calls[`${kind} xxh3_128Async`] = [(x) => one.xxh3_128Async(x), bytes]
+    calls[`${kind} hashPages`] = [(x, y) => one.hashPages(x, y), bytes, pageBytes]
+    calls[`${kind} update`] = [(x) => one.stream().update(x), bytes]
+    calls[`${kind} digest`] = [(x) => other.digest(x), bytes]
+    calls[`${kind} update of BLAKE3`] = [(x, y) => other.stream().update(x, y), bytes, { signal }]
+  }
+  if (n.dictionaryBackend().canTrain) {
+    const dictionary = await n.zstdTrain(samples, { dictionaryBytes: 1024 })
+    Object.assign(calls, {
+      zstdCompress: [n.zstdCompress, bytes, { level: 1, prefix: bytes, tableLogMax: 16, signal }],
+      zstdCompressWith: [n.zstdCompressWith, bytes, dictionary, { level: 1 }],
+      zstdDecompress: [n.zstdDecompress, await n.zstdCompress(bytes), { maxBytes, prefix: bytes }],
+      zstdDecompressWith: [n.zstdDecompressWith, await n.zstdCompressWith(bytes, dictionary), dictionary, { maxBytes }],
+      zstdTrain: [n.zstdTrain, samples, { dictionaryBytes: 1024 }],
+    })
+  }
+  expect(await unclearOf(calls)).toEqual([])
+})
+
+test('the functions on sockets and files refuse them too', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'dwcp-arguments-'))
+  const file = openSync(join(directory, 'file'), 'w')
+  const sockets: Socket[] = []
+  const server = createServer((accepted) => sockets.push(accepted.on('error', () => undefined).resume())).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const dial = async (): Promise<Socket> => {
+    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => undefined)
+    sockets.push(socket)
+    await once(socket, 'connect')
+    return socket
+  }
+  const [socket, writer] = [await dial(), n.openSyncWriter()]
+  const options = { bodyBytesMax: new Map([[1, 4096]]), sendQueueBytes: 1 << 20, receiveQueueBytes: 1 << 20, rekeyBytes: 1 << 20 }
+  const stream = await n.openFrameStream(await dial(), options)
+  onTestFinished(() => {
+    stream.destroy()
+    for (const one of sockets) one.destroy()
+    server.close()
+    writer?.close()
+    closeSync(file)
+    rmSync(directory, { recursive: true })
+  })
+  const [fd, secret] = [n.descriptorOf(socket) ?? 0, bytes.subarray(0, 32)]
+  const secrets = n.streamSecrets({ shared: secret, serial: 1, isCaller: true })
+  const calls: Record<string, Call> = {
+    descriptorOf: [n.descriptorOf, socket],
+    getCongestionControl: [n.getCongestionControl, fd],
+    setCongestionControl: [n.setCongestionControl, fd, 'reno'],
+    setMaxPacingRate: [n.setMaxPacingRate, fd, 1e6],
+    setNotSentLowWater: [n.setNotSentLowWater, fd, 4096],
+    tcpInfo: [n.tcpInfo, fd],
+    'openFrameStream socket': [async (x) => (await n.openFrameStream(x, options)).destroy(), await dial()],
+    openFrameStream: [
+      async (x) => (await n.openFrameStream(await dial(), x)).destroy(),
+      { ...options, secrets: { ...secrets }, received: new Uint8Array(0), backend: 'js' },
+    ],
+    'write of a frame': [(x) => stream.write(x), { type: 1, id: 1, sequence: 1, ack: 1, body: bytes, digest: bytes.subarray(0, 16) }],
+    ...(writer && { 'write of a file': [(x, y, z) => writer.write(x, y, z), file, bytes, 0] }),
+  }
+  expect(await unclearOf(calls)).toEqual([])
+})
+
+test.runIf(n.probeRdma().available)('RDMA refuses them too', async () => {
+  const options = { provider: 'tcp;ofi_rxm', host: '127.0.0.1' }
+  await using source = await n.openRdma(options)
+  await using target = await n.openRdma(options)
+  const [region, { remote }] = [source.allocate(4096), target.allocate(4096, { remote: 'read-write' })]
+  const [peer, wait] = [await source.connect(target.address), { signal, timeoutMs: 5000 }]
+  const calls: Record<string, Call> = {
+    openRdma: [async (x) => (await n.openRdma(x)).close(), options],
+    allocate: [(x, y) => source.allocate(x, y).close(), 1, { remote: 'none', pin: false }],
+    connect: [async (x, y) => (await source.connect(x, y)).close(), target.address, wait],
+    write: [(a, b, c, d, e) => peer.write(region, a, b, c, d, e), 0, remote, 0, 1, wait],
+    read: [(a, b, c, d, e) => peer.read(region, a, b, c, d, e), 0, remote, 0, 1, wait],
+    batch: [(x, y, z) => peer.batch(region, x, y, z), remote, [{ offset: 0, remoteOffset: 0, length: 1 }], { ...wait, direction: 'read' }],
+    notify: [(x, y) => peer.notify(x, y), 1, wait],
+    receive: [async (x) => (await peer.notify(1), target.receive(x)), wait],
+  }
+  expect(await unclearOf(calls)).toEqual([])
+  expect(() => peer.write('text' as never, 0, remote, 0, 1)).toThrow(TypeError)
+})

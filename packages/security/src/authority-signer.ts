@@ -1,4 +1,5 @@
 import { sign } from 'node:crypto'
+import { checkArray, checkBytes } from '@dwcp/base'
 import { AUTHORITY_RECORD } from './authority-state.js'
 import { securityError } from './errors.js'
 import { publicKeyDer, readKey } from './keys.js'
@@ -20,8 +21,8 @@ export async function authoritySigner(
   operators: readonly string[],
   options: RecordOptions = {},
 ): Promise<((order: Uint8Array) => Uint8Array) | undefined> {
-  await openRecordDirectory(directory, options)
-  const state = readRecord(directory, AUTHORITY_RECORD)
+  checkArray('operators', operators)
+  const state = readRecord(openRecordDirectory(directory, options), AUTHORITY_RECORD)
   if (state === undefined)
     throw securityError('ERR_SECURITY_MISSING', `${directory} has no authority: use the directory of "dwcp trust init"`)
   const key = state.generations
@@ -29,6 +30,7 @@ export async function authoritySigner(
     .find((one) => operators.includes(publicKeyDer(one).toString('base64')))
   if (key === undefined) return undefined
   return (order) => {
+    checkBytes('order', order)
     if (!ORDER_HEAD.equals(order.subarray(0, ORDER_HEAD.length))) throw new RangeError('these bytes are not an order for a PBFT group')
     return sign(null, order, key)
   }

@@ -1,5 +1,6 @@
 import type { ClusterId, KeyId, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { isValidAt, readAuthority } from './chain.js'
 import { securityError } from './errors.js'
 import type { RecordKind } from './record-file.js'
 import { KeyIdText, Name, Serial } from './statements.js'
@@ -36,7 +37,7 @@ export interface AuthorityState {
   readonly issued: readonly IssuedCertificate[]
 }
 
-const GenerationSchema: v.GenericSchema<unknown, Generation> = v.strictObject({
+export const GenerationSchema: v.GenericSchema<unknown, Generation> = v.strictObject({
   generation: v.pipe(v.number(), v.integer(), v.minValue(1)),
   privateKey: Text,
   certificate: Text,
@@ -57,6 +58,20 @@ const AuthoritySchema: v.GenericSchema<unknown, AuthorityState> = v.strictObject
 })
 
 export const AUTHORITY_RECORD: RecordKind<AuthorityState> = { name: 'authority', schema: AuthoritySchema }
+
+/**
+ * The generation that began last of those that are valid now, as in a trust store. One that was made while the clock was ahead waits for
+ * its time. @throws `ERR_SECURITY_EXPIRED`
+ */
+export function issuingGeneration({ cluster, generations }: AuthorityState, nowMs: number): Generation {
+  const [newest] = generations
+    .map((generation) => ({ generation, certificate: readAuthority(generation.certificate, cluster) }))
+    .filter(({ certificate }) => isValidAt(certificate, nowMs))
+    .sort((a, b) => Date.parse(b.certificate.validFrom) - Date.parse(a.certificate.validFrom))
+  if (newest !== undefined) return newest.generation
+  const text = `the authority itself is not valid at ${new Date(nowMs).toISOString()}: correct the clock, or make a new cluster if it is right`
+  throw securityError('ERR_SECURITY_EXPIRED', text)
+}
 
 /** Refuses a revoked key, and a name for which another key has a valid certificate. */
 export function checkNameAndKey(

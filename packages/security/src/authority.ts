@@ -1,5 +1,7 @@
 import type { KeyObject } from 'node:crypto'
-import { type Clock, type ClusterId, type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
+import { checkObject, checkString, wrongType } from '@dwcp/base'
+import { type Clock, type ClusterId, type KeyId, type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
+import * as v from 'valibot'
 import {
   AUTHORITY_RECORD,
   type AuthorityState,
@@ -8,14 +10,16 @@ import {
   GENERATIONS_MAX,
   type Generation,
   type IssuedCertificate,
+  issuingGeneration,
 } from './authority-state.js'
 import { writeBundle } from './bundle.js'
 import { type Issuer, issueAuthority, issueNode, readRequest } from './certificates.js'
 import { readAuthority } from './chain.js'
 import { securityError } from './errors.js'
 import { createKey, keyIdOf, keyPem, publicKeyOf, rawPublicKey, readKey } from './keys.js'
-import { checkName } from './names.js'
+import { checkName, checkRights } from './names.js'
 import {
+  hasRecord,
   openRecordDirectory,
   type RecordDirectory,
   type RecordOptions,
@@ -24,7 +28,7 @@ import {
   withLock,
   writeRecord,
 } from './record-file.js'
-import { type Statement, signStatement } from './statements.js'
+import { checkStatements, KeyIdText, PublicKeyText, type Statement, signStatement } from './statements.js'
 
 /** Options of {@link createAuthority} and {@link openAuthority}. */
 export type AuthorityOptions = RecordOptions
@@ -57,17 +61,18 @@ export interface Authority {
     readonly domain?: TrustDomain
   }): Promise<string>
   /**
-   * Revokes a node (all its keys) or one certificate.
+   * Revokes a node (all its keys), one key of it, or one certificate. A key may have been certified by another holder of the authority.
    * @returns the signed statements that trust stores need to refuse it.
    * @throws `ERR_SECURITY_NOT_ADMITTED` if no certificate was issued for it.
    */
-  revoke(what: { readonly nodeId: NodeId } | { readonly serial: string }): Promise<readonly string[]>
+  revoke(what: { readonly nodeId: NodeId; readonly keyId?: KeyId } | { readonly serial: string }): Promise<readonly string[]>
   /** Makes the bundle that a node installs. */
   bundle(certificate: string, statements: readonly string[]): string
   /**
    * Gives the authority a new key and certificate. Certificates of the old one stay valid until they expire, and trust stores that know
    * only the old one accept certificates of the new one. Wait for at least the lifetime of a certificate between two rotations.
    * @returns the signed statements that make the new certificate known to trust stores.
+   * @throws `ERR_SECURITY_LIMIT` if eight of its keys are still valid.
    */
   rotate(): Promise<readonly string[]>
 }
@@ -79,6 +84,8 @@ const NODE_MAX_MS = 366 * DAY_MS
 const AUTHORITY_DAYS = 5 * 366
 /** Certificates start this much earlier, because the clocks of nodes may be behind. */
 const BACKDATE_MS = 5 * MINUTE_MS
+/** A cluster that was founded with a clock that is ahead by months still has a valid authority when the clock is right again. */
+const FOUNDING_BACKDATE_MS = 2 * 366 * DAY_MS
 
 /**
  * Makes the authority of a new cluster.
@@ -91,13 +98,13 @@ export async function createAuthority(
 ): Promise<Authority> {
   checkName(cluster, 'the cluster')
   const { clock = systemClock } = options
-  const place = await openRecordDirectory(directory, options)
+  const place = openRecordDirectory(directory, options)
   await withLock(place, async () => {
-    if (revisionOf(directory, AUTHORITY_RECORD) !== '') throw securityError('ERR_SECURITY_EXISTS', `${directory} has an authority: open it`)
+    if (revisionOf(place, AUTHORITY_RECORD) !== '') throw securityError('ERR_SECURITY_EXISTS', `${directory} has an authority: open it`)
     const key = createKey()
-    const certificate = await issueAuthority({ cluster, generation: 1, key, ...authorityValidity(clock) })
+    const certificate = await issueAuthority({ cluster, generation: 1, key, ...authorityValidity(clock, FOUNDING_BACKDATE_MS) })
     const first = { generation: 1, privateKey: keyPem(key), certificate, statements: [] }
-    await writeRecord(directory, AUTHORITY_RECORD, { cluster, generations: [first], issued: [] }, place.disk)
+    await writeRecord(place, AUTHORITY_RECORD, { cluster, generations: [first], issued: [] })
   })
   return openAuthority(directory, options)
 }
@@ -108,11 +115,11 @@ export async function createAuthority(
  * @public
  */
 export async function openAuthority(directory: string, options: AuthorityOptions = {}): Promise<Authority> {
-  return new DirectoryAuthority(await openRecordDirectory(directory, options), options)
+  return new DirectoryAuthority(openRecordDirectory(directory, options), options)
 }
 
 /** Whether `directory` contains an authority. */
-export const hasAuthority = (directory: string): boolean => revisionOf(directory, AUTHORITY_RECORD) !== ''
+export const hasAuthority = (directory: string): boolean => hasRecord(directory, AUTHORITY_RECORD)
 
 /** Keeps no key in memory. Each call reads the file, so a rotation by another process takes effect at once. */
 class DirectoryAuthority implements Authority {
@@ -135,6 +142,7 @@ class DirectoryAuthority implements Authority {
   }
 
   async issue(request: string, { lifetimeMs = NODE_DAYS * DAY_MS }: { readonly lifetimeMs?: number } = {}): Promise<NewCertificate> {
+    if (typeof lifetimeMs !== 'number') throw wrongType('lifetimeMs', 'a number', lifetimeMs)
     if (!(lifetimeMs >= MINUTE_MS && lifetimeMs <= NODE_MAX_MS))
       throw new RangeError(`the lifetime of a certificate must be a minute to a year, not ${lifetimeMs} ms`)
     const { nodeId, publicKey } = await readRequest(request)
@@ -142,11 +150,8 @@ class DirectoryAuthority implements Authority {
     return this.#update(async (state) => {
       const nowMs = this.#clock.nowMs()
       checkNameAndKey(state, { nodeId, keyId }, nowMs)
-      const [newest] = state.generations
-      const authority = newest && readAuthority(newest.certificate, state.cluster)
-      const untilMs = authority ? Date.parse(authority.validTo) : 0
-      if (newest === undefined || nowMs >= untilMs)
-        throw securityError('ERR_SECURITY_EXPIRED', 'the authority itself has expired: renew it with "dwcp trust rotate"')
+      const newest = issuingGeneration(state, nowMs)
+      const untilMs = Date.parse(readAuthority(newest.certificate, state.cluster).validTo)
       // Certificates give times in whole seconds.
       const notAfterMs = Math.floor(Math.min(nowMs + lifetimeMs, untilMs) / 1000) * 1000
       const order = { cluster: state.cluster, nodeId, publicKey, issuer: issuerOf(newest), notBeforeMs: nowMs - BACKDATE_MS, notAfterMs }
@@ -164,33 +169,43 @@ class DirectoryAuthority implements Authority {
   async admission(node: Parameters<Authority['admission']>[0]): Promise<string> {
     const { nodeId, publicKey, roles = [], domain = 'trusted' } = node
     const { cluster, generations } = this.#read()
-    for (const role of roles) checkName(role, 'the role')
-    checkNameAndKey(this.#read(), { nodeId, keyId: keyIdOf(publicKeyOf(Buffer.from(publicKey, 'base64url'))) }, this.#clock.nowMs())
     checkName(nodeId, 'the node')
+    checkRights(node)
+    if (!v.is(PublicKeyText, publicKey)) throw wrongType('publicKey', 'the 32 bytes of a key in base64url', publicKey)
+    checkNameAndKey(this.#read(), { nodeId, keyId: keyIdOf(publicKeyOf(Buffer.from(publicKey, 'base64url'))) }, this.#clock.nowMs())
     return signStatement({ kind: 'admit', cluster, nodeId, publicKey, roles: [...roles], domain }, privateKeyOf(generations[0]))
   }
 
-  revoke(what: { readonly nodeId: NodeId } | { readonly serial: string }): Promise<readonly string[]> {
+  async revoke(what: Parameters<Authority['revoke']>[0]): Promise<readonly string[]> {
+    checkObject('what is revoked', what)
+    if ('serial' in what) checkString('serial', what.serial)
+    else checkName(what.nodeId, 'the node')
+    const keyId = 'serial' in what ? undefined : what.keyId
+    if (keyId !== undefined && !v.is(KeyIdText, keyId)) throw wrongType('keyId', 'the id of a key', keyId)
     return this.#update(async (state) => {
       const matches = (entry: IssuedCertificate): boolean =>
-        'serial' in what ? entry.serial === what.serial.toLowerCase() : entry.nodeId === what.nodeId
+        'serial' in what
+          ? entry.serial === what.serial.toLowerCase()
+          : entry.nodeId === what.nodeId && entry.keyId === (keyId ?? entry.keyId)
       const matching = state.issued.filter(matches)
-      if (matching.length === 0)
+      if (matching.length === 0 && keyId === undefined)
         throw securityError('ERR_SECURITY_NOT_ADMITTED', `this authority has issued nothing for ${JSON.stringify(what)}`)
       const revoked = { atMs: this.#clock.nowMs(), scope: 'serial' in what ? ('certificate' as const) : ('key' as const) }
       const issued = state.issued.map((entry) => (matches(entry) && entry.revoked?.scope !== 'key' ? { ...entry, revoked } : entry))
       const key = privateKeyOf(state.generations[0])
       const { cluster } = state
-      const keyIds = [...new Set(matching.map(({ keyId }) => keyId))]
+      const keyIds = keyId === undefined ? [...new Set(matching.map((entry) => entry.keyId))] : [keyId]
       const statements: readonly Statement[] =
         'serial' in what
-          ? matching.map(({ nodeId, keyId, serial }) => ({ kind: 'revoke-certificate', cluster, nodeId, keyId, serial }))
-          : keyIds.map((keyId) => ({ kind: 'revoke', cluster, nodeId: what.nodeId, keyId }))
+          ? matching.map(({ nodeId, keyId: id, serial }) => ({ kind: 'revoke-certificate', cluster, nodeId, keyId: id, serial }))
+          : keyIds.map((id) => ({ kind: 'revoke', cluster, nodeId: what.nodeId, keyId: id }))
       return [{ ...state, issued }, statements.map((statement) => signStatement(statement, key))]
     })
   }
 
   bundle(certificate: string, statements: readonly string[]): string {
+    checkString('certificate', certificate)
+    checkStatements(statements)
     const state = this.#read()
     const current = this.#current(state)
     const succession = current.flatMap((generation) => generation.statements)
@@ -202,13 +217,20 @@ class DirectoryAuthority implements Authority {
     return this.#update(async (state) => {
       const { cluster } = state
       const current = this.#current(state)
-      const [former] = current
+      if (current.length >= GENERATIONS_MAX) {
+        const untilMs = Math.min(...current.map(({ certificate }) => Date.parse(readAuthority(certificate, cluster).validTo)))
+        const text = `the authority has ${GENERATIONS_MAX} valid keys, and no more are allowed: the oldest ends on ${new Date(untilMs).toISOString()}`
+        throw securityError('ERR_SECURITY_LIMIT', text)
+      }
+      // An expired key stays while there is room, since it may be the operator of a PBFT group.
+      const kept = [...current, ...state.generations.filter((one) => !current.includes(one))].slice(0, GENERATIONS_MAX - 1)
+      const former = current.length === 0 ? undefined : issuingGeneration(state, this.#clock.nowMs())
       const key = createKey()
       const order = { cluster, generation: (state.generations[0]?.generation ?? 0) + 1, key }
-      const validity = authorityValidity(this.#clock)
+      const validity = authorityValidity(this.#clock, BACKDATE_MS)
       const certificate = await issueAuthority({ ...order, ...validity })
       const next: Generation = { generation: order.generation, privateKey: keyPem(key), certificate, statements: [] }
-      if (former === undefined) return [{ ...state, generations: [next] }, []]
+      if (former === undefined) return [{ ...state, generations: [next, ...kept] }, []]
       const untilMs = Date.parse(readAuthority(former.certificate, cluster).validTo)
       const shorter = { ...validity, notAfterMs: Math.min(validity.notAfterMs, untilMs) }
       const cross = await issueAuthority({ ...order, ...shorter, issuer: issuerOf(former) })
@@ -216,7 +238,7 @@ class DirectoryAuthority implements Authority {
         signStatement({ kind: 'authority', cluster, certificate }, privateKeyOf(former)),
         signStatement({ kind: 'authority', cluster, certificate: former.certificate }, key),
       ]
-      return [{ ...state, generations: [{ ...next, cross, statements }, ...current].slice(0, GENERATIONS_MAX) }, statements]
+      return [{ ...state, generations: [{ ...next, cross, statements }, ...kept] }, statements]
     })
   }
 
@@ -227,7 +249,7 @@ class DirectoryAuthority implements Authority {
 
   #read(): AuthorityState {
     const { directory } = this.#place
-    const state = readRecord(directory, AUTHORITY_RECORD)
+    const state = readRecord(this.#place, AUTHORITY_RECORD)
     if (state === undefined) throw securityError('ERR_SECURITY_MISSING', `${directory} has no authority: make one with "dwcp trust init"`)
     return state
   }
@@ -236,15 +258,15 @@ class DirectoryAuthority implements Authority {
   #update<T>(change: (state: AuthorityState) => Promise<readonly [AuthorityState, T]>): Promise<T> {
     return withLock(this.#place, async () => {
       const [next, result] = await change(this.#read())
-      await writeRecord(this.#place.directory, AUTHORITY_RECORD, next, this.#place.disk)
+      await writeRecord(this.#place, AUTHORITY_RECORD, next)
       return result
     })
   }
 }
 
-function authorityValidity(clock: Clock): { readonly notBeforeMs: number; readonly notAfterMs: number } {
+function authorityValidity(clock: Clock, backdateMs: number): { readonly notBeforeMs: number; readonly notAfterMs: number } {
   const nowMs = clock.nowMs()
-  return { notBeforeMs: nowMs - BACKDATE_MS, notAfterMs: nowMs + AUTHORITY_DAYS * DAY_MS }
+  return { notBeforeMs: nowMs - backdateMs, notAfterMs: nowMs + AUTHORITY_DAYS * DAY_MS }
 }
 
 function privateKeyOf(generation: Generation | undefined): KeyObject {

@@ -1,3 +1,4 @@
+import { checkString } from '@dwcp/base'
 import type { ClusterId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { securityError } from './errors.js'
@@ -30,6 +31,7 @@ export const writeBundle = (bundle: Bundle): string => `${JSON.stringify({ forma
 
 /** @throws `ERR_SECURITY_CERTIFICATE` if the text is not a bundle. */
 export function readBundle(text: string): Bundle {
+  checkString('bundle', text)
   try {
     if (text.length > BUNDLE_CHARACTERS_MAX) throw new RangeError(`it is longer than ${BUNDLE_CHARACTERS_MAX} characters`)
     const { format: _, ...bundle } = v.parse(BundleSchema, JSON.parse(text))

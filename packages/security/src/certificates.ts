@@ -1,5 +1,5 @@
 import { createPublicKey, type KeyObject, randomBytes, type webcrypto } from 'node:crypto'
-import { codeOf, isWeakSignature } from '@dwcp/base'
+import { checkString, codeOf, isWeakSignature } from '@dwcp/base'
 import type { ClusterId, NodeId } from '@dwcp/interface'
 import type * as X509 from '@peculiar/x509'
 import { securityError } from './errors.js'
@@ -41,6 +41,7 @@ export async function createRequest(nodeId: NodeId, key: KeyObject): Promise<str
 
 /** @throws `ERR_SECURITY_CERTIFICATE` if the text is no request, or is not signed by the key in it; `ERR_SECURITY_NAME`. */
 export async function readRequest(pem: string): Promise<{ readonly nodeId: NodeId; readonly publicKey: KeyObject }> {
+  checkString('request', pem)
   if (pem.length > REQUEST_CHARACTERS_MAX) throw invalidRequest(`its ${pem.length} characters are past ${REQUEST_CHARACTERS_MAX}`)
   const { Pkcs10CertificateRequest } = await load()
   try {

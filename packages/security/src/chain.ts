@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto'
+import { checkArray, checkBytes, checkNumber, checkString } from '@dwcp/base'
 import type { ClusterId, KeyId, NodeId } from '@dwcp/interface'
 import { type SecurityError, securityError } from './errors.js'
 import { keyIdOf } from './keys.js'
@@ -24,6 +25,7 @@ export interface ChainRules {
 const CERTIFICATE_BYTES_MAX = 16_384
 /** A chain has the node's certificate and, after a rotation, that of an authority which the other end does not know yet. */
 const CHAIN_MAX = 2
+const DATE_MS_MAX = 8.64e15
 const PEM_CHARACTERS_MAX = 200_000
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
@@ -32,8 +34,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE---
  * @throws `ERR_SECURITY_CERTIFICATE`, `ERR_SECURITY_EXPIRED`, `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_CLUSTER`, `ERR_SECURITY_KEY`.
  */
 export function verifyChain(chain: readonly Uint8Array[], { cluster, authorities, nowMs }: ChainRules): ProvenNode {
-  const certificates = chain.slice(0, CHAIN_MAX).map(readDer)
-  const [leaf, intermediate] = certificates
+  const [leaf, intermediate] = readChain(chain, nowMs)
   if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
   if (leaf.ca) throw securityError('ERR_SECURITY_CERTIFICATE', "an authority's certificate was shown in place of a node's")
   const vouches = (above: X509Certificate): boolean => leaf.checkIssued(above) && leaf.verify(above.publicKey)
@@ -65,7 +66,7 @@ export function readAuthority(pem: string, cluster: ClusterId): X509Certificate 
  * @throws `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_EXPIRED`, `ERR_SECURITY_CERTIFICATE`.
  */
 export function verifyIssuedBy(authority: KeyId, chain: readonly Uint8Array[], nowMs: number): void {
-  const [leaf, issuer] = chain.slice(0, CHAIN_MAX).map(readDer)
+  const [leaf, issuer] = readChain(chain, nowMs)
   if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
   if (!issuer?.ca || leaf.ca || keyIdOf(issuer.publicKey) !== authority || !leaf.checkIssued(issuer) || !leaf.verify(issuer.publicKey))
     throw securityError('ERR_SECURITY_UNTRUSTED', 'the other end has no certificate of the authority that the token names')
@@ -74,6 +75,7 @@ export function verifyIssuedBy(authority: KeyId, chain: readonly Uint8Array[], n
 }
 
 export function splitPem(pem: string): readonly string[] {
+  checkString('a certificate', pem)
   if (pem.length > PEM_CHARACTERS_MAX) throw securityError('ERR_SECURITY_CERTIFICATE', `PEM of ${pem.length} characters is too long`)
   return [...pem.matchAll(PEM_CERTIFICATE)].map(([text]) => `${text}\n`)
 }
@@ -83,7 +85,14 @@ export const derFromPem = (pem: string): Uint8Array => read(pem).raw
 export const isValidAt = (certificate: X509Certificate, nowMs: number): boolean =>
   nowMs >= Date.parse(certificate.validFrom) && nowMs <= Date.parse(certificate.validTo)
 
+function readChain(chain: readonly Uint8Array[], nowMs: number): readonly X509Certificate[] {
+  checkArray('chain', chain)
+  checkNumber('nowMs', nowMs, { min: 0, max: DATE_MS_MAX })
+  return chain.slice(0, CHAIN_MAX).map(readDer)
+}
+
 function readDer(der: Uint8Array): X509Certificate {
+  checkBytes('a certificate', der)
   if (der.byteLength > CERTIFICATE_BYTES_MAX)
     throw securityError('ERR_SECURITY_CERTIFICATE', `a certificate of ${der.byteLength} bytes is past ${CERTIFICATE_BYTES_MAX}`)
   return read(der)
@@ -110,8 +119,12 @@ function readNodeId(leaf: X509Certificate, cluster: ClusterId): NodeId {
 function checkDates(certificate: X509Certificate, nowMs: number, whose: string): { notBeforeMs: number; notAfterMs: number } {
   const [notBeforeMs, notAfterMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
   if (nowMs >= notBeforeMs && nowMs <= notAfterMs) return { notBeforeMs, notAfterMs }
-  const when = nowMs > notAfterMs ? `expired on ${certificate.validTo}` : `is not valid before ${certificate.validFrom}`
-  throw securityError('ERR_SECURITY_EXPIRED', `the certificate of ${whose} ${when}, and now is ${new Date(nowMs).toISOString()}`)
+  const when =
+    nowMs > notAfterMs ? `expired on ${new Date(notAfterMs).toISOString()}` : `is not valid before ${new Date(notBeforeMs).toISOString()}`
+  throw securityError(
+    'ERR_SECURITY_EXPIRED',
+    `the certificate of ${whose} ${when}, and the clock here says ${new Date(nowMs).toISOString()}`,
+  )
 }
 
 function unknownIssuer({ issuer }: X509Certificate): SecurityError {

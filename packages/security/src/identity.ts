@@ -1,5 +1,7 @@
 import { type KeyObject, X509Certificate } from 'node:crypto'
+import { join } from 'node:path'
 import { inspect } from 'node:util'
+import { checkBytes, checkString } from '@dwcp/base'
 import { type Clock, type Identity, type KeyId, type NodeId, type SigningDomain, systemClock, type TlsCredentials } from '@dwcp/interface'
 import * as v from 'valibot'
 import { createRequest } from './certificates.js'
@@ -10,6 +12,7 @@ import { createJoinRequest } from './invitation.js'
 import { createKey, keyIdOf, keyPem, readKey, signFor } from './keys.js'
 import { checkName } from './names.js'
 import {
+  hasRecord,
   openRecordDirectory,
   type RecordDirectory,
   type RecordKind,
@@ -63,7 +66,7 @@ export interface NodeIdentity extends Identity, Disposable {
 }
 
 const Pem = v.pipe(v.string(), v.maxLength(200_000))
-const IDENTITY_RECORD: RecordKind<{ readonly nodeId: NodeId; readonly privateKey: string }> = {
+export const IDENTITY_RECORD: RecordKind<{ readonly nodeId: NodeId; readonly privateKey: string }> = {
   name: 'identity',
   schema: v.strictObject({ nodeId: Name, privateKey: Pem }),
 }
@@ -92,9 +95,10 @@ const NAME_DIGITS = 12
  * @public
  */
 export async function openIdentity(directory: string, options: IdentityOptions = {}): Promise<NodeIdentity> {
+  const place = openRecordDirectory(directory, options)
+  if (options.nodeId !== undefined) checkString('nodeId', options.nodeId)
   const givenKey = options.privateKey === undefined ? undefined : readKey(options.privateKey)
-  const place = await openRecordDirectory(directory, options)
-  const record = readRecord(directory, IDENTITY_RECORD) ?? (await withLock(place, () => createIdentity(place, options.nodeId, givenKey)))
+  const record = readRecord(place, IDENTITY_RECORD) ?? (await withLock(place, () => createIdentity(place, options.nodeId, givenKey)))
   const key = readKey(record.privateKey)
   if (options.nodeId !== undefined && options.nodeId !== record.nodeId)
     throw securityError('ERR_SECURITY_EXISTS', `${directory} has the identity of "${record.nodeId}", not of "${options.nodeId}"`)
@@ -104,22 +108,36 @@ export async function openIdentity(directory: string, options: IdentityOptions =
 }
 
 async function createIdentity(
-  { directory, disk }: RecordDirectory,
+  place: RecordDirectory,
   nodeId: NodeId | undefined,
   givenKey: KeyObject | undefined,
 ): Promise<{ readonly nodeId: NodeId; readonly privateKey: string }> {
   // Another process may have created it before this one got the lock.
-  const existing = readRecord(directory, IDENTITY_RECORD)
+  const existing = readRecord(place, IDENTITY_RECORD)
   if (existing !== undefined) return existing
   const key = givenKey ?? createKey()
   const name = nodeId ?? `node-${keyIdOf(key).slice('sha-256:'.length).slice(0, NAME_DIGITS)}`
   const record = { nodeId: checkName(name, 'the node'), privateKey: keyPem(key) }
-  await writeRecord(directory, IDENTITY_RECORD, record, disk)
+  await writeRecord(place, IDENTITY_RECORD, record)
   return record
 }
 
+/**
+ * Removes an identity that has never had a certificate, such as one whose first request was refused, so that another name can be chosen.
+ * One with a certificate stays.
+ *
+ * @public
+ */
+export async function discardIdentity(directory: string, options: RecordOptions = {}): Promise<void> {
+  const place = openRecordDirectory(directory, options)
+  if (!hasIdentity(directory)) return
+  await withLock(place, async () => {
+    if (!hasRecord(directory, CERTIFICATE_RECORD)) await place.disk.remove(join(directory, IDENTITY_RECORD.name))
+  })
+}
+
 /** Whether `directory` contains an identity. */
-export const hasIdentity = (directory: string): boolean => revisionOf(directory, IDENTITY_RECORD) !== ''
+export const hasIdentity = (directory: string): boolean => hasRecord(directory, IDENTITY_RECORD)
 
 class DirectoryIdentity implements NodeIdentity {
   readonly nodeId: NodeId
@@ -141,7 +159,9 @@ class DirectoryIdentity implements NodeIdentity {
     this.certificate()
   }
 
-  sign(domain: SigningDomain, message: Uint8Array): Promise<Uint8Array> {
+  async sign(domain: SigningDomain, message: Uint8Array): Promise<Uint8Array> {
+    checkString('domain', domain)
+    checkBytes('message', message)
     return signFor(domain, message, this.#key)
   }
 
@@ -165,10 +185,10 @@ class DirectoryIdentity implements NodeIdentity {
   }
 
   certificate(): InstalledCertificate | undefined {
-    const { directory } = this.#place
-    const revision = revisionOf(directory, CERTIFICATE_RECORD)
+    const place = this.#place
+    const revision = revisionOf(place, CERTIFICATE_RECORD)
     if (revision === this.#revision) return this.#installed
-    const record = readRecord(directory, CERTIFICATE_RECORD)
+    const record = readRecord(place, CERTIFICATE_RECORD)
     const installed = record && { ...record, ...validityOf(record.certificate) }
     const isNew = installed !== undefined && this.#installed?.serial !== installed.serial
     this.#installed = installed
@@ -178,13 +198,14 @@ class DirectoryIdentity implements NodeIdentity {
   }
 
   async install({ cluster, certificate, authorities }: Parameters<NodeIdentity['install']>[0]): Promise<void> {
+    checkName(cluster, 'the cluster')
     const roots = splitPem(authorities).map((pem) => readAuthority(pem, cluster))
     const chain = splitPem(certificate).map(derFromPem)
     const { nodeId, keyId } = verifyChain(chain, { cluster, authorities: roots, nowMs: this.#clock.nowMs() })
     const text = `the certificate is for "${nodeId}" with ${keyId}, and this is "${this.nodeId}" with ${this.keyId}`
     if (nodeId !== this.nodeId || keyId !== this.keyId) throw securityError('ERR_SECURITY_CERTIFICATE', text)
     const place = this.#place
-    await withLock(place, () => writeRecord(place.directory, CERTIFICATE_RECORD, { cluster, certificate, authorities }, place.disk))
+    await withLock(place, () => writeRecord(place, CERTIFICATE_RECORD, { cluster, certificate, authorities }))
     this.certificate()
   }
 

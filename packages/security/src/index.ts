@@ -1,9 +1,17 @@
 export { type Authority, type AuthorityOptions, createAuthority, hasAuthority, type NewCertificate, openAuthority } from './authority.js'
+export { acceptAuthority, isSharedAuthority, shareAuthority } from './authority-share.js'
 export { authoritySigner } from './authority-signer.js'
 export type { IssuedCertificate } from './authority-state.js'
 export { createEphemeralCredentials, type EphemeralCredentials } from './ephemeral.js'
 export { SECURITY_ERROR_CODES, type SecurityError, type SecurityErrorCode } from './errors.js'
-export { hasIdentity, type IdentityOptions, type InstalledCertificate, type NodeIdentity, openIdentity } from './identity.js'
+export {
+  discardIdentity,
+  hasIdentity,
+  type IdentityOptions,
+  type InstalledCertificate,
+  type NodeIdentity,
+  openIdentity,
+} from './identity.js'
 export { isJoinRequest, verifyInviter } from './invitation.js'
 export type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOptions } from './node-trust.js'
 export {

@@ -1,4 +1,5 @@
 import { type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto'
+import { checkBytes, checkString } from '@dwcp/base'
 import type { KeyId, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { createRequest, readRequest } from './certificates.js'
@@ -35,6 +36,7 @@ export function createToken(authority: KeyId): { readonly token: string; readonl
 
 /** @throws `ERR_SECURITY_TOKEN`; the message does not contain the token. */
 export function readToken(text: string): Token {
+  checkString('token', text)
   const bytes = Buffer.from(TOKEN.exec(text.trim())?.[1] ?? '', 'base64url')
   if (bytes.byteLength !== SEED_BYTES + DIGEST_BYTES)
     throw securityError('ERR_SECURITY_TOKEN', 'that is no join token: copy all of what "dwcp trust invite" printed')
@@ -48,6 +50,7 @@ export async function createJoinRequest(
   binding?: Uint8Array,
 ): Promise<string> {
   const { key } = readToken(token)
+  if (binding !== undefined) checkBytes('binding', binding)
   const request = await createRequest(node.nodeId, node.key)
   const payload = binding === undefined ? { request } : { request, binding: Buffer.from(binding).toString('base64url') }
   return signText(JOIN, payload, key, publicKeyText(key))
@@ -68,6 +71,7 @@ export const isJoinRequest = (text: string): boolean => claimsKind(JOIN, text)
 
 /** @throws `ERR_SECURITY_SIGNATURE`, `ERR_SECURITY_CERTIFICATE`. */
 export async function readJoinRequest(text: string, binding?: Uint8Array): Promise<JoinRequest> {
+  if (binding !== undefined) checkBytes('binding', binding)
   const { kid, payload, isSignedBy } = readSignedText(JOIN, text)
   const raw = Buffer.from(kid, 'base64url')
   if (raw.byteLength !== PUBLIC_KEY_BYTES || !isSignedBy(publicKeyOf(raw)))

@@ -1,5 +1,7 @@
+import { checkObject, checkString } from '@dwcp/base'
 import type { ClusterId, KeyId, NodeId, TrustDomain } from '@dwcp/interface'
 import { createAuthority, hasAuthority, openAuthority } from './authority.js'
+import { lacksAuthorityKey } from './authority-share.js'
 import { readBundle } from './bundle.js'
 import { readRequest } from './certificates.js'
 import { readAuthority, splitPem } from './chain.js'
@@ -7,11 +9,14 @@ import { type SecurityError, securityError } from './errors.js'
 import { type InstalledCertificate, openIdentity } from './identity.js'
 import { isJoinRequest, readJoinRequest, readToken } from './invitation.js'
 import { keyIdOf, rawPublicKey } from './keys.js'
+import { checkRights } from './names.js'
 import type { Member } from './node-trust.js'
-import type { RecordOptions } from './record-file.js'
+import { hasRecord, inOneStep, type RecordOptions } from './record-file.js'
+import { TRUST_RECORD } from './trust-state.js'
 import { createTrustStore, hasTrustStore, openTrustStore } from './trust-store.js'
 
 // What operators and joining nodes do. An operator's directory has the cluster's authority, its trust store and the identity of a node.
+// Each task changes all of these or, if it is refused, none.
 
 /** Options of {@link enroll}. For a node with a token, `roles` and `domain` of the invitation apply instead. */
 export interface EnrollOptions extends RecordOptions {
@@ -43,21 +48,23 @@ export interface Enrolled {
  */
 export async function foundCluster(
   directory: string,
-  { cluster, nodeId, ...options }: RecordOptions & { readonly cluster: ClusterId; readonly nodeId?: NodeId },
+  { cluster, nodeId, ...given }: RecordOptions & { readonly cluster: ClusterId; readonly nodeId?: NodeId },
 ): Promise<InstalledCertificate> {
-  using identity = await openIdentity(directory, { ...options, ...(nodeId === undefined ? {} : { nodeId }) })
-  const existing = identity.certificate()
-  if (existing !== undefined)
-    throw securityError('ERR_SECURITY_EXISTS', `${directory} is a member of cluster "${existing.cluster}" already`)
-  const authority = hasAuthority(directory)
-    ? await openAuthority(directory, options)
-    : await createAuthority(directory, { ...options, cluster })
-  if (authority.cluster !== cluster)
-    throw securityError('ERR_SECURITY_CLUSTER', `${directory} has the authority of cluster "${authority.cluster}"`)
-  if (!hasTrustStore(directory)) {
-    using _made = await createTrustStore(directory, { ...options, cluster, authority: authority.certificates()[0] ?? '' })
-  }
-  return certifyOwn(directory, options)
+  return inOneStep(directory, given, async (options) => {
+    using identity = await openIdentity(directory, { ...options, ...(nodeId === undefined ? {} : { nodeId }) })
+    const existing = identity.certificate()
+    if (existing !== undefined)
+      throw securityError('ERR_SECURITY_EXISTS', `${directory} is a member of cluster "${existing.cluster}" already`)
+    const authority = hasAuthority(directory)
+      ? await openAuthority(directory, options)
+      : await createAuthority(directory, { ...options, cluster })
+    if (authority.cluster !== cluster)
+      throw securityError('ERR_SECURITY_CLUSTER', `${directory} has the authority of cluster "${authority.cluster}"`)
+    if (!hasTrustStore(directory)) {
+      using _made = await createTrustStore(directory, { ...options, cluster, authority: authority.certificates()[0] ?? '' })
+    }
+    return certifyOwn(directory, options)
+  })
 }
 
 /**
@@ -69,28 +76,37 @@ export async function foundCluster(
  * @public
  */
 export async function enroll(directory: string, text: string, options: EnrollOptions = {}): Promise<Enrolled> {
-  const { roles = [], domain = 'trusted', lifetimeMs, binding, ...place } = options
+  checkObject('options', options)
+  checkRights(options)
+  const { roles = [], domain = 'trusted', lifetimeMs, binding, ...given } = options
   // Only a token can authorise a request that came over a connection.
   if (binding !== undefined && !isJoinRequest(text)) throw securityError('ERR_SECURITY_TOKEN', 'that was not signed with a join token')
-  const authority = await openAuthority(directory, place)
-  using trust = await openTrustStore(directory, place)
-  const joined = isJoinRequest(text) ? await trust.admit(text, binding) : undefined
-  const request = joined === undefined ? text : (await readJoinRequest(text, binding)).request
+  // A caller whose request is not signed does not get the lock.
+  const request = isJoinRequest(text) ? (await readJoinRequest(text, binding)).request : text
   const { nodeId, publicKey } = await readRequest(request)
-  const existing = trust.list().members.find(({ keyId }) => keyId === keyIdOf(publicKey))
-  // A renewal keeps the member's roles and domain, unless the operator gives others.
-  const rights = joined ?? { roles: options.roles ?? existing?.roles ?? roles, domain: options.domain ?? existing?.domain ?? domain }
-  const admission = await authority.admission({
-    nodeId,
-    publicKey: rawPublicKey(publicKey).toString('base64url'),
-    roles: rights.roles,
-    domain: rights.domain,
+  return inOneStep(directory, given, async (place) => {
+    const authority = await openAuthority(directory, place)
+    using trust = await openTrustStore(directory, place)
+    const joined = isJoinRequest(text) ? await trust.admit(text, binding) : undefined
+    const { members, revoked } = trust.list()
+    // Another holder of the authority may have revoked a former key of this name.
+    for (const { keyId } of revoked.filter((one) => one.nodeId === nodeId && one.serial === undefined))
+      await authority.revoke({ nodeId, keyId })
+    const existing = members.find(({ keyId }) => keyId === keyIdOf(publicKey))
+    // A renewal keeps the member's roles and domain, unless the operator gives others.
+    const rights = joined ?? { roles: options.roles ?? existing?.roles ?? roles, domain: options.domain ?? existing?.domain ?? domain }
+    const admission = await authority.admission({
+      nodeId,
+      publicKey: rawPublicKey(publicKey).toString('base64url'),
+      roles: rights.roles,
+      domain: rights.domain,
+    })
+    for (const refused of await trust.accept([admission])) throw refused
+    const { certificate, notAfterMs } = await authority.issue(request, lifetimeMs === undefined ? {} : { lifetimeMs })
+    const member = trust.list().members.find((one) => one.nodeId === nodeId)
+    if (member === undefined) throw securityError('ERR_SECURITY_REVOKED', `"${nodeId}" was revoked meanwhile`)
+    return { member, notAfterMs, bundle: authority.bundle(certificate, trust.statements()) }
   })
-  for (const refused of await trust.accept([admission])) throw refused
-  const { certificate, notAfterMs } = await authority.issue(request, lifetimeMs === undefined ? {} : { lifetimeMs })
-  const member = trust.list().members.find((one) => one.nodeId === nodeId)
-  if (member === undefined) throw securityError('ERR_SECURITY_REVOKED', `"${nodeId}" was revoked meanwhile`)
-  return { member, notAfterMs, bundle: authority.bundle(certificate, trust.statements()) }
 }
 
 /**
@@ -111,35 +127,45 @@ export async function requestedBy(request: string): Promise<{ readonly nodeId: N
  * @throws `ERR_SECURITY_NOT_ADMITTED`
  * @public
  */
-export async function revokeMember(directory: string, who: string, options: RecordOptions = {}): Promise<readonly string[]> {
-  using trust = await openTrustStore(directory, options)
-  const matches = ({ nodeId, keyId }: { readonly nodeId: NodeId; readonly keyId: KeyId }): boolean => nodeId === who || keyId === who
-  const { members, revoked } = trust.list()
-  const member = members.find(matches)
-  // If the member is already revoked, an earlier call may have been interrupted here. The remaining steps are then repeated.
-  const found = member ?? revoked.find(matches)
-  if (member !== undefined || found === undefined) await trust.revoke(who)
-  if (found === undefined || !hasAuthority(directory)) return []
-  const authority = await openAuthority(directory, options)
-  if (!authority.issued().some(({ nodeId }) => nodeId === found.nodeId)) return []
-  const statements = await authority.revoke({ nodeId: found.nodeId })
-  await trust.accept(statements)
-  return statements
+export async function revokeMember(directory: string, who: string, given: RecordOptions = {}): Promise<readonly string[]> {
+  checkString('who', who)
+  return inOneStep(directory, given, async (options) => {
+    using trust = await openTrustStore(directory, options)
+    const matches = ({ nodeId, keyId }: { readonly nodeId: NodeId; readonly keyId: KeyId }): boolean => nodeId === who || keyId === who
+    const { members, revoked } = trust.list()
+    const member = members.find(matches)
+    // If the member is already revoked, an earlier call may have been interrupted here. The remaining steps are then repeated.
+    const found = member ?? revoked.findLast(matches)
+    if (member !== undefined || found === undefined) await trust.revoke(who)
+    if (found === undefined || !hasAuthority(directory)) return []
+    const authority = await openAuthority(directory, options)
+    const statements = await authority.revoke({ nodeId: found.nodeId, keyId: found.keyId })
+    await trust.accept(statements)
+    return statements
+  })
 }
 
 /**
  * Gives the cluster's authority a new key, adds it to this trust store, and issues a new certificate for the node here.
  *
  * @returns the statements that make the new key known to other trust stores before their nodes get their next bundle.
- * @throws `ERR_SECURITY_MISSING`
+ * @throws `ERR_SECURITY_MISSING`, also if another holder has a newer key; `ERR_SECURITY_LIMIT` if eight keys are still valid.
  * @public
  */
-export async function rotateAuthority(directory: string, options: RecordOptions = {}): Promise<readonly string[]> {
-  const statements = await (await openAuthority(directory, options)).rotate()
-  using trust = await openTrustStore(directory, options)
-  await trust.accept(statements)
-  await certifyOwn(directory, options)
-  return statements
+export async function rotateAuthority(directory: string, given: RecordOptions = {}): Promise<readonly string[]> {
+  return inOneStep(directory, given, async (options) => {
+    const authority = await openAuthority(directory, options)
+    using trust = await openTrustStore(directory, options)
+    if (lacksAuthorityKey(authority, trust))
+      throw securityError(
+        'ERR_SECURITY_MISSING',
+        'another machine has a newer key of the authority: rotate there, or run "dwcp trust share" there first',
+      )
+    const statements = await authority.rotate()
+    await trust.accept(statements)
+    await certifyOwn(directory, options)
+    return statements
+  })
 }
 
 /** The result of {@link installBundle}. */
@@ -165,8 +191,8 @@ export async function installBundle(
   options: RecordOptions & { readonly token?: string } = {},
 ): Promise<Installation> {
   const { cluster, certificate, authorities, statements } = readBundle(text)
-  const { token, ...common } = options
-  using identity = await openIdentity(directory, common)
+  checkObject('options', options)
+  const { token, ...given } = options
   const bundleAuthorities = splitPem(authorities)
   const expectedAuthority = token === undefined ? undefined : readToken(token).authority
   const authority =
@@ -174,14 +200,17 @@ export async function installBundle(
       ? bundleAuthorities[0]
       : bundleAuthorities.find((pem) => keyIdOf(readAuthority(pem, cluster).publicKey) === expectedAuthority)
   if (authority === undefined) throw securityError('ERR_SECURITY_UNTRUSTED', 'the bundle is not from the authority that the token names')
-  using trust = hasTrustStore(directory)
-    ? await openTrustStore(directory, common)
-    : await createTrustStore(directory, { ...common, cluster, authority })
-  if (trust.cluster !== cluster)
-    throw securityError('ERR_SECURITY_CLUSTER', `the bundle is for cluster "${cluster}", and ${directory} is of "${trust.cluster}"`)
-  const refused = await trust.accept(statements)
-  await identity.install({ cluster, certificate, authorities: trust.authorities().join('') })
-  return { nodeId: identity.nodeId, cluster, notAfterMs: identity.certificate()?.notAfterMs ?? 0, refused }
+  return inOneStep(directory, given, async (common) => {
+    using identity = await openIdentity(directory, common)
+    using trust = hasRecord(directory, TRUST_RECORD, common)
+      ? await openTrustStore(directory, common)
+      : await createTrustStore(directory, { ...common, cluster, authority })
+    if (trust.cluster !== cluster)
+      throw securityError('ERR_SECURITY_CLUSTER', `the bundle is for cluster "${cluster}", and ${directory} is of "${trust.cluster}"`)
+    const refused = await trust.accept(statements)
+    await identity.install({ cluster, certificate, authorities: trust.authorities().join('') })
+    return { nodeId: identity.nodeId, cluster, notAfterMs: identity.certificate()?.notAfterMs ?? 0, refused }
+  })
 }
 
 async function certifyOwn(directory: string, options: RecordOptions): Promise<InstalledCertificate> {

@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
-import { chmod, mkdir, readdir } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isSystemError } from '@dwcp/base'
+import { checkObject, checkString, isSystemError } from '@dwcp/base'
 import { type Clock, isDwcpError, systemClock } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import * as v from 'valibot'
@@ -28,9 +28,9 @@ const LOCK_PAUSE_MS = 20
  * @returns undefined if there is no such file.
  * @throws `ERR_SECURITY_UNSAFE_FILE` if other users can read or replace it; `ERR_SECURITY_CORRUPT`.
  */
-export function readRecord<T>(directory: string, kind: RecordKind<T>): T | undefined {
+export function readRecord<T>({ directory, staged }: RecordSource, kind: RecordKind<T>): T | undefined {
   const path = join(directory, kind.name)
-  const bytes = readSafely(directory, path)
+  const bytes = staged?.get(kind.name) ?? readSafely(directory, path)
   if (bytes === undefined) return undefined
   const lineEnd = bytes.indexOf(0x0a)
   const body = bytes.subarray(lineEnd + 1)
@@ -46,38 +46,67 @@ export function readRecord<T>(directory: string, kind: RecordKind<T>): T | undef
   }
 }
 
-/** Replaces a record atomically, and resolves when it is on stable storage. The caller must hold the directory's lock. */
-export async function writeRecord<T>(directory: string, kind: RecordKind<T>, value: T, disk: Disk): Promise<void> {
+/**
+ * Replaces a record atomically, and resolves when it is on stable storage. The caller must hold the directory's lock.
+ * @throws RangeError for a value that {@link readRecord} would refuse; `ERR_SECURITY_LIMIT`.
+ */
+export async function writeRecord<T>(place: RecordDirectory, kind: RecordKind<T>, value: T): Promise<void> {
+  const { issues } = v.safeParse(kind.schema, value)
+  if (issues) throw new RangeError(`${v.getDotPath(issues[0])} has a value that the file "${kind.name}" cannot hold`)
   const body = Buffer.from(`${JSON.stringify(value, null, 1)}\n`)
   if (body.byteLength > FILE_BYTES_MAX) {
     throw securityError('ERR_SECURITY_LIMIT', `${kind.name} would grow past ${FILE_BYTES_MAX} bytes`)
   }
-  const draft = join(directory, `.${kind.name}.${randomUUID()}${DRAFT_SUFFIX}`)
-  const file = await disk.create(draft)
+  const bytes = Buffer.concat([Buffer.from(`${headOf(kind.name, body)}\n`), body])
+  if (place.staged) place.staged.set(kind.name, bytes)
+  else await replaceFiles(place, new Map([[kind.name, bytes]]))
+}
+
+/** All files are written before the first one is replaced, so that a full disk changes none of them. */
+async function replaceFiles({ directory, disk }: RecordDirectory, files: ReadonlyMap<string, Buffer>): Promise<void> {
+  const suffix = `${randomUUID()}${DRAFT_SUFFIX}`
+  const draftOf = (name: string): string => join(directory, `.${name}.${suffix}`)
   try {
-    try {
-      await file.write(Buffer.concat([Buffer.from(`${headOf(kind.name, body)}\n`), body]))
-      await file.sync()
-    } finally {
-      await file.close()
+    for (const [name, bytes] of files) {
+      const file = await disk.create(draftOf(name))
+      try {
+        await file.write(bytes)
+        await file.sync()
+      } finally {
+        await file.close()
+      }
     }
-    await disk.rename(draft, join(directory, kind.name))
+    for (const name of files.keys()) {
+      await disk.rename(draftOf(name), join(directory, name))
+      await disk.syncDirectory(directory)
+    }
   } catch (error) {
-    await disk.remove(draft).catch(() => undefined)
+    for (const name of files.keys()) await disk.remove(draftOf(name)).catch(() => undefined)
     throw error
   }
-  await disk.syncDirectory(directory)
 }
 
 /** Identifies the present version of the record's file. The text differs after each change, and is '' if there is no file. */
-export function revisionOf(directory: string, { name }: RecordKind<unknown>): string {
+export function revisionOf({ directory, staged }: RecordSource, { name }: RecordKind<unknown>): string {
+  const bytes = staged?.get(name)
+  if (bytes !== undefined) return bytes.toString('latin1', 0, bytes.indexOf(0x0a))
   const stat = statSync(join(directory, name), { bigint: true, throwIfNoEntry: false })
   return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeNs} ${stat.ctimeNs}`
 }
 
-/** A directory of records, and the file operations that write them. */
-export interface RecordDirectory {
+export function hasRecord(directory: string, kind: RecordKind<unknown>, { staged }: RecordOptions = {}): boolean {
+  checkString('directory', directory)
+  return revisionOf({ directory, staged }, kind) !== ''
+}
+
+interface RecordSource {
   readonly directory: string
+  /** The files that {@link inOneStep} has not written yet, by their names. */
+  readonly staged?: Map<string, Buffer> | undefined
+}
+
+/** A directory of records, and the file operations that write them. */
+export interface RecordDirectory extends RecordSource {
   readonly disk: Disk
 }
 
@@ -86,25 +115,55 @@ export interface RecordOptions {
   readonly clock?: Clock
   /** @internal Lets tests simulate a crash. */
   readonly disk?: Disk
+  /** @internal Set by {@link inOneStep}. */
+  readonly staged?: Map<string, Buffer>
 }
 
-/** Creates `directory` if it is missing. Only its owner has access. */
-export async function openRecordDirectory(directory: string, options: RecordOptions): Promise<RecordDirectory> {
-  const first = await mkdir(directory, { recursive: true, mode: 0o700 })
-  if (first !== undefined) await chmod(directory, 0o700)
+/** Checks the arguments and the directory, which is created by the first writer. */
+export function openRecordDirectory(directory: string, options: RecordOptions): RecordDirectory {
+  checkString('directory', directory)
+  if (directory === '') throw new RangeError('directory must not be empty')
+  checkObject('options', options)
+  if (options.clock !== undefined) checkObject('clock', options.clock, 'nowMs')
   checkDirectory(directory)
-  return { directory, disk: options.disk ?? nodeDisk }
+  return { directory, disk: options.disk ?? nodeDisk, staged: options.staged }
 }
 
 /**
- * Runs `work` with the directory's lock, so that nobody else in this or another process changes its records.
+ * Runs `work` with the directory's lock, so that nobody else in this or another process changes its records. A missing directory is
+ * created, and only its owner has access.
  * @throws `ERR_SECURITY_LOCKED`, `retryable`, if the lock is not free within 10 s.
  */
-export async function withLock<T>({ directory, disk }: RecordDirectory, work: () => Promise<T>, clock: Clock = systemClock): Promise<T> {
-  await using _lock = await waitForLock(directory, clock)
-  // Temporary files of a process that died while writing are removed, since they may contain keys.
-  for (const name of await readdir(directory)) if (name.endsWith(DRAFT_SUFFIX)) await disk.remove(join(directory, name))
-  return await work()
+export async function withLock<T>({ directory, disk, staged }: RecordDirectory, work: () => Promise<T>): Promise<T> {
+  if (staged) return work()
+  const isNew = (await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined
+  if (isNew) await chmod(directory, 0o700)
+  checkDirectory(directory)
+  try {
+    await using _lock = await waitForLock(directory, systemClock)
+    // Temporary files of a process that died while writing are removed, since they may contain keys.
+    for (const name of await readdir(directory)) if (name.endsWith(DRAFT_SUFFIX)) await disk.remove(join(directory, name))
+    return await work()
+  } catch (error) {
+    // This removes only an empty directory.
+    if (isNew) await rmdir(directory).catch(() => undefined)
+    throw error
+  }
+}
+
+/**
+ * Runs `work` with the directory's lock, and writes nothing unless all of it succeeds. It must open the directory with the options that it
+ * is given. The files are then replaced in the order in which it has first written them, so a crash leaves the first ones changed.
+ */
+export async function inOneStep<T>(directory: string, options: RecordOptions, work: (options: RecordOptions) => Promise<T>): Promise<T> {
+  const place = openRecordDirectory(directory, options)
+  if (place.staged) return work(options)
+  return withLock(place, async () => {
+    const staged = new Map<string, Buffer>()
+    const result = await work({ ...options, staged })
+    await replaceFiles(place, staged)
+    return result
+  })
 }
 
 async function waitForLock(directory: string, clock: Clock): Promise<AsyncDisposable> {

@@ -1,4 +1,4 @@
-import { disposable } from '@dwcp/base'
+import { checkFunction, checkObject, checkPositive, checkString, disposable } from '@dwcp/base'
 import { type Clock, type Evidence, type EvidenceSink, type NodeId, systemClock } from '@dwcp/interface'
 
 /** Options of {@link createReputation}. */
@@ -32,15 +32,19 @@ export interface Reputation extends EvidenceSink {
 const HALVING_WEIGHT = 10
 /** The cap lets even the most suspected node recover within ten half-lives. */
 const WEIGHT_MAX = 1000
+const UNLIMITED = { max: Number.POSITIVE_INFINITY }
 
 /**
  * Creates a reputation that is kept in memory.
  * @throws RangeError for an option that is not positive.
  * @public
  */
-export function createReputation({ halfLifeMs = 600_000, suspectsMax = 10_000, clock = systemClock }: ReputationOptions = {}): Reputation {
-  checkPositive('halfLifeMs', halfLifeMs)
-  checkPositive('suspectsMax', suspectsMax)
+export function createReputation(options: ReputationOptions = {}): Reputation {
+  checkObject('options', options)
+  const { halfLifeMs = 600_000, suspectsMax = 10_000, clock = systemClock } = options
+  checkPositive('halfLifeMs', halfLifeMs, UNLIMITED)
+  checkPositive('suspectsMax', suspectsMax, UNLIMITED)
+  checkObject('clock', clock, 'monotonicMs')
   const suspicions = new Map<NodeId, { readonly weight: number; readonly atMs: number }>()
   const proofs = new Map<NodeId, Evidence>()
   const listeners = new Set<(evidence: Evidence) => void>()
@@ -50,12 +54,15 @@ export function createReputation({ halfLifeMs = 600_000, suspectsMax = 10_000, c
   }
   return {
     report(evidence) {
+      checkObject('evidence', evidence)
+      checkString('evidence.accused', evidence.accused)
       if (proofs.has(evidence.accused)) return
       proofs.set(evidence.accused, evidence)
       for (const listener of listeners) listener(evidence)
     },
     suspect(node, weight = 1) {
-      checkPositive('the weight', weight)
+      checkString('node', node)
+      checkPositive('the weight', weight, UNLIMITED)
       const total = Math.min(WEIGHT_MAX, weightOf(node) + weight)
       suspicions.delete(node)
       suspicions.set(node, { weight: total, atMs: clock.monotonicMs() })
@@ -65,12 +72,9 @@ export function createReputation({ halfLifeMs = 600_000, suspectsMax = 10_000, c
     isExcluded: (node) => proofs.has(node),
     evidence: () => [...proofs.values()],
     onExcluded(listener) {
+      checkFunction('listener', listener)
       listeners.add(listener)
       return disposable(() => listeners.delete(listener))
     },
   }
-}
-
-function checkPositive(name: string, value: number): void {
-  if (!(value > 0)) throw new RangeError(`${name} must be positive, not ${value}`)
 }

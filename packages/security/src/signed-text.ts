@@ -1,5 +1,5 @@
 import { type KeyObject, sign } from 'node:crypto'
-import { verifySignature } from '@dwcp/base'
+import { checkString, verifySignature } from '@dwcp/base'
 import * as v from 'valibot'
 import { securityError } from './errors.js'
 
@@ -31,6 +31,7 @@ export function signText<T>(kind: SignedKind<T>, payload: T, key: KeyObject, kid
 
 /** @throws `ERR_SECURITY_SIGNATURE` if the text does not have that form. */
 export function readSignedText<T>(kind: SignedKind<T>, text: string): SignedText<T> {
+  checkString(`a ${kind.typ}`, text)
   const [, head, body, signature] = COMPACT_FORM.exec(text.trim()) ?? []
   if (head === undefined || body === undefined || signature === undefined) throw malformed(kind.typ)
   try {
@@ -51,6 +52,7 @@ export function readSignedText<T>(kind: SignedKind<T>, text: string): SignedText
 
 /** Whether a text claims to be of this kind. Its signature is not checked. */
 export function claimsKind(kind: SignedKind<unknown>, text: string): boolean {
+  checkString('text', text)
   const head = COMPACT_FORM.exec(text.trim())?.[1]
   try {
     return head !== undefined && v.parse(Header, decode(head)).typ === kind.typ

@@ -1,10 +1,11 @@
 import type { KeyObject } from 'node:crypto'
+import { checkArray, checkString } from '@dwcp/base'
 import type { ClusterId, KeyId, NodeId, TrustDomain } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type ChainRules, isValidAt } from './chain.js'
+import type { ChainRules } from './chain.js'
 import { securityError } from './errors.js'
 import { keyIdOf } from './keys.js'
-import { isName } from './names.js'
+import { isName, ROLES_MAX } from './names.js'
 import { claimsKind, readSignedText, type SignedKind, signText } from './signed-text.js'
 
 type Schema<T> = v.GenericSchema<unknown, T>
@@ -12,7 +13,7 @@ type Schema<T> = v.GenericSchema<unknown, T>
 export const Name: Schema<string> = v.pipe(v.string(), v.check(isName))
 export const KeyIdText: Schema<KeyId> = v.pipe(v.string(), v.regex(/^sha-256:[0-9a-f]{64}$/))
 export const Serial: Schema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,40}$/))
-export const Roles: Schema<string[]> = v.pipe(v.array(Name), v.maxLength(16))
+export const Roles: Schema<string[]> = v.pipe(v.array(Name), v.maxLength(ROLES_MAX))
 export const Domain: Schema<TrustDomain> = v.picklist(['trusted', 'untrusted'])
 /** The raw 32 bytes of an Ed25519 public key. */
 export const PublicKeyText: Schema<string> = v.pipe(v.string(), v.regex(/^[\w-]{43}$/))
@@ -41,6 +42,11 @@ const STATEMENT: SignedKind<Statement> = { typ: 'dwcp-statement', schema: Statem
 /** Whether a text claims to be a statement. Only {@link NodeTrust.accept} verifies it. */
 export const isStatement = (text: string): boolean => claimsKind(STATEMENT, text)
 
+export function checkStatements(statements: readonly string[]): void {
+  checkArray('statements', statements)
+  for (const statement of statements) checkString('a statement', statement)
+}
+
 export const signStatement = (statement: Statement, key: KeyObject): string => signText(STATEMENT, statement, key, keyIdOf(key))
 
 /** @throws `ERR_SECURITY_SIGNATURE`, `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_CLUSTER`. */
@@ -48,7 +54,12 @@ export function readStatement(text: string, { cluster, authorities, nowMs }: Cha
   const { kid, payload, isSignedBy } = readSignedText(STATEMENT, text)
   const authority = authorities.find(({ publicKey }) => keyIdOf(publicKey) === kid)
   if (authority === undefined) throw securityError('ERR_SECURITY_UNTRUSTED', `a statement is signed by ${kid}, which is no known authority`)
-  if (!isValidAt(authority, nowMs)) throw securityError('ERR_SECURITY_EXPIRED', 'a statement is signed by an authority that is out of date')
+  // A statement has no date. So one of an authority that is not valid yet holds, and a wrong clock keeps no revocation out.
+  if (nowMs > Date.parse(authority.validTo))
+    throw securityError(
+      'ERR_SECURITY_EXPIRED',
+      `a statement is signed by an authority that expired on ${authority.validTo}: check the clock`,
+    )
   if (!isSignedBy(authority.publicKey)) throw securityError('ERR_SECURITY_SIGNATURE', 'a statement was altered after it was signed')
   if (payload.cluster !== cluster)
     throw securityError('ERR_SECURITY_CLUSTER', `a statement is for cluster "${payload.cluster}", not "${cluster}"`)

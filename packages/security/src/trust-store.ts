@@ -1,6 +1,6 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { messageOf } from '@dwcp/base'
+import { checkArray, checkBytes, checkObject, checkString, messageOf, wrongType } from '@dwcp/base'
 import {
   type Clock,
   type ClusterId,
@@ -14,14 +14,16 @@ import {
   type TrustChange,
 } from '@dwcp/interface'
 import { applyStatements, statementsOf } from './apply-statements.js'
+import { AUTHORITY_RECORD, issuingGeneration } from './authority-state.js'
 import { readAuthority, verifyChain } from './chain.js'
 import { ChangeStreams } from './change-streams.js'
 import { type SecurityError, securityError } from './errors.js'
 import { createToken, readJoinRequest } from './invitation.js'
 import { isDomain, keyIdOf, publicKeyOf, rawPublicKey, verifyFor } from './keys.js'
-import { checkName } from './names.js'
+import { checkName, checkRights } from './names.js'
 import type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOptions } from './node-trust.js'
-import { openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
+import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
+import { checkStatements } from './statements.js'
 import { changesBetween, invite, type MemberEntry, revoke, TRUST_RECORD, type TrustState, useInvitation } from './trust-state.js'
 
 /** How often to check for changes by another process while nobody calls a method. */
@@ -41,11 +43,12 @@ export async function createTrustStore(
   { cluster, authority, ...options }: TrustOptions & { readonly cluster: ClusterId; readonly authority: string },
 ): Promise<NodeTrust> {
   checkName(cluster, 'the cluster')
+  if (options.logger !== undefined) checkObject('logger', options.logger, 'error')
   const authorities = [readAuthority(authority, cluster).toString()]
-  const place = await openRecordDirectory(directory, options)
+  const place = openRecordDirectory(directory, options)
   await withLock(place, async () => {
-    if (revisionOf(directory, TRUST_RECORD) !== '') throw securityError('ERR_SECURITY_EXISTS', `${directory} has a trust store: open it`)
-    await writeRecord(directory, TRUST_RECORD, { cluster, authorities, members: [], revoked: [], invitations: [] }, place.disk)
+    if (revisionOf(place, TRUST_RECORD) !== '') throw securityError('ERR_SECURITY_EXISTS', `${directory} has a trust store: open it`)
+    await writeRecord(place, TRUST_RECORD, { cluster, authorities, members: [], revoked: [], invitations: [] })
   })
   return openTrustStore(directory, options)
 }
@@ -63,7 +66,7 @@ export async function createTrustStore(
  * @public
  */
 export async function openTrustStore(directory: string, options: TrustOptions = {}): Promise<NodeTrust> {
-  return new DirectoryTrust(await openRecordDirectory(directory, options), options)
+  return new DirectoryTrust(openRecordDirectory(directory, options), options)
 }
 
 class DirectoryTrust implements NodeTrust {
@@ -76,10 +79,11 @@ class DirectoryTrust implements NodeTrust {
   #lastReadError = ''
 
   constructor(place: RecordDirectory, { clock = systemClock, logger = silentLogger }: TrustOptions) {
+    checkObject('logger', logger, 'error')
     this.#place = place
     this.#clock = clock
     this.#logger = logger
-    this.#snapshot = readSnapshot(place.directory)
+    this.#snapshot = readSnapshot(place)
     this.#changeStreams = new ChangeStreams(clock, POLL_MS, () => this.#poll())
     this.#statementStreams = new ChangeStreams(clock, POLL_MS, () => this.#poll())
   }
@@ -103,10 +107,13 @@ class DirectoryTrust implements NodeTrust {
   }
 
   async verify(items: readonly SignedItem[]): Promise<readonly boolean[]> {
+    checkArray('items', items)
     const { keys } = this.#refresh()
     const results: boolean[] = []
     for (let first = 0; first < items.length; first += BATCH) {
       const batch = items.slice(first, first + BATCH).map(async ({ signer, domain, message, signature }) => {
+        checkBytes('message', message)
+        checkBytes('signature', signature)
         const key = keys.get(signer)
         return key !== undefined && isDomain(domain) && (await verifyFor(domain, message, key, signature))
       })
@@ -132,21 +139,22 @@ class DirectoryTrust implements NodeTrust {
     }
   }
 
-  async invite({
-    nodeId,
-    roles = [],
-    domain = 'untrusted',
-    lifetimeMs = INVITATION_MINUTES * MINUTE_MS,
-  }: InviteOptions = {}): Promise<Invitation> {
+  async invite(options: InviteOptions = {}): Promise<Invitation> {
+    checkObject('options', options)
+    const { nodeId, roles = [], domain = 'untrusted', lifetimeMs = INVITATION_MINUTES * MINUTE_MS } = options
+    if (typeof lifetimeMs !== 'number') throw wrongType('lifetimeMs', 'a number', lifetimeMs)
     if (!(lifetimeMs >= 1000 && lifetimeMs <= INVITATION_MAX_MS))
       throw new RangeError(`the lifetime of a token must be 1 s to 24 h, not ${lifetimeMs} ms`)
     if (nodeId !== undefined) checkName(nodeId, 'the node')
-    for (const role of roles) checkName(role, 'the role')
+    checkRights(options)
     return this.#update(async (state) => {
-      const [newest] = this.#snapshot.authorities
-      if (newest === undefined) throw securityError('ERR_SECURITY_UNTRUSTED', 'this trust store knows no authority')
       const nowMs = this.#clock.nowMs()
-      const expiresAtMs = nowMs + lifetimeMs
+      // The token names the key that certifies the listener here. Another holder of the authority may have a newer one.
+      const own = readRecord(this.#place, AUTHORITY_RECORD)
+      const held = own && readAuthority(issuingGeneration(own, nowMs).certificate, own.cluster)
+      const newest = held ?? this.#snapshot.authorities[0]
+      if (newest === undefined) throw securityError('ERR_SECURITY_UNTRUSTED', 'this trust store knows no authority')
+      const expiresAtMs = Math.floor(nowMs + lifetimeMs)
       const { token, publicKey } = createToken(keyIdOf(newest.publicKey))
       const entry = { publicKey, roles: [...roles], domain, expiresAtMs, ...(nodeId === undefined ? {} : { nodeId }) }
       return [invite(state, entry, nowMs), { token, expiresAtMs }]
@@ -165,7 +173,8 @@ class DirectoryTrust implements NodeTrust {
     })
   }
 
-  accept(statements: readonly string[]): Promise<readonly SecurityError[]> {
+  async accept(statements: readonly string[]): Promise<readonly SecurityError[]> {
+    checkStatements(statements)
     const nowMs = this.#clock.nowMs()
     return this.#update(async (state) => {
       const { next, skipped } = applyStatements(state, this.#snapshot.authorities, statements, nowMs)
@@ -181,7 +190,8 @@ class DirectoryTrust implements NodeTrust {
     return this.#statementStreams.listen()
   }
 
-  revoke(who: string): Promise<void> {
+  async revoke(who: string): Promise<void> {
+    checkString('who', who)
     return this.#update(async (state) => [revoke(state, who, this.#clock.nowMs()), undefined])
   }
 
@@ -195,7 +205,7 @@ class DirectoryTrust implements NodeTrust {
     return withLock(this.#place, async () => {
       const { state } = this.#refresh()
       const [next, result] = await change(state)
-      if (next !== state) await writeRecord(this.#place.directory, TRUST_RECORD, next, this.#place.disk)
+      if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
       this.#refresh()
       return result
     })
@@ -204,8 +214,8 @@ class DirectoryTrust implements NodeTrust {
   /** Gives the present content of the file. An older one is never used. */
   #refresh(): TrustSnapshot {
     const before = this.#snapshot
-    if (revisionOf(this.#place.directory, TRUST_RECORD) === before.revision) return before
-    this.#snapshot = readSnapshot(this.#place.directory)
+    if (revisionOf(this.#place, TRUST_RECORD) === before.revision) return before
+    this.#snapshot = readSnapshot(this.#place)
     for (const change of changesBetween(before.state, this.#snapshot.state))
       this.#changeStreams.send(`${change.kind} ${'keyId' in change ? change.keyId : change.nodeId}`, change)
     const statements = statementsOf(this.#snapshot.state)
@@ -238,11 +248,12 @@ interface TrustSnapshot {
   readonly revoked: ReadonlySet<string>
 }
 
-/** Reads the trust store in `directory`. @throws `ERR_SECURITY_MISSING`, and the errors of `readRecord`. */
-function readSnapshot(directory: string): TrustSnapshot {
+/** Reads the trust store. @throws `ERR_SECURITY_MISSING`, and the errors of `readRecord`. */
+function readSnapshot(place: RecordDirectory): TrustSnapshot {
+  const { directory } = place
   // The revision is taken before the file is read. A change in between is then read twice, but never missed.
-  const revision = revisionOf(directory, TRUST_RECORD)
-  const state = readRecord(directory, TRUST_RECORD)
+  const revision = revisionOf(place, TRUST_RECORD)
+  const state = readRecord(place, TRUST_RECORD)
   if (state === undefined) throw securityError('ERR_SECURITY_MISSING', `${directory} has no trust store: make one with "dwcp trust init"`)
   return {
     revision,
@@ -262,4 +273,4 @@ function notAdmitted(nodeId: NodeId, keyId: KeyId): SecurityError {
 }
 
 /** Whether `directory` contains a trust store. */
-export const hasTrustStore = (directory: string): boolean => revisionOf(directory, TRUST_RECORD) !== ''
+export const hasTrustStore = (directory: string): boolean => hasRecord(directory, TRUST_RECORD)

@@ -166,7 +166,7 @@ test('an installation, killed at any step, can be repeated and leads to the same
       bundle = authority.bundle((await authority.issue(await b.request())).certificate, trust.statements())
     },
   )
-  expect(deaths).toBeGreaterThan(12)
+  expect(deaths).toBe(12)
 })
 
 test('a store is made whole or not at all', async () => {

@@ -1,5 +1,15 @@
 import { expect, test } from 'vitest'
-import { enroll, foundCluster, installBundle, openIdentity, openTrustStore, revokeMember, rotateAuthority } from '../src/index.ts'
+import {
+  acceptAuthority,
+  enroll,
+  foundCluster,
+  installBundle,
+  openIdentity,
+  openTrustStore,
+  revokeMember,
+  rotateAuthority,
+  shareAuthority,
+} from '../src/index.ts'
 import { chainOf, place, testClock } from './place.ts'
 
 test('a cluster is founded, nodes join by request and by token, the authority rotates, one is revoked everywhere', async () => {
@@ -53,4 +63,51 @@ test('a cluster is founded, nodes join by request and by token, the authority ro
   }
   await expect(enroll(home, await a.request(), { clock })).rejects.toMatchObject({ code: 'ERR_SECURITY_REVOKED' })
   await expect(revokeMember(home, 'nobody', { clock })).rejects.toMatchObject({ code: 'ERR_SECURITY_NOT_ADMITTED' })
+})
+
+test('a second holder of the authority renews, invites and revokes, and follows a rotation', async () => {
+  const [home, second, forA] = [place(), place(), place()]
+  await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
+  using a = await openIdentity(forA, { nodeId: 'a' })
+  using holder = await openIdentity(second, { nodeId: 'holder' })
+  await installBundle(forA, (await enroll(home, await a.request())).bundle)
+  await installBundle(second, (await enroll(home, await holder.request())).bundle)
+  const shared = await shareAuthority(home, 'holder')
+  expect(Buffer.from(shared.split('.')[1] ?? '', 'base64url').includes('PRIVATE KEY')).toBe(false)
+  await acceptAuthority(second, shared)
+  using first = await openTrustStore(home)
+  using trust = await openTrustStore(second)
+
+  // It has never issued a certificate to a.
+  const revocation = await revokeMember(second, 'a')
+  await first.accept(revocation)
+  expect(first.list().revoked).toMatchObject([{ nodeId: 'a' }])
+  using successor = await openIdentity(place(), { nodeId: 'a' })
+  expect((await enroll(home, await successor.request())).member.keyId).toBe(successor.keyId)
+
+  await trust.accept(await rotateAuthority(home))
+  const { token } = await trust.invite()
+  const forB = place()
+  using b = await openIdentity(forB, { nodeId: 'b' })
+  await installBundle(forB, (await enroll(second, await b.joinRequest(token))).bundle, { token })
+  await first.accept(trust.statements())
+  expect(first.authenticate(chainOf(b.credentials()), Date.now()).nodeId).toBe('b')
+  await expect(rotateAuthority(second)).rejects.toThrow('newer key')
+  await acceptAuthority(second, await shareAuthority(home, 'holder'))
+  await first.accept(await rotateAuthority(second))
+  expect(first.authorities()).toHaveLength(3)
+})
+
+test('a cluster that was founded and rotated while the clock was ahead by months works once it is right', async () => {
+  const [home, forA, ahead] = [place(), place(), { clock: testClock(Date.now() + 200 * 86_400_000) }]
+  await foundCluster(home, { cluster: 'lab', nodeId: 'op', ...ahead })
+  await rotateAuthority(home, ahead)
+  using trust = await openTrustStore(home)
+  using a = await openIdentity(forA, { nodeId: 'a' })
+  const { token } = await trust.invite()
+  await installBundle(forA, (await enroll(home, await a.joinRequest(token))).bundle, { token })
+  expect(trust.authenticate(chainOf(a.credentials()), Date.now()).nodeId).toBe('a')
+  using trustA = await openTrustStore(forA)
+  await trustA.accept(await revokeMember(home, 'op'))
+  expect(trustA.list().revoked).toMatchObject([{ nodeId: 'op' }])
 })

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
-import { asError, messageOf } from '@dwcp/base'
+import { asError, codeOf, messageOf } from '@dwcp/base'
 import { type Clock, type CredentialSource, isDwcpError, type Logger, type TlsCredentials } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
-import { checkTrust, fingerprint, tlsOptions } from '../protocol/credentials.js'
+import { checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/credentials.js'
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { readHello } from '../protocol/read-handshake.js'
 import type { Stream } from '../streams/stream.js'
@@ -27,6 +27,7 @@ const ALERT_PROTOCOL_VERSION = Uint8Array.of(0x15, 0x03, 0x03, 0x00, 0x02, 0x02,
 const TLS_HANDSHAKE_RECORD = 0x16
 /** How long a refusal may take to reach the caller before the connection is cut. */
 const REFUSE_LINGER_MS = 1000
+const WARN_EVERY_MS = 60_000
 
 /** Authenticates the callers of a listener and reads what they want. Unauthenticated ones are limited in number and time. */
 export class ConnectionAcceptor {
@@ -36,6 +37,7 @@ export class ConnectionAcceptor {
   /** Connections that are not authenticated yet, by remote address and port. */
   readonly #unauthenticated = new Map<string, { destroy(): unknown }>()
   #rotations: AsyncIterator<TlsCredentials> | undefined
+  #warnedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
   constructor(environment: AcceptorEnvironment) {
@@ -116,19 +118,26 @@ export class ConnectionAcceptor {
   #checkCertificate(socket: TLSSocket): void {
     socket.on('error', () => undefined)
     if (this.#enrollment && fingerprint(socket) === 'none') return void this.#enroll(socket, this.#enrollment)
+    const fault = socket.authorized ? '' : messageOf(socket.authorizationError)
+    const dates = dateFault(fault, "the caller's certificate", 'the listener')
     try {
-      if (!socket.authorized) {
-        throw amstError(
-          'ERR_AMST_TLS',
-          `the listener does not trust the authority of your certificate: ${messageOf(socket.authorizationError)}`,
-        )
-      }
+      if (!socket.authorized)
+        throw amstError('ERR_AMST_TLS', dates ?? `the listener does not trust the authority of your certificate: ${fault}`)
       checkTrust(socket, this.#environment.options)
       void this.#receiveHello(socket)
     } catch (error) {
       this.#unauthenticated.delete(remoteKey(socket))
+      if (dates !== undefined || codeOf(asError(error).cause) === 'ERR_SECURITY_EXPIRED') this.#warnOfDates(socket, error)
       this.#refuse(socket, error)
     }
+  }
+
+  /** The wrong clock may be this one. Anyone can cause the warning, so it is rare. */
+  #warnOfDates(socket: Socket, error: unknown): void {
+    const { clock, logger } = this.#environment
+    if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return
+    this.#warnedMs = clock.monotonicMs()
+    logger.warn({ remote: socket.remoteAddress, error }, 'a caller was refused for the dates of its certificate')
   }
 
   /** Answers a caller that has no certificate. It counts as unauthenticated until its connection ends. */

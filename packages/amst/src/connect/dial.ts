@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { connect as connectTcp, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import { asError, codeOf, LinkedAbort } from '@dwcp/base'
+import { asError, codeOf, LinkedAbort, writeAddress } from '@dwcp/base'
 import type { Address, Clock } from '@dwcp/interface'
 import { amstError } from '../errors.js'
-import { checkTrust, type SecurityOptions, TLS_VERSIONS, tlsOptions } from '../protocol/credentials.js'
+import { checkTrust, dateFault, type SecurityOptions, TLS_VERSIONS, tlsOptions } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
@@ -15,13 +15,13 @@ export interface DialSecurity extends Pick<SecurityOptions, 'trust'> {
 
 /** Aborts with `outer`, or when the address has not answered in time. Dispose of it as soon as it has. */
 export const answerLimit = (
-  { host, port }: Address,
+  address: Address,
   clock: Clock,
   timeoutMs: number,
   outer: AbortSignal | undefined,
 ): Pick<AbortController, 'signal'> & Disposable =>
   new LinkedAbort(outer).abortAfter(clock, timeoutMs, () =>
-    amstError('ERR_AMST_TIMEOUT', `${host}:${port} did not answer within ${timeoutMs} ms`, { retryable: true }),
+    amstError('ERR_AMST_TIMEOUT', `${writeAddress(address)} did not answer within ${timeoutMs} ms`, { retryable: true }),
   )
 
 /**
@@ -38,7 +38,7 @@ export function dial(
   { there, connected }: { readonly there?: Socket | undefined; readonly connected?: (socket: Socket) => void } = {},
 ): Promise<Socket> {
   const { tls } = security
-  const where = `${address.host}:${address.port}`
+  const where = writeAddress(address)
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(asError(signal.reason))
     const { host, port } = address
@@ -118,7 +118,7 @@ const NOT_TLS: readonly string[] = [
 /** Explains a TLS error. With TLS 1.3 it may come after the handshake, when the listener has refused this end's certificate. */
 export function tlsFailure(where: string, cause: Error): Error {
   if (NOT_TLS.includes(codeOf(cause))) return mismatch(`${where} speaks plaintext and this end TLS 1.3`)
-  return amstError('ERR_AMST_TLS', `TLS with ${where} failed: ${cause.message}: check both certificates, their authorities and dates`, {
-    cause,
-  })
+  const why =
+    dateFault(codeOf(cause), 'its certificate', 'this host') ?? `${cause.message}: check both certificates, their authorities and dates`
+  return amstError('ERR_AMST_TLS', `TLS with ${where} failed: ${why}`, { cause })
 }

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { asError, codeOf, messageOf } from '@dwcp/base'
+import { asError, codeOf, messageOf, writeAddress } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { amstError } from '../errors.js'
@@ -57,7 +57,7 @@ export async function exchangeHellos(
     return received
   } catch (error) {
     socket.destroy()
-    const [code, where] = [codeOf(error), `${address.host}:${address.port}`]
+    const [code, where] = [codeOf(error), writeAddress(address)]
     if (security.tls && code.startsWith('ERR_SSL')) throw tlsFailure(where, asError(error))
     if (code.startsWith('ERR_AMST') || code === 'ERR_UNKNOWN') throw error
     throw amstError('ERR_AMST_UNREACHABLE', `${where} broke off: ${messageOf(error)}`, { retryable: true, cause: error })

@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { BlockList, isIP, type Socket } from 'node:net'
 import { type DetailedPeerCertificate, type SecureContextOptions, TLSSocket } from 'node:tls'
-import { asError } from '@dwcp/base'
+import { asError, codeOf, messageOf } from '@dwcp/base'
 import {
   type Clock,
   type CredentialSource,
@@ -74,6 +74,15 @@ export function tlsOptions(tls: TlsCredentials | CredentialSource): SecureContex
   return { key, cert, ca, ...TLS_VERSIONS }
 }
 
+const DATES_ADVICE = 'check both clocks, or renew the certificate'
+const DATE_FAULTS: Readonly<Record<string, string>> = { CERT_HAS_EXPIRED: 'has expired', CERT_NOT_YET_VALID: 'is not valid yet' }
+
+/** Explains a refusal by OpenSSL that is about the dates of a certificate. @returns undefined for any other. */
+export function dateFault(code: string, whose: string, here: string): string | undefined {
+  const fault = DATE_FAULTS[code]
+  return fault && `${whose} ${fault} by the clock of ${here}, which says ${new Date().toISOString()}: ${DATES_ADVICE}`
+}
+
 /** Asks the trust store about the peer. Call it before anything is read from the peer or sent to it. @throws `ERR_AMST_UNTRUSTED` */
 export function checkTrust(
   socket: Socket,
@@ -86,7 +95,8 @@ export function checkTrust(
       clock.nowMs(),
     )
   } catch (cause) {
-    // The peer gets this message, so it gives no reason.
+    // The peer gets this message, so it gives no reason but the dates, which it can read itself.
+    if (codeOf(cause) === 'ERR_SECURITY_EXPIRED') throw amstError('ERR_AMST_UNTRUSTED', `${messageOf(cause)}: ${DATES_ADVICE}`, { cause })
     throw amstError('ERR_AMST_UNTRUSTED', 'that node is not trusted here', { cause })
   }
 }

@@ -4,6 +4,7 @@ import type { OpenedSession } from '../connect/open-session.js'
 import { type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
 import { type PendingMessage, PendingMessages } from './pending-messages.js'
+import { destroyWhenSilent } from './silent-peer.js'
 
 export interface PeerConnectionEnvironment {
   readonly self: NodeId
@@ -45,6 +46,8 @@ export class PeerConnection {
   readonly #replaced = new Map<string, { readonly times: number; readonly atMs: number }>()
   /** The last warning about node names that was logged, to log each only once. */
   #lastWarning = ''
+  /** The code of the refusal of a certificate that was logged since the last session. */
+  #refusedAs: string | undefined
   #isDialling = false
   /** Whether this end's hello is on its way. The peer applies the same rule as {@link PeerConnection.admit} to it. */
   #isHelloSent = false
@@ -115,6 +118,7 @@ export class PeerConnection {
     if (former && former.instance !== opened.instance) this.#countReplaced(former.instance)
     if (former) this.#retire(former, 'the peer came back with a new session')
     this.#previous = opened.tag
+    this.#refusedAs = undefined
     this.#backoff.reset()
     this.#environment.up(session)
     for (const message of this.#pendingMessages.drain()) session.notify(message.channel, message.payload, message)
@@ -168,7 +172,10 @@ export class PeerConnection {
     this.#over.abort(reason)
     this.#backoff.reset()
     for (const { reject } of this.#waiting.splice(0)) reject(reason)
-    await this.#current?.session.close()
+    const session = this.session
+    if (session === undefined) return
+    using _silence = destroyWhenSilent(session, this.#environment.clock)
+    await session.close()
   }
 
   #retire({ session }: OpenedSession, reason: string): void {
@@ -230,6 +237,11 @@ export class PeerConnection {
         'could not connect to a peer',
       )
       if (code === 'ERR_AMST_IDENTITY') this.#warnOnce(asError(error), 'could not connect to a peer: the names of the nodes are wrong')
+      // These messages contain the time, so the code decides whether one is new.
+      if ((code === 'ERR_AMST_TLS' || code === 'ERR_AMST_UNTRUSTED') && code !== this.#refusedAs) {
+        this.#refusedAs = code
+        this.#environment.logger.warn({ peer: this.#peer, error }, 'could not connect to a peer: a certificate was refused')
+      }
     } finally {
       this.#isHelloSent = false
     }

@@ -35,6 +35,7 @@ test('an application can import the codes of the facade and of migrations, every
     'hde/src/errors.ts',
     'acp/src/wal/wal.ts',
     'amst/src/errors.ts',
+    'security/src/errors.ts',
   ]
   const listed = files.flatMap((file) => codesOf(join(root, 'packages', file)))
   const used = ['@dwcp/core', '@dwcp/migration'].flatMap((name) => [...(declared.get(name) ?? [])])

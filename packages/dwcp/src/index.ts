@@ -134,10 +134,12 @@ export {
   type Authority,
   /** @deprecated Import it from `@dwcp/core/security`. */
   type AuthorityOptions,
+  acceptAuthority,
   /** @deprecated Import it from `@dwcp/core/security`. */
   createAuthority,
   /** @deprecated Import it from `@dwcp/core/security`. */
   createTrustStore,
+  discardIdentity,
   /** @deprecated Import it from `@dwcp/core/security`. */
   type Enrolled,
   /** @deprecated Import it from `@dwcp/core/security`. */
@@ -168,6 +170,7 @@ export {
   installBundle,
   /** @deprecated Import it from `@dwcp/core/security`. */
   isJoinRequest,
+  isSharedAuthority,
   /** @deprecated Import it from `@dwcp/core/security`. */
   isStatement,
   /** @deprecated Import it from `@dwcp/core/security`. */
@@ -188,6 +191,7 @@ export {
   revokeMember,
   /** @deprecated Import it from `@dwcp/core/security`. */
   rotateAuthority,
+  shareAuthority,
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustList,
   /** @deprecated Import it from `@dwcp/core/security`. */
@@ -210,6 +214,7 @@ export type {
 } from './fleet/fleet-types.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
+export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'

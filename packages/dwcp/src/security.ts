@@ -1,9 +1,11 @@
 export {
   type Authority,
   type AuthorityOptions,
+  acceptAuthority,
   authoritySigner,
   createAuthority,
   createTrustStore,
+  discardIdentity,
   type Enrolled,
   type EnrollOptions,
   enroll,
@@ -19,6 +21,7 @@ export {
   type IssuedCertificate,
   installBundle,
   isJoinRequest,
+  isSharedAuthority,
   isStatement,
   type Member,
   type NewCertificate,
@@ -29,6 +32,7 @@ export {
   openTrustStore,
   revokeMember,
   rotateAuthority,
+  shareAuthority,
   type TrustList,
   type TrustOptions,
 } from '@dwcp/security'

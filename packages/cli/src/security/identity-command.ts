@@ -1,7 +1,10 @@
 import { withoutUndefined } from '@dwcp/base'
+import type { Installation } from '@dwcp/core/security'
 import type { Command } from 'commander'
+import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
-import { outputFor } from '../output.js'
+import { listenForInterruption } from '../interruption.js'
+import { type Output, outputFor } from '../output.js'
 import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
 import { readText, writeText } from './text-files.js'
 
@@ -15,7 +18,8 @@ interface RequestFlags extends ShowFlags {
   readonly output?: string
 }
 
-export const RENEWAL_STEPS = '"dwcp identity request", "dwcp trust add" at the operator, "dwcp identity install"'
+export const RENEWAL_STEPS =
+  '"dwcp identity renew" with the address of a node that holds the authority, or "dwcp identity request", "dwcp trust add" at the operator, "dwcp identity install"'
 
 const JSON_FLAG = ['--json', 'print one JSON object'] as const
 
@@ -45,10 +49,15 @@ export function addIdentityCommand(program: Command): void {
     .option('--token <token>', 'accept only a bundle from the authority that this token names; - for standard input')
     .option(...JSON_FLAG)
     .action(install)
+  addIdentityFlag(identity.command('renew'))
+    .description('Gets a new certificate from a node or server that holds the authority, also after the old one has expired.')
+    .argument('<host:port>', 'the address of that node or server')
+    .option(...JSON_FLAG)
+    .action(renew)
 }
 
 async function show(flags: ShowFlags): Promise<void> {
-  const { hasIdentity, openIdentity } = await import('@dwcp/core')
+  const { hasAuthority, hasIdentity, openIdentity } = await import('@dwcp/core')
   const output = outputFor(flags.json)
   const directory = identityDirectory(flags)
   if (!hasIdentity(directory)) {
@@ -62,23 +71,41 @@ async function show(flags: ShowFlags): Promise<void> {
   output.line(`${output.palette.bold(nodeId)}  ${keyId}  ${output.palette.dim(directory)}`)
   if (installed === undefined) output.line('no certificate: take "dwcp identity request" to the operator of the cluster')
   else {
-    const { cluster, serial, notAfterMs, renewAtMs } = installed
+    const { cluster, serial, notBeforeMs, notAfterMs, renewAtMs } = installed
     const until = new Date(notAfterMs).toISOString()
     output.line(`certificate ${serial} of cluster ${cluster}, until ${until}${Date.now() > notAfterMs ? ', out of date' : ''}`)
     if (Date.now() > renewAtMs) output.line(`renew it: ${RENEWAL_STEPS}`)
+    if (Date.now() < notBeforeMs)
+      output.line(`it is not valid before ${new Date(notBeforeMs).toISOString()}: correct this clock, or renew it: ${RENEWAL_STEPS}`)
   }
-  output.record({ directory, nodeId, keyId, ...withoutUndefined({ certificate: installed }) })
+  const holdsAuthority = hasAuthority(directory)
+  if (holdsAuthority) output.line('it holds the authority')
+  output.record({ directory, nodeId, keyId, holdsAuthority, ...withoutUndefined({ certificate: installed }) })
 }
 
 async function request(flags: RequestFlags): Promise<void> {
   const { nodeId, token, output: path } = flags
-  const { openIdentity } = await import('@dwcp/core')
+  const { discardIdentity, hasIdentity, openIdentity } = await import('@dwcp/core')
   const output = outputFor(flags.json)
   const joinToken = await readToken(token)
-  using identity = await openIdentity(identityDirectory(flags), withoutUndefined({ nodeId }))
-  const text = joinToken === undefined ? await identity.request() : `${await identity.joinRequest(joinToken)}\n`
-  await writeText(text, path, output)
-  output.record({ nodeId: identity.nodeId, keyId: identity.keyId, ...(path === undefined ? { request: text } : { output: path }) })
+  const directory = identityDirectory(flags)
+  const isNew = !hasIdentity(directory)
+  using identity = await openIdentity(directory, withoutUndefined({ nodeId }))
+  try {
+    const text = joinToken === undefined ? await identity.request() : `${await identity.joinRequest(joinToken)}\n`
+    await writeText(text, path, output)
+    output.record({ nodeId: identity.nodeId, keyId: identity.keyId, ...(path === undefined ? { request: text } : { output: path }) })
+  } catch (error) {
+    if (isNew) await discardIdentity(directory)
+    throw error
+  }
+}
+
+async function renew(address: string, flags: ShowFlags): Promise<void> {
+  const { renewCertificate } = await import('@dwcp/core')
+  const to = parseAddress(address, '<host:port>')
+  using interruption = listenForInterruption()
+  showInstallation(await renewCertificate(identityDirectory(flags), to, { signal: interruption.signal }), outputFor(flags.json))
 }
 
 async function install(source: string, flags: Pick<RequestFlags, 'json' | 'token' | 'identity'>): Promise<void> {
@@ -87,11 +114,10 @@ async function install(source: string, flags: Pick<RequestFlags, 'json' | 'token
   const output = outputFor(flags.json)
   if (source === '-' && token === '-') throw usageError('<bundle> and --token cannot both be read from standard input')
   const [text, joinToken] = [await readText(source, '<bundle>'), await readToken(token)]
-  const { nodeId, cluster, notAfterMs, refused } = await installBundle(
-    identityDirectory(flags),
-    text,
-    withoutUndefined({ token: joinToken }),
-  )
+  showInstallation(await installBundle(identityDirectory(flags), text, withoutUndefined({ token: joinToken })), output)
+}
+
+function showInstallation({ nodeId, cluster, notAfterMs, refused }: Installation, output: Output): void {
   output.line(
     `${output.palette.bold(nodeId)} is a member of cluster ${cluster}, with a certificate until ${new Date(notAfterMs).toISOString()}`,
   )

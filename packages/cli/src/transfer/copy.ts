@@ -22,6 +22,8 @@ export interface CopyJob {
   readonly run: (session: Promise<Session>, attempt: Attempt) => Promise<TreeReport>
   /** The directory of this end's identity, which is updated over the session. */
   readonly identity?: string | undefined
+  /** Where the server listens, which is asked for a certificate if this end's has expired. */
+  readonly address?: Address | undefined
   /**
    * The report means that the other end has everything, so the session can be destroyed. An orderly end would only take another round trip.
    */
@@ -38,7 +40,7 @@ export async function copy(copying: CopyJob, { json = false, retryFor }: Pick<Co
   const { signal } = interruption
   const output = outputFor(json)
   using display = await createProgressDisplay(output)
-  await using membership = await openMembership(copying.identity)
+  await using membership = await openMembership(copying.identity, { addresses: () => (copying.address ? [copying.address] : []) })
   const startedMs = performance.now()
   display.begin(copying.title)
   try {
@@ -105,7 +107,7 @@ interface LostConnection {
 /** Keeps the identity in a directory up to date, if one is given. */
 export async function openMembership(
   identity: string | undefined,
-  options: Pick<MembershipOptions, 'onOverdue'> = {},
+  options: Pick<MembershipOptions, 'addresses' | 'onOverdue'> = {},
 ): Promise<SessionMembership | undefined> {
   if (identity === undefined) return undefined
   const { keepSessionMembership } = await import('@dwcp/core/transfer')

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { mkdir } from 'node:fs/promises'
 import { writeAddress } from '@dwcp/base'
 import type { Session } from '@dwcp/core/transfer'
+import { type Address } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import { requireUtf8, withRawBytes } from '../typed-bytes.js'
 import { connectEarly, copy } from './copy.js'
@@ -15,6 +16,7 @@ interface Source {
   connect(signal: AbortSignal): Promise<Session>
   readonly paths: readonly (string | Buffer)[]
   readonly identity?: string | undefined
+  readonly address?: Address
 }
 
 export async function getPaths(words: readonly string[], flags: GetFlags): Promise<void> {
@@ -35,7 +37,12 @@ export async function getPaths(words: readonly string[], flags: GetFlags): Promi
     using call = connectEarly(first.address)
     const { connect } = await import('@dwcp/core/transfer')
     return await getFrom(
-      { connect: (signal) => connect(first.address, { ...options, socket: call.socket, signal }), paths, identity: flags.identity },
+      {
+        connect: (signal) => connect(first.address, { ...options, socket: call.socket, signal }),
+        paths,
+        identity: flags.identity,
+        address: first.address,
+      },
       sources,
       directory,
       flags,
@@ -61,6 +68,7 @@ async function getFrom(source: Source, sources: readonly string[], directory: st
       connect: (signal) => source.connect(signal),
       run: async (connecting, attempt) => trees.get(await connecting, source.paths, { comparesContents, resumes, ...attempt }),
       identity: source.identity,
+      address: source.address,
     },
     flags,
   )

@@ -31,6 +31,7 @@ async function sendTo(paths: readonly string[], { address, path: directory }: Se
       run: (session, attempt) =>
         sendTree(session, withRawBytes(paths), { directory, comparesContents, resumes, ...attempt }).catch(asUsageError),
       identity: flags.identity,
+      address,
       endsWithReport: true,
     },
     flags,

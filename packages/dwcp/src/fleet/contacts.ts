@@ -1,5 +1,5 @@
-import { sleepUntilAborted } from '@dwcp/base'
-import type { Address, Clock, Logger, NodeId } from '@dwcp/interface'
+import { codeOf, sleepUntilAborted } from '@dwcp/base'
+import { type Address, type Clock, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
 import type { Network } from '../links/network.js'
 import { formatAddress } from '../links/peer-directory.js'
@@ -30,6 +30,7 @@ export async function keepDialling(peers: readonly NodeId[], { network, clock, s
 export async function keepJoined(address: Address, parts: ContactParts, onAttempt: (peer: NodeId | undefined) => void): Promise<void> {
   const { network, clock, logger, signal } = parts
   let peer: NodeId | undefined
+  const reported = new Set<string>()
   for (let attempt = 0; !signal.aborted; attempt++) {
     if (peer === undefined || !network.isConnected(peer)) {
       try {
@@ -37,7 +38,10 @@ export async function keepJoined(address: Address, parts: ContactParts, onAttemp
         network.links.use(peer)
         network.greetings.dial(peer)
       } catch (error) {
-        if (attempt === 0 && !signal.aborted)
+        // A node that was away may now answer and refuse, which is news.
+        const isNews = attempt === 0 || (!reported.has(codeOf(error)) && !(isDwcpError(error) && error.retryable))
+        reported.add(codeOf(error))
+        if (isNews && !signal.aborted)
           logger.warn({ fleet: network.fleet, error }, `could not join at ${formatAddress(address)}; this node goes on trying`)
       }
       onAttempt(peer)

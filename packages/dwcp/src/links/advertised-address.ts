@@ -1,34 +1,95 @@
-import { BlockList, isIPv4 } from 'node:net'
+import { lookup } from 'node:dns/promises'
+import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
+import { unlessAborted } from '@dwcp/base'
 import { type Address, DwcpError } from '@dwcp/interface'
-import { parseAddress } from './peer-directory.js'
+import { formatAddress, parseAddress } from './peer-directory.js'
 
-export const isAnyHost = (host: string): boolean => host === '0.0.0.0' || host === '::'
+type Host = Pick<Address, 'host'>
+type Interface = Pick<NetworkInterfaceInfo, 'address' | 'cidr' | 'internal'>
 
-export const isLoopback = ({ host }: Address): boolean => host === 'localhost' || host === '::1' || host.startsWith('127.')
+/** The address that the fleet is told. */
+export interface Advertised {
+  readonly address: Address
+  readonly isGuess: boolean
+}
+
+/** A name server that does not answer must not hold up the start of a node. */
+const LOOKUP_MS = 1000
+
+export const isAnyHost = (host: string): boolean => /^(0\.0\.0\.0|[0:]*:[0:]*)$/.test(host)
+
+export const isLoopback = ({ host }: Host): boolean =>
+  /(^|\.)localhost\.?$/i.test(host) || /^[0:]*:0*1$/.test(host) || (isIPv4(plainHost(host)) && plainHost(host).startsWith('127.'))
+
+/** A socket that listens on `::` shows an IPv4 address as `::ffff:192.0.2.1`, which a host without IPv6 cannot dial. */
+export const plainHost = (host: string): string => host.replace(/^::ffff:(?=\d+\.)/i, '')
 
 /** Reads `host` or `host:port`. Port 0 stands for the port on which the node listens. @throws `ERR_CORE_ADDRESS` */
 export function parseAdvertised(given: Address | string): Address {
-  const address = typeof given === 'string' ? parseAddress(/^(\[.+\]|[^:\s/]+)$/.test(given) ? `${given}:0` : given) : given
+  const withPort = (text: string): string => (isIPv6(text) ? `[${text}]:0` : /^(\[.+\]|[^:\s/]+)$/.test(text) ? `${text}:0` : text)
+  const address = typeof given === 'string' ? parseAddress(withPort(given)) : given
   if (!isAnyHost(address.host)) return address
   throw new DwcpError('ERR_CORE_ADDRESS', `no other node can connect to ${address.host}: advertise an address or the name of this host`)
 }
 
+/** The IP addresses of a host; none if its name is not resolved in time. */
+export async function resolveHost({ host }: Host): Promise<readonly Host[]> {
+  if (isIP(host) !== 0) return [{ host }]
+  const found = await unlessAborted(AbortSignal.timeout(LOOKUP_MS), lookup(host, { all: true })).catch(() => [])
+  return found.map(({ address }) => ({ host: address }))
+}
+
+export const hasIPv6 = (): boolean => listInterfaces().some(({ address }) => isIPv6(address))
+
+/** Whether another machine with these addresses can be reached only by IPv6. */
+export const needsIPv6 = (hosts: readonly Host[]): boolean => hosts.length > 0 && hosts.every((one) => isIPv6(one.host) && !isLoopback(one))
+
 /**
  * Chooses the host that a node announces if it listens on all addresses: the one in the network of a node that it contacts, or the only
- * one that it has. Any other choice is a guess.
+ * one that it has of their family. Any other choice is a guess.
  */
 export function chooseHost(
-  contacts: readonly Address[],
-  interfaces: readonly Pick<NetworkInterfaceInfo, 'address' | 'cidr' | 'internal'>[] = listInterfaces(),
+  contacts: readonly Host[],
+  interfaces: readonly Interface[] = listInterfaces(),
+  listensOnIPv6 = false,
 ): { readonly host: string; readonly isGuess: boolean } {
-  const external = interfaces.filter(({ address, internal }) => !internal && isIPv4(address))
-  const near = external.find(({ address, cidr }) => {
-    const network = new BlockList()
-    network.addSubnet(address, Number(cidr?.split('/')[1] ?? 32))
-    return contacts.some(({ host }) => isIPv4(host) && network.check(host))
+  // A link-local address means nothing without the interface of the one who dials it.
+  const usable = interfaces.filter(
+    ({ address, internal }) => !internal && (isIPv4(address) || (listensOnIPv6 && !/^fe[89ab]/i.test(address))),
+  )
+  const near = usable.find(({ address, cidr }) => {
+    const [network, family] = [new BlockList(), isIPv4(address) ? 'ipv4' : 'ipv6'] as const
+    network.addSubnet(address, Number(cidr?.split('/')[1] ?? (isIPv4(address) ? 32 : 128)), family)
+    return contacts.some(({ host }) => isIP(host) === isIP(address) && network.check(host, family))
   })
-  return { host: (near ?? external[0])?.address ?? '127.0.0.1', isGuess: near === undefined && external.length !== 1 }
+  if (near !== undefined) return { host: near.address, isGuess: false }
+  const alike = usable.filter(({ address }) => isIPv6(address) === needsIPv6(contacts))
+  const isClear = alike.length === 1 || (contacts.length === 0 && usable.length === 1)
+  return { host: (alike[0] ?? usable[0])?.address ?? '127.0.0.1', isGuess: !isClear }
+}
+
+/**
+ * Says why other machines may not reach a node at the address that it announces. Undefined if nothing speaks against it.
+ *
+ * @param listening - The host that the node was told to listen on, and the one that this has turned out to be.
+ * @param others - The hosts of the nodes that it has met, or is to join.
+ */
+export function doubtAbout(
+  { address, isGuess }: Advertised,
+  listening: { readonly named: string; readonly bound: string },
+  others: readonly Host[],
+): string | undefined {
+  const { named, bound } = listening
+  const announces = `this node announces ${formatAddress(address)}`
+  if (isLoopback({ host: bound }) && !isLoopback({ host: named }) && !/localhost|loopback/i.test(named))
+    return `${named} is the loopback address ${bound} on this host, so no other machine can reach this node: listen on 0.0.0.0 or ::, and set "advertise" to ${named}`
+  if (isLoopback(address) && !others.every(isLoopback))
+    return `${announces}, a loopback address, which other machines cannot reach: set "listen" or "advertise" to an address of this host`
+  if (isIPv6(address.host) && isIPv4(bound) && !isLoopback(address))
+    return `${announces}, but listens on ${bound}, which takes no IPv6: listen on :: unless a proxy forwards to it`
+  if (address.host.includes('%')) return `${announces}, whose interface has another name on other machines: set "advertise"`
+  return isGuess && others.length > 0 ? `${announces}, which is a guess: set "advertise" if others cannot reach it there` : undefined
 }
 
 function listInterfaces(): readonly NetworkInterfaceInfo[] {

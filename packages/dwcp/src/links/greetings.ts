@@ -1,6 +1,6 @@
 import type { AmstTransport } from '@dwcp/amst'
 import type { Address, NodeId } from '@dwcp/interface'
-import { isAnyHost } from './advertised-address.js'
+import { isAnyHost, plainHost } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
@@ -38,7 +38,10 @@ export function exchangeGreetings(
       try {
         const { host, port } = parseAddress(new TextDecoder().decode(payload))
         // A peer that listens on all addresses can be reached at the one from which it has connected.
-        peers.learn(nodeId, { host: (isAnyHost(host) && transport.sessionStats(nodeId)?.streams[0]?.remoteHost) || host, port })
+        peers.learn(nodeId, {
+          host: (isAnyHost(host) && plainHost(transport.sessionStats(nodeId)?.streams[0]?.remoteHost ?? '')) || host,
+          port,
+        })
       } catch {
         // A peer that names no address cannot be dialled; nothing else changes.
         return

@@ -111,7 +111,7 @@ export function createLinks(parts: {
     const goodput = (lengthBytes * 1000) / Math.max(0.001, tookMs - rttMs)
     // Over loopback a slow probe shows a busy host, so the kernel's rate of the last burst counts. On other paths that rate may be the
     // burst that a traffic shaper lets through.
-    const local = (stats?.streams ?? []).filter(({ remoteHost }) => isLoopback({ host: remoteHost.replace(/^::ffff:/, ''), port: 0 }))
+    const local = (stats?.streams ?? []).filter(({ remoteHost }) => isLoopback({ host: remoteHost }))
     const burst = Math.max(0, ...local.map((stream) => stream.deliveryRateBytesPerSecond ?? 0))
     const isFast = lengthBytes >= PROBE_CONCLUSIVE_BYTES && goodput >= DATACENTER_BYTES_PER_SECOND
     observe({

@@ -1,9 +1,20 @@
+import { isIPv6 } from 'node:net'
 import { type AmstTransport, createTransport, DIRECT_CARRIERS, type DirectCarrierKind, type TransportOptions } from '@dwcp/amst'
 import { type Address, type Clock, DwcpError, type Logger, type NetworkMode, type NodeId, type RateAdvisor } from '@dwcp/interface'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
 import type { AddressBook } from './address-book.js'
-import { chooseHost, isAnyHost, isLoopback, parseAdvertised } from './advertised-address.js'
+import {
+  type Advertised,
+  chooseHost,
+  doubtAbout,
+  hasIPv6,
+  isAnyHost,
+  isLoopback,
+  needsIPv6,
+  parseAdvertised,
+  resolveHost,
+} from './advertised-address.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { createLinks, type Links } from './link-monitor.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
@@ -18,8 +29,9 @@ export interface Network {
   readonly links: Links
   readonly advisor: RateAdvisor
   readonly greetings: Greetings
-  /** The address that the fleet is told. */
-  readonly advertised: { readonly address: Address; readonly isGuess: boolean }
+  readonly advertised: Advertised
+  /** Says why other machines may not reach this node at the address that it announces. */
+  doubt(): string | undefined
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
   isConnected(peer: NodeId): boolean
@@ -56,6 +68,8 @@ const V1_STREAMS = 16
 const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
 /** Gossip finds dead nodes, so a quiet stream needs pings only for the proxies and routers that drop it after a minute. */
 const REST_MS = 50_000
+/** So many contacts show in which network the node is. Each name costs a look-up. */
+const CONTACTS_LOOKED_AT = 32
 
 export async function openNetwork(options: NetworkOptions, parts: NetworkParts): Promise<Network> {
   const { addresses, clock, fleet, isV1, logger, own, security } = parts
@@ -74,13 +88,17 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     onSample: (sample) => links.observe(sample),
     clock,
   })
-  const host = seeds.every(isLoopback) && (given === undefined || isLoopback(given)) ? '127.0.0.1' : '0.0.0.0'
+  const isLocal = seeds.every(isLoopback) && (given === undefined || isLoopback(given))
+  const contacts = [...seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]
+  const resolved = await Promise.all(contacts.slice(0, CONTACTS_LOOKED_AT).map(resolveHost))
+  const usesIPv6 = hasIPv6() && [...resolved, given ? await resolveHost(given) : []].some(needsIPv6)
+  const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
   const transport = own(
     await addresses.listenAgain(options.listen, (port) =>
       createTransport({
         self: options.id,
         directory: peers,
-        listen: { host, ...options.listen, ...port },
+        listen: { ...options.listen, host, ...port },
         streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
         // Without TLS, everyone who can connect is trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
@@ -96,9 +114,13 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const told = given === undefined ? bound : { host: given.host, port: given.port || bound.port }
   // This comes before any further `await`: a peer that connects at once greets only once.
   const greetings = own(exchangeGreetings(transport, { peers, fleet, address: told }))
-  const chosen = isAnyHost(told.host) ? chooseHost([...seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]) : undefined
+  const chosen = isAnyHost(told.host) ? chooseHost(resolved.flat(), undefined, isIPv6(bound.host)) : undefined
   const advertised = { address: { host: chosen?.host ?? told.host, port: told.port }, isGuess: chosen?.isGuess ?? false }
   const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
+  const others = (): readonly Pick<Address, 'host'>[] => [
+    ...resolved.flat().filter((contact) => !isLoopback(contact)),
+    ...[...greetings.fleets.keys()].flatMap((peer) => peers.lookup(peer)).filter((address) => !contacts.includes(address)),
+  ]
   const dialling = { nodeId: options.id, streams: 1, ...security }
   return {
     fleet,
@@ -108,6 +130,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     advisor,
     greetings,
     advertised,
+    doubt: () => doubtAbout(advertised, { named: host, bound: bound.host }, others()),
     seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
     isConnected,
     resolve: (address, signal) => nameAt(address, { transport, peers, clock, dialling }, signal),

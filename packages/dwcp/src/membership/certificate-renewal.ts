@@ -1,14 +1,22 @@
-import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import type { IncomingObject, NodeId, Principal } from '@dwcp/interface'
-import { enroll, hasAuthority, installBundle, type NodeIdentity, openAuthority, requestedBy } from '@dwcp/security'
+import { Deferred, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
+import type { Address, IncomingObject, NodeId, Principal } from '@dwcp/interface'
+import { hasAuthority, installBundle, type NodeIdentity, type NodeTrust } from '@dwcp/security'
+import type { CertificateIssuer } from './certificate-issuer.js'
+import { renewAt } from './direct-renewal.js'
 import { type MembershipContext, OBJECT_TIMEOUT_MS, readText } from './membership-transport.js'
 
 const REQUEST_CHANNEL = 'certificate-request'
 const BUNDLE_CHANNEL = 'certificate'
 const MAX_REQUEST_BYTES = 4096
 const MAX_BUNDLE_BYTES = 8 << 20
-const MINUTE_MS = 60_000
-const HOUR_MS = 60 * MINUTE_MS
+/** The clock may jump at any time, so the dates are looked at this often. */
+const LOOK_MS = 10_000
+const RETRY_MAX_MS = 600_000
+const FIRST_ATTEMPT_MS = 5000
+/** How many listeners one attempt asks, and how many wait for their turn. */
+const ASKED_AT_ONCE = 16
+const TO_ASK_MAX = 4096
+const REASONS_SHOWN = 3
 /** How long to wait after the first refusal, which may come from a session that is just ending. The wait doubles each time. */
 const RETRY_MS = 2000
 /** Renewal is delayed by up to this share of the time that is left, so that nodes that were certified together do not ask together. */
@@ -17,7 +25,9 @@ const JITTER = 0.1
 interface RenewalParts extends MembershipContext {
   readonly directory: string
   readonly identity: NodeIdentity
-  readonly lifetimeMs: number
+  readonly trust: NodeTrust
+  readonly issuer: CertificateIssuer
+  readonly addresses: () => readonly Address[]
   readonly onOverdue: (notAfterMs: number) => void
 }
 
@@ -29,6 +39,9 @@ export class CertificateRenewal {
   readonly #peers = new Set<NodeId>()
   /** The peers that were asked for a certificate. */
   readonly #asked = new Map<NodeId, (bundle: string) => void>()
+  /** The addresses that are asked directly, in the order of their turns. */
+  readonly #toAsk = new Set<string>()
+  readonly #tried = new Deferred()
 
   constructor(parts: RenewalParts) {
     this.#parts = parts
@@ -60,60 +73,99 @@ export class CertificateRenewal {
 
   /** Renews the certificate each time it is due, until the signal aborts. */
   async keepValid(): Promise<void> {
-    let retryMs = RETRY_MS
+    const { clock, identity, logger, signal } = this.#parts
+    let failures = 0
     let overdue = ''
-    while (!this.#parts.signal.aborted) {
-      let waitMs = MINUTE_MS
+    while (!signal.aborted) {
+      let waitMs = LOOK_MS
       try {
-        await this.#renew()
-        retryMs = RETRY_MS
+        await this.#renew(failures > 0)
+        failures = 0
       } catch (error) {
-        const installed = this.#parts.identity.certificate()
-        if (this.#parts.signal.aborted || installed === undefined) return
-        this.#parts.logger.warn({ error, notAfterMs: installed.notAfterMs }, 'the certificate could not be renewed; trying again')
+        const installed = identity.certificate()
+        if (signal.aborted || installed === undefined) return
+        failures += 1
+        const { notAfterMs, serial } = installed
+        if (Number.isInteger(Math.log2(failures)))
+          logger.warn({ error, notAfterMs }, `could not renew the certificate, which is valid until ${dateOf(notAfterMs)}; trying again`)
         // The first failure is not reported: the peer with the authority may be about to connect.
-        if (retryMs > RETRY_MS && overdue !== installed.serial) {
-          overdue = installed.serial
-          this.#parts.onOverdue(installed.notAfterMs)
+        if (failures > 1 && overdue !== serial) {
+          overdue = serial
+          this.#parts.onOverdue(notAfterMs)
         }
-        waitMs = retryMs
-        retryMs = Math.min(HOUR_MS, retryMs * 2)
+        const leftMs = this.#isOutOfDate() ? 0 : notAfterMs - clock.nowMs()
+        waitMs = Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MAX_MS, Math.max(LOOK_MS, leftMs / 4))
+      } finally {
+        this.#tried.resolve()
       }
-      await sleepUntilAborted(this.#parts.clock, waitMs, this.#parts.signal)
+      await sleepUntilAborted(clock, waitMs, signal)
     }
   }
 
-  /** Renews the certificate if it is due. @throws AggregateError with the refusals of all peers if none has renewed it */
-  async #renew(): Promise<void> {
+  /** Resolves at once if the certificate is valid, and otherwise after the first attempt to renew it, or after a few seconds. */
+  async firstAttempt(): Promise<void> {
+    if (!this.#isOutOfDate()) return
+    using _late = this.#parts.clock.after(FIRST_ATTEMPT_MS, this.#tried.resolve)
+    await this.#tried.promise
+  }
+
+  /** Renews the certificate if it is due. @throws AggregateError with the refusals if nobody has renewed it */
+  async #renew(hasFailed: boolean): Promise<void> {
     if (!this.#isDue()) return
-    if (hasAuthority(this.#parts.directory)) {
-      const { bundle } = await enroll(this.#parts.directory, await this.#parts.identity.request(), {
-        lifetimeMs: this.#parts.lifetimeMs,
-        clock: this.#parts.clock,
-      })
-      await installBundle(this.#parts.directory, bundle, { clock: this.#parts.clock })
-      return
+    const { clock, directory, identity, issuer, tasks } = this.#parts
+    if (hasAuthority(directory)) {
+      await installBundle(directory, await issuer.renew(identity, await identity.request()), { clock })
+      return this.#report({})
     }
     const reasons: unknown[] = []
     for (const peer of this.#peers) {
-      await this.#parts.tasks.add(peer, this.#renewBy(peer)).catch((error: unknown) => reasons.push(error))
+      await tasks.add(peer, this.#renewBy(peer)).catch((error: unknown) => reasons.push(error))
       if (!this.#isDue()) return
     }
-    throw new AggregateError(reasons, 'none of the peers has renewed it')
+    // No session opens for a certificate that is out of date, and the authority need not be among the few peers of a large fleet.
+    if (hasFailed || this.#isOutOfDate()) {
+      for (const address of this.#parts.addresses()) this.#toAsk.add(writeAddress(address))
+      const asking = [...this.#toAsk].slice(0, ASKED_AT_ONCE).map((address) => this.#renewAt(address))
+      for (const result of await Promise.allSettled(asking)) if (result.status === 'rejected') reasons.push(result.reason)
+      if (!this.#isDue()) return
+    }
+    const said = [...new Set(reasons.map(messageOf))].slice(-REASONS_SHOWN).join('; ')
+    throw new AggregateError(reasons, `no node that holds the authority has renewed it${said && ` (${said})`}`)
+  }
+
+  async #renewAt(address: string): Promise<void> {
+    // It goes to the end of the line when it is named again.
+    this.#toAsk.delete(address)
+    const onOthers = (others: readonly string[]): void => {
+      for (const other of others) if (this.#toAsk.size < TO_ASK_MAX) this.#toAsk.add(other)
+    }
+    await renewAt(address, this.#parts, onOthers)
+    this.#report({ address })
+  }
+
+  #report(fields: Readonly<Record<string, string>>): void {
+    const notAfterMs = this.#parts.identity.certificate()?.notAfterMs ?? 0
+    this.#parts.logger.info({ ...fields, notAfterMs }, `the certificate was renewed until ${dateOf(notAfterMs)}`)
   }
 
   /** Lets `peer` renew the certificate if it is due and the peer was not asked already. @throws the peer's refusal */
   async #renewBy(peer: NodeId): Promise<void> {
     if (!this.#isDue() || this.#asked.has(peer) || hasAuthority(this.#parts.directory)) return
     await installBundle(this.#parts.directory, await this.#requestFrom(peer), { clock: this.#parts.clock })
-    this.#parts.logger.info({ peer, notAfterMs: this.#parts.identity.certificate()?.notAfterMs }, 'the certificate was renewed')
+    this.#report({ peer })
   }
 
   #isDue(): boolean {
     const installed = this.#parts.identity.certificate()
     if (installed === undefined) return false
     const { notAfterMs, renewAtMs } = installed
-    return this.#parts.clock.nowMs() >= renewAtMs + this.#jitter * (notAfterMs - renewAtMs)
+    return this.#isOutOfDate() || this.#parts.clock.nowMs() >= renewAtMs + this.#jitter * (notAfterMs - renewAtMs)
+  }
+
+  /** A certificate is not valid yet if it was issued while a clock was ahead. */
+  #isOutOfDate(): boolean {
+    const [installed, nowMs] = [this.#parts.identity.certificate(), this.#parts.clock.nowMs()]
+    return installed !== undefined && (nowMs < installed.notBeforeMs || nowMs > installed.notAfterMs)
   }
 
   async #requestFrom(peer: NodeId): Promise<string> {
@@ -127,26 +179,16 @@ export class CertificateRenewal {
     }
   }
 
-  /**
-   * Issues the next certificate to a peer for its own name and key, if the present one is due. So a peer can cost the authority only
-   * one certificate in half a lifetime.
-   */
   async #issue(from: Principal, object: IncomingObject): Promise<void> {
     if (!hasAuthority(this.#parts.directory)) throw new TypeError('this node does not have the authority')
-    const request = await readText(object, MAX_REQUEST_BYTES)
-    const { nodeId, keyId } = await requestedBy(request)
-    if (from.keyId === undefined || nodeId !== from.nodeId || keyId !== from.keyId)
-      throw new TypeError('a node can request a certificate only for its own name and key')
-    const issued = (await openAuthority(this.#parts.directory, { clock: this.#parts.clock })).issued().filter((one) => one.keyId === keyId)
-    const untilMs = Math.max(0, ...issued.map(({ notAfterMs }) => notAfterMs))
-    if (untilMs - this.#parts.clock.nowMs() > this.#parts.lifetimeMs / 2) throw new TypeError('your certificate is not due for renewal yet')
-    const { bundle } = await enroll(this.#parts.directory, request, { lifetimeMs: this.#parts.lifetimeMs, clock: this.#parts.clock })
-    this.#parts.logger.info({ peer: nodeId }, 'the certificate of a member was renewed')
+    const bundle = await this.#parts.issuer.renew(from, await readText(object, MAX_REQUEST_BYTES))
     // This is not awaited: the peer may have asked on a session that is gone.
-    this.#send(nodeId, BUNDLE_CHANNEL, bundle, this.#parts.signal).catch(() => undefined)
+    this.#send(from.nodeId, BUNDLE_CHANNEL, bundle, this.#parts.signal).catch(() => undefined)
   }
 
   async #send(peer: NodeId, channel: string, text: string, signal: AbortSignal): Promise<void> {
     await this.#parts.tasks.add(peer, this.#parts.transport.sendObject(peer, channel, Buffer.from(text), { class: 'sync', signal }))
   }
 }
+
+const dateOf = (timeMs: number): string => new Date(timeMs).toISOString()

@@ -1,6 +1,6 @@
 import { requestEnrollment } from '@dwcp/amst'
-import { type Address, type Clock, type NodeId, systemClock } from '@dwcp/interface'
-import { type Installation, installBundle, openIdentity, verifyInviter } from '@dwcp/security'
+import { type Address, type Clock, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
+import { discardIdentity, hasIdentity, type Installation, installBundle, openIdentity, verifyInviter } from '@dwcp/security'
 
 /** The options for joining a cluster. */
 export interface JoinOptions {
@@ -13,7 +13,7 @@ export interface JoinOptions {
 /**
  * Makes the identity in `directory` a member of a cluster. It is created if there is none. A listener of the cluster admits it for a
  * one-time token, which is not sent: it signs the request, and the request is tied to this connection (RFC 9266). If this is
- * interrupted, the same node can repeat it.
+ * interrupted, the same node can repeat it. If it is refused, no new identity is left.
  *
  * @throws `ERR_SECURITY_TOKEN`; `ERR_SECURITY_UNTRUSTED` if another listener answers than the one that the token names; what
  * `requestEnrollment` and {@link installBundle} throw: `ERR_AMST_REJECTED` if the token is not accepted.
@@ -25,13 +25,21 @@ export async function joinCluster(
   address: Address | string,
   { nodeId, signal, clock = systemClock }: JoinOptions = {},
 ): Promise<Installation> {
+  const isNew = !hasIdentity(directory)
   using identity = await openIdentity(directory, { clock, ...(nodeId === undefined ? {} : { nodeId }) })
+  let isSent = false
   const bundle = await requestEnrollment(address, {
     request: (chain, binding) => {
       verifyInviter(token, chain, clock.nowMs())
+      isSent = true
       return identity.joinRequest(token, binding)
     },
     ...(signal === undefined ? {} : { signal }),
+  }).catch(async (error: unknown) => {
+    // If only the answer was lost, the key has been admitted and must stay.
+    const isRefused = !isSent || (isDwcpError(error) && String(error.details['peerCode']).startsWith('ERR_SECURITY_'))
+    if (isNew && isRefused) await discardIdentity(directory)
+    throw error
   })
   return installBundle(directory, bundle, { token, clock })
 }

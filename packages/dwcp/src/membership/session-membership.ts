@@ -1,4 +1,4 @@
-import type { Session } from '@dwcp/amst'
+import type { Enroll, Session } from '@dwcp/amst'
 import { LinkedAbort, registerOnce, unlessAborted } from '@dwcp/base'
 import { DwcpError, type IncomingObject, type NodeId, type PeerChange, type Principal, systemClock } from '@dwcp/interface'
 import { createBroadcast } from '../broadcast.js'
@@ -19,6 +19,8 @@ export interface SessionMembership extends AsyncDisposable {
    * the session at once. Never rejects.
    */
   exchange(session: Session): Promise<void>
+  /** Makes the option `enroll` of `listen`, by which members renew certificates that have expired. Other callers go to `otherwise`. */
+  enroll(otherwise?: Enroll): Enroll
 }
 
 const EXCHANGE_MS = 5000
@@ -40,6 +42,7 @@ export async function keepSessionMembership(options: Omit<MembershipOptions, 'tr
     await membership.settled(session.peer.nodeId)
   }
   return {
+    enroll: (otherwise) => membership.enroll(otherwise),
     join: (session) => sessions.add(session, () => membership.settled(session.peer.nodeId)),
     async exchange(session) {
       // The other end may not support membership, and then never answers.

@@ -1,7 +1,10 @@
 import { setMaxListeners } from 'node:events'
-import { type Clock, type Logger, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
+import type { Enroll } from '@dwcp/amst'
+import { type Address, type Clock, type Logger, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { openIdentity, openTrustStore } from '@dwcp/security'
+import { CertificateIssuer } from './certificate-issuer.js'
 import { CertificateRenewal } from './certificate-renewal.js'
+import { answerRenewals } from './direct-renewal.js'
 import type { MembershipTransport } from './membership-transport.js'
 import { PeerTasks } from './peer-tasks.js'
 import { STATE_CHANNEL, StatementExchange } from './statement-exchange.js'
@@ -15,6 +18,8 @@ export interface MembershipOptions {
   readonly certificateLifetimeMs?: number
   /** Called once for each certificate that should have been renewed by now, if no connected peer renews it. */
   readonly onOverdue?: (notAfterMs: number) => void
+  /** The listeners that are asked for a certificate if no connected peer renews it, also after it has expired. @defaultValue none */
+  readonly addresses?: () => readonly Address[]
   readonly clock?: Clock
   /** @defaultValue silent */
   readonly logger?: Logger
@@ -29,6 +34,8 @@ export interface Membership extends AsyncDisposable {
    * what it lacked.
    */
   settled(peer: NodeId): Promise<void>
+  /** Makes the option `enroll` of a listener, which answers members that renew their certificates. Other callers go to `otherwise`. */
+  enroll(otherwise?: Enroll): Enroll
 }
 
 const LIFETIME_MS = 7 * 24 * 3_600_000
@@ -36,7 +43,8 @@ const LIFETIME_MS = 7 * 24 * 3_600_000
 /**
  * Keeps the membership of a node up to date over its sessions. It exchanges what the cluster's authority has signed:
  * - members and revocations that only one of two peers knows;
- * - the node's own certificate: when a third of its lifetime is left, the peer that has the authority renews it.
+ * - the node's own certificate: when a third of its lifetime is left, the peer that has the authority renews it. It does so also
+ *   after the certificate has expired, if the key is still admitted.
  *
  * If the authority is in `directory`, this node renews the certificates of the members. Only signed statements of peers count. The
  * format is in docs/reference/security.md.
@@ -48,6 +56,7 @@ export async function keepMembership({
   transport,
   certificateLifetimeMs = LIFETIME_MS,
   onOverdue = () => undefined,
+  addresses = () => [],
   clock = systemClock,
   logger = silentLogger,
 }: MembershipOptions): Promise<Membership> {
@@ -59,7 +68,8 @@ export async function keepMembership({
   const tasks = new PeerTasks()
   const context = { transport, tasks, clock, logger, signal }
   const exchange = new StatementExchange(context, trust)
-  const renewal = new CertificateRenewal({ ...context, directory, identity, lifetimeMs: certificateLifetimeMs, onOverdue })
+  const issuer = new CertificateIssuer({ directory, trust, lifetimeMs: certificateLifetimeMs, clock, logger })
+  const renewal = new CertificateRenewal({ ...context, directory, identity, trust, issuer, addresses, onOverdue })
   const report = (error: unknown): void => {
     if (!signal.aborted) logger.warn({ error }, 'the membership data could not be exchanged with a peer')
   }
@@ -84,7 +94,9 @@ export async function keepMembership({
     ...renewal.receive(),
   ]
   const working = [followPeers(), followTrust(), renewal.keepValid()].map((work) => work.catch(report))
+  await renewal.firstAttempt()
   return {
+    enroll: (otherwise) => answerRenewals({ directory, trust, issuer, addresses, clock, logger }, otherwise),
     state: () => Buffer.from(exchange.digest, 'hex'),
     settled: (peer) => tasks.idle(peer),
     async [Symbol.asyncDispose]() {

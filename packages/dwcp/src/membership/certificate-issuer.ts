@@ -1,0 +1,64 @@
+import { KeyedSerialQueue } from '@dwcp/base'
+import type { Clock, KeyId, Logger, Principal } from '@dwcp/interface'
+import { enroll, type NodeTrust, openAuthority, requestedBy } from '@dwcp/security'
+
+interface IssuerParts {
+  readonly directory: string
+  readonly trust: NodeTrust
+  readonly lifetimeMs: number
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+interface LastCertificate {
+  readonly certificate: string
+  readonly notAfterMs: number
+  /** The first half of its life, by the clock that issued it. */
+  readonly freshMs: readonly [from: number, until: number]
+  /** When it was last given out, by the monotonic clock. */
+  readonly sentMs: number
+}
+
+const RESEND_MS = 10_000
+
+/**
+ * Renews the certificates of members with the authority of a directory. A member that asks again gets the same certificate while that is
+ * fresh. So a lost answer is no harm, and a member can cost the authority only one certificate in half a lifetime.
+ */
+export class CertificateIssuer {
+  readonly #parts: IssuerParts
+  readonly #last = new Map<KeyId, LastCertificate>()
+  readonly #turns = new KeyedSerialQueue<KeyId>()
+
+  constructor(parts: IssuerParts) {
+    this.#parts = parts
+  }
+
+  /** Makes the bundle for a member that has proved its key. @throws TypeError with the reason for the member, and as `enroll`. */
+  async renew(member: Pick<Principal, 'nodeId' | 'keyId'>, request: string): Promise<string> {
+    const { nodeId, keyId } = await requestedBy(request)
+    if (nodeId !== member.nodeId || keyId !== member.keyId)
+      throw new TypeError('a node can request a certificate only for its own name and key')
+    return this.#turns.run(keyId, async () => {
+      const { clock, directory, lifetimeMs, logger, trust } = this.#parts
+      const authority = await openAuthority(directory, { clock })
+      const revoked = trust.list().revoked.filter((one) => one.keyId === keyId)
+      const newest = authority.issued().findLast((one) => one.keyId === keyId)
+      // Whoever revokes a certificate does not want its key to fetch the next one by itself.
+      if (
+        newest === undefined ? revoked.length > 0 : newest.revoked !== undefined || revoked.some(({ serial }) => serial === newest.serial)
+      )
+        throw new TypeError('your last certificate was revoked: ask the operator for another')
+      const [last, nowMs, sentMs] = [this.#last.get(keyId), clock.nowMs(), clock.monotonicMs()]
+      if (last !== undefined && last.notAfterMs === newest?.notAfterMs && nowMs >= last.freshMs[0] && nowMs < last.freshMs[1]) {
+        if (sentMs - last.sentMs < RESEND_MS) throw new TypeError('your certificate is not due for renewal yet')
+        this.#last.set(keyId, { ...last, sentMs })
+        return authority.bundle(last.certificate, trust.statements())
+      }
+      const { bundle, notAfterMs } = await enroll(directory, request, { lifetimeMs, clock })
+      this.#last.set(keyId, { certificate: JSON.parse(bundle).certificate, notAfterMs, freshMs: [nowMs, (nowMs + notAfterMs) / 2], sentMs })
+      logger.info({ peer: nodeId }, 'the certificate of a member was renewed')
+      return bundle
+    })
+  }
+}

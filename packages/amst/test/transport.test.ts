@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { type Address, type LinkSample, type NodeId, type PeerDirectory, silentLogger } from '@dwcp/interface'
 import { tcpInfo } from '@dwcp/native-rdma/socket'
 import { expect, onTestFinished, test } from 'vitest'
-import { type AmstTransport, createTransport, type TransportOptions } from '../src/index.ts'
+import { type AmstTransport, connect, createTransport, type Session, type TransportOptions } from '../src/index.ts'
 import { until } from './pair.ts'
 
 /** A peer directory whose entries the test sets. */
@@ -151,4 +151,16 @@ test('links that an advisor does not handle are neither reported to it nor limit
   })
   await client.sendObject('node', 'x', randomBytes(60_000_000), { class: 'bulk' })
   expect(asked).toEqual([])
+})
+
+test('a service has sessions with any number of callers of one name, also of its own', async () => {
+  const echo = (session: Session): void => void session.handle('echo', async (payload) => payload)
+  const node = await open('node', book(), { listen: {}, services: { echo } })
+  const call = (nodeId: string, service: string): Promise<Session> =>
+    connect(node.address ?? '', { nodeId, service, plaintext: true, streams: 1 })
+  const sessions = await Promise.all(['app', 'app', 'node'].map((nodeId) => call(nodeId, 'echo')))
+  for (const session of sessions) expect([...(await session.request('echo', Uint8Array.of(7)))]).toEqual([7])
+  expect(node.sessionStats('app')).toBeUndefined()
+  await using ordinary = await call('app', 'other')
+  expect([ordinary.stats().services, node.sessionStats('app')?.peer]).toEqual([['echo'], 'app'])
 })

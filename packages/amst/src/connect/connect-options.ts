@@ -11,6 +11,11 @@ export interface ConnectOptions extends SecurityOptions, RateOptions, CarrierOpt
   /** The only node that is accepted at the address. @defaultValue any node whose certificate the configured authorities signed */
   readonly expect?: NodeId
   /**
+   * Asks a transport for a session with one of its `services`. Any number of callers of one name can have such sessions at once. A
+   * listener without that service opens an ordinary session; `stats().services` tells which it has.
+   */
+  readonly service?: string
+  /**
    * How many TCP connections the session has, 1 to the listener's `streamsPerSession`. Each further path gets one less. A function is
    * called again every second, and the session opens or closes streams to match. 'auto' begins with 17 on a wide-area path (see `mode`),
    * since many streams start faster there, and with 4 elsewhere. It then tries more and fewer, and keeps what delivers more; on a

@@ -39,6 +39,8 @@ export interface ListenHooks {
   readonly admit?: (peer: Principal, instance: string, previous: Uint8Array) => AmstError | undefined
   /** Gets each new session before its first frame, instead of the queue. */
   readonly opened?: (opened: OpenedSession) => void
+  /** Each gets the sessions that are opened with it, for which neither `admit` nor `opened` is called. */
+  readonly services?: ReadonlyMap<string, (session: Session) => void>
   readonly sharedRate?: RateLimit
   readonly unhandled?: (peer: Principal) => (channel: string, payload: Uint8Array) => void
 }
@@ -140,7 +142,9 @@ export class Listener implements Server {
     if (this.#sessions.size >= this.#limits.sessions) this.#sessions.makeRoom()
     if (this.#sessions.size >= this.#limits.sessions)
       throw amstError('ERR_AMST_LIMIT', `${this.#limits.sessions} sessions are open, which is the limit`)
-    const unwanted = this.#hooks.admit?.(peer, instance, hello.previous)
+    const { services } = this.#hooks
+    const serve = hello.service === undefined ? undefined : services?.get(hello.service)
+    const unwanted = serve ? undefined : this.#hooks.admit?.(peer, instance, hello.previous)
     if (unwanted) throw unwanted
     const secret = randomBytes(16)
     const tag = randomBytes(8)
@@ -153,7 +157,8 @@ export class Listener implements Server {
       remote,
       wireVersion,
       allowance: hello.allowance,
-      unhandled: this.#hooks.unhandled?.(peer),
+      services: hello.services,
+      unhandled: serve ? undefined : this.#hooks.unhandled?.(peer),
     })
     const key = exportedKey(socket, secret)
     const { clock, logger } = this.#common
@@ -173,12 +178,14 @@ export class Listener implements Server {
         ...this.#datagramPort(),
         ...this.#otherAddresses(),
         ...(carriers.kinds.length > 0 && { carriers: carriers.kinds }),
+        ...(services && { services: [...services.keys()] }),
       }),
     )
     if (this.#datagrams)
       routeDatagrams(session, this.#datagrams, { clock: this.#clock, secret: { shared: key ?? secret, tag, isCaller: false } })
     endWhenRevoked(session, this.#options.trust)
-    if (this.#hooks.opened) this.#hooks.opened({ session, instance, tag })
+    if (serve) serve(session)
+    else if (this.#hooks.opened) this.#hooks.opened({ session, instance, tag })
     else this.#queue.push(session)
     session.streams.add(0, { socket, rest })
   }

@@ -27,6 +27,7 @@ export interface DialHooks {
   readonly previous?: Uint8Array
   readonly unhandled?: (peer: Principal) => (channel: string, payload: Uint8Array) => void
   readonly sharedRate?: RateLimit
+  readonly services?: readonly string[]
   /** Called just before the hello is sent. The session is not opened if it throws. */
   readonly beforeHello?: () => void
 }
@@ -63,6 +64,8 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     allowance,
     previous: hooks.previous ?? NO_TAG,
     versions: WIRE_VERSIONS,
+    ...(options.service !== undefined && { service: options.service }),
+    ...(hooks.services && { services: hooks.services }),
   }
   const loading = loadHash()
   using limit = answerLimit(address, clock, timeoutMs, options.signal)
@@ -97,6 +100,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
       wireVersion: agreeVersion([answer.version, answer.version]),
       limits,
       allowance: answer.allowance,
+      services: answer.services,
       clock,
       logger,
       hash: await loading,

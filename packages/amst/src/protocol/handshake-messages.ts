@@ -46,6 +46,10 @@ export type Hello =
       readonly previous: Uint8Array
       /** The versions of frames that the caller speaks. If the hello has no such field: only 1. */
       readonly versions: WireVersions
+      /** The service with which the caller wants a session of its own. */
+      readonly service?: string
+      /** The services that the caller's transport offers. */
+      readonly services?: readonly string[]
     }
   | {
       readonly kind: 'accept'
@@ -63,6 +67,8 @@ export type Hello =
       readonly addresses?: readonly string[]
       /** The direct carriers that the caller may ask for. */
       readonly carriers?: readonly string[]
+      /** The services that the listener's transport offers. */
+      readonly services?: readonly string[]
     }
   | { readonly kind: 'join'; readonly secret: Uint8Array; readonly index: number }
   | { readonly kind: 'joined' }
@@ -130,7 +136,14 @@ export function decodeHello(bytes: Buffer): Hello {
   const fields = Fields.of(bytes.subarray(PREAMBLE_BYTES))
   switch (kind) {
     case 'open':
-      return { kind, ...fields.party(), previous: fields.bytes('previous', 8), versions: fields.versions() }
+      return {
+        kind,
+        ...fields.party(),
+        previous: fields.bytes('previous', 8),
+        versions: fields.versions(),
+        ...fields.services(),
+        ...(fields.has('service') && { service: fields.text('service') }),
+      }
     case 'accept':
       return {
         kind,
@@ -141,6 +154,7 @@ export function decodeHello(bytes: Buffer): Hello {
         ...fields.datagrams(),
         ...fields.addresses(),
         ...fields.carriers(),
+        ...fields.services(),
       }
     case 'join':
       return { kind, secret: fields.bytes('secret', 16), index: fields.integer('index', 0) }
@@ -242,10 +256,17 @@ class Fields {
   }
 
   carriers(): { carriers?: readonly string[] } {
-    const value = this.#values.get('carriers')
-    if (value === undefined) return {}
-    if (!Array.isArray(value)) throw wrong('carriers')
-    return { carriers: value.filter((name: unknown) => typeof name === 'string') }
+    return this.has('carriers') ? { carriers: this.#names('carriers') } : {}
+  }
+
+  services(): { services?: readonly string[] } {
+    return this.has('services') ? { services: this.#names('services') } : {}
+  }
+
+  #names(field: string): readonly string[] {
+    const value = this.#values.get(field)
+    if (!Array.isArray(value)) throw wrong(field)
+    return value.filter((name: unknown) => typeof name === 'string')
   }
 
   has(name: string): boolean {

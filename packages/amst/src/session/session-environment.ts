@@ -13,6 +13,8 @@ export interface SessionEnvironment {
   readonly wireVersion: number
   readonly limits: AmstLimits
   readonly allowance: TransportParameters
+  /** The services that the peer offers. */
+  readonly services?: readonly string[] | undefined
   readonly clock: Clock
   readonly logger: Logger
   readonly hash: Hash

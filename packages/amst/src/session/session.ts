@@ -187,6 +187,7 @@ export class TcpSession implements Session {
       peer: this.peer.nodeId,
       security: this.#environment.security,
       wireVersion: this.#environment.wireVersion,
+      ...(this.#environment.services && { services: [...this.#environment.services] }),
       mode: this.mode,
       carrier: this.streams.carrier,
       carrierProblems: this.carrierProblems,

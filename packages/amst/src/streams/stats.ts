@@ -32,6 +32,8 @@ export interface SessionStats {
   readonly security: Security
   /** The version of the frames, which both ends have agreed on. */
   readonly wireVersion: number
+  /** The `services` of the peer's transport, if it has any. */
+  readonly services?: readonly string[]
   /** The mode that both ends have agreed on. */
   readonly mode: SessionMode
   /** What carries objects now. Messages always travel over TCP. */

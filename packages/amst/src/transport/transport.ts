@@ -30,7 +30,7 @@ import { deliver } from '../objects/incoming-objects.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import { RateLimit, type RateOptions } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
-import type { NotifyOptions } from '../session/session-types.js'
+import type { NotifyOptions, Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
@@ -44,6 +44,11 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateO
   readonly directory: PeerDirectory
   /** Where to listen. Leave it out for a client, which others cannot dial. */
   readonly listen?: Pick<ListenOptions, 'host' | 'port' | 'addresses' | 'accept' | 'enroll'>
+  /**
+   * Up to 16 services, by name. Each gets the sessions of the callers that `connect` with its name, before their first message. These
+   * are authenticated like peers, but the transport neither lists nor uses them, so their names need not be unique.
+   */
+  readonly services?: Readonly<Record<string, (session: Session) => void>>
   /** How many streams the session with a peer has, as for `connect`. Called again every second. @defaultValue 'auto' */
   readonly streams?: (peer: NodeId) => StreamCount
   /**
@@ -149,13 +154,14 @@ class SessionTransport implements AmstTransport {
   }
 
   async start(): Promise<void> {
-    const { listen } = this.#options
+    const { listen, services } = this.#options
     if (listen) {
       this.#listener = await openListener(
         { ...this.#security, ...this.#shared, ...listen, limits: this.#limits, clock: this.#clock, logger: this.#logger },
         {
           sharedRate: this.#rate,
           instance: this.#instance,
+          ...(services && { services: new Map(Object.entries(services)) }),
           admit: (peer, instance, previous) =>
             peer.nodeId === this.self
               ? amstError('ERR_AMST_IDENTITY', `"${peer.nodeId}" is the listener's own name`)
@@ -255,7 +261,7 @@ class SessionTransport implements AmstTransport {
     if (peer === this.self) throw new RangeError(`"${peer}" is this node: a transport carries to others only`)
     const existing = this.#links.get(peer)
     if (existing) return existing
-    const { streams } = this.#options
+    const { services, streams } = this.#options
     const link = new PeerConnection(peer, {
       self: this.self,
       clock: this.#clock,
@@ -279,6 +285,7 @@ class SessionTransport implements AmstTransport {
           {
             instance: this.#instance,
             sharedRate: this.#rate,
+            ...(services && { services: Object.keys(services) }),
             previous,
             beforeHello,
             unhandled: (principal) => this.#deliver(principal),

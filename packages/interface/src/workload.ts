@@ -191,9 +191,12 @@ export interface HostedWorkload extends Workload {
   readonly finished: Promise<HostedEnd>
   /** Ends the workload and frees all of it. It does nothing after `release`, `detach` or an earlier `close`. */
   close(): Promise<void>
-  /** Answers a client. The same `sequence` sent again gets the same answer. Present if the driver has the capability `requests`. */
+  /**
+   * Answers a client. The same `sequence` sent again gets the same answer. Present if the driver has the capability `requests`. A client
+   * uses another name for each of its open requests, and `after` is the sequence of the one that must have begun before this one.
+   */
   request?(
-    request: { readonly client: string; readonly sequence: number; readonly payload: Uint8Array },
+    request: { readonly client: string; readonly sequence: number; readonly payload: Uint8Array; readonly after?: number },
     options?: { readonly signal?: AbortSignal },
   ): Promise<Uint8Array>
   /**

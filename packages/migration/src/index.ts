@@ -40,5 +40,6 @@ export { type HashChainStatus, HashChainVerifier, hashChain } from './wasm/progr
 export { type KvReply, kv } from './wasm/programs/kv.js'
 export { SIMULATION_CHECK_PAGES, type SimulationOptions, type SimulationStatus, simulation } from './wasm/programs/simulation.js'
 export type { Answer, WorkloadRequest } from './wasm/worker/client-requests.js'
+export { laneName } from './wasm/worker/lanes.js'
 export type { SliceInput } from './wasm/worker/slice-input.js'
 export type { WasmStats } from './wasm/worker/worker-protocol.js'

@@ -1,4 +1,5 @@
 import { isUint8Array } from 'node:util/types'
+import { checkInteger } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, Logger, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
@@ -23,7 +24,8 @@ export interface WasmWorkload extends Workload, AsyncDisposable {
   /** Runs the first slice of a workload that `run` made. One that arrived is started by its target. Idempotent. */
   start(grant?: Grant): Promise<void>
   /**
-   * Sends a request to the program. A client may have one request open at a time. The same `sequence` sent again gets the same answer,
+   * Sends a request to the program. A client may have one request open under its name, and one on each of its lanes
+   * (`laneName`). The same `sequence` sent again gets the same answer,
    * and the program does not handle it twice. This also holds after a migration, as long as the answer is among the `maxClients` last
    * ones.
    *
@@ -118,8 +120,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
   async request(request: WorkloadRequest, options: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
     checkRequest(request)
     if (this.#refusal !== undefined) throw this.#refusal
-    const { client, sequence, payload } = request
-    return await this.#thread.call('request', { client, sequence, payload: payload.slice() }, options)
+    return await this.#thread.request(request, options.signal)
   }
 
   async *export(control: ExportControl, onCheckpoint?: OnCheckpoint): AsyncGenerator<StateChunk, void, undefined> {
@@ -235,10 +236,11 @@ export class WorkerWasmWorkload implements WasmWorkload {
   }
 }
 
-function checkRequest({ client, sequence, payload }: WorkloadRequest): void {
+function checkRequest({ client, sequence, payload, after }: WorkloadRequest): void {
   if (typeof client !== 'string' || client === '' || client.length > MAX_CLIENT_NAME_BYTES / 4) {
     throw new RangeError(`client must be a name of 1 to ${MAX_CLIENT_NAME_BYTES / 4} characters`)
   }
   if (!Number.isSafeInteger(sequence) || sequence < 0) throw new RangeError(`sequence is ${sequence}; it must be an integer of at least 0`)
+  if (after !== undefined) checkInteger('after', after, { min: 0, max: sequence - 1 })
   if (!isUint8Array(payload)) throw new TypeError('payload must be a Uint8Array')
 }

@@ -1,7 +1,10 @@
+import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, messageOf, onAbort } from '@dwcp/base'
+import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
 import type { DwcpError, Logger } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
+import type { WorkloadRequest } from '../worker/client-requests.js'
+import { BATCH_BYTES, readAnswers, writeRequest } from '../worker/request-batches.js'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
@@ -50,6 +53,8 @@ export class WorkerThread {
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
+  /** The requests of this turn of the event loop. */
+  #requests: ByteWriter | undefined
 
   constructor(options: WorkerThreadOptions) {
     this.#options = options
@@ -66,7 +71,7 @@ export class WorkerThread {
         resolve()
       })
     })
-    this.#worker.on('message', (message) => this.#take(message))
+    this.#worker.on('message', (message) => (isUint8Array(message) ? readAnswers(message, this.#answer) : this.#take(message)))
     this.#worker.on('error', (cause) => {
       this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${options.workload}" died: ${messageOf(cause)}`, {}, cause))
     })
@@ -83,8 +88,28 @@ export class WorkerThread {
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
       const command: Command<Name> = { id, name, value }
+      this.#postRequests()
       this.#worker.postMessage(command, transfer)
       this.#calls.set(id, { name, resolve, reject, abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)) })
+    })
+  }
+
+  /** The command `request`. Those of one turn of the event loop go in one message, and keep their order with all commands. */
+  request(request: WorkloadRequest, signal: AbortSignal | undefined): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      if (this.#dead !== undefined) throw this.#dead
+      const id = ++this.#lastId
+      if (this.#requests === undefined) setImmediate(this.#postRequests)
+      this.#requests ??= new ByteWriter()
+      writeRequest(this.#requests, id, request)
+      if (this.#requests.length >= BATCH_BYTES) this.#postRequests()
+      this.#calls.set(id, {
+        name: 'request',
+        resolve,
+        reject,
+        abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)),
+      })
     })
   }
 
@@ -113,6 +138,13 @@ export class WorkerThread {
     await this.#exited
   }
 
+  readonly #postRequests = (): void => {
+    if (this.#requests !== undefined) this.#worker.postMessage(this.#requests.finish(), [])
+    this.#requests = undefined
+  }
+
+  readonly #answer = (id: number, payload: Uint8Array): void => this.#settle(id)?.resolve(payload)
+
   #take(message: WorkerMessage): void {
     switch (message.kind) {
       case 'done':
@@ -124,9 +156,7 @@ export class WorkerThread {
       case 'slices':
         this.onRecord?.(message.data, message.busyMs)
         // The answers must wait for the disks anyway, so the record sets out first.
-        return afterPromises(() => {
-          for (const [id, payload] of message.replies) this.#settle(id)?.resolve(payload)
-        })
+        return afterPromises(() => readAnswers(message.answers, this.#answer))
       case 'log':
         return this.#options.logger.info({ workload: this.#options.workload }, message.text)
       case 'finished':

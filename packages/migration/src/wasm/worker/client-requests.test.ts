@@ -2,6 +2,7 @@ import { isDwcpError } from '@dwcp/interface'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ClientRequests, type MailboxLimits } from './client-requests.js'
+import { laneName } from './lanes.js'
 
 const LIMITS: MailboxLimits = { maxClients: 3, maxRequestBytes: 8, maxReplyBytes: 8, maxMailboxBytes: 20 }
 const bytes = (...values: readonly number[]): Uint8Array => Uint8Array.from(values)
@@ -116,4 +117,38 @@ test('wherever it moves in between, each request is done exactly once', () => {
       expect(done.every((name) => asked.has(name))).toBe(true)
     }),
   )
+})
+
+const onLane = (client: string, sequence: number, after?: number) => ({
+  ...ask(laneName(client, sequence), sequence),
+  ...(after !== undefined && { after }),
+})
+
+test('the lanes of a client begin in the order of their sequences, also after a move', () => {
+  const first = new ClientRequests(LIMITS)
+  expect(codeOf(() => first.accept(onLane('a', 2, 1)))).toBe('ERR_WORKLOAD_BUSY')
+  first.accept(onLane('a', 1))
+  const moved = new ClientRequests(LIMITS, first.state())
+  expect(codeOf(() => moved.accept(onLane('b', 2, 1)))).toBe('ERR_WORKLOAD_BUSY')
+  expect(codeOf(() => moved.accept(onLane('a', 3, 1)))).toBe('accepted')
+  expect(codeOf(() => moved.accept(onLane('a', 2, 1)))).toBe('ERR_WORKLOAD_STALE_REQUEST')
+  expect(moved.admit().map(({ sequence }) => sequence)).toEqual([1, 3])
+})
+
+test('lanes do not push other clients out, and a request whose answer was forgotten is not done again', () => {
+  const first = new ClientRequests(LIMITS)
+  first.accept(ask('b', 1))
+  const answerLanes = (clientRequests: ClientRequests, from: number, to: number): void => {
+    for (let sequence = from; sequence <= to; sequence++) {
+      clientRequests.accept(onLane('a', sequence))
+      serve(clientRequests)
+    }
+  }
+  answerLanes(first, 1, 23)
+  expect(first.state().answers).toHaveLength(LIMITS.maxClients)
+  const moved = new ClientRequests(LIMITS, first.state())
+  expect(moved.known(ask('b', 1))).toEqual(bytes())
+  answerLanes(moved, 24, 25)
+  expect(codeOf(() => moved.accept(onLane('a', 1)))).toBe('ERR_WORKLOAD_STALE_REQUEST')
+  expect(moved.accept(onLane('a', 2))).toEqual(bytes())
 })

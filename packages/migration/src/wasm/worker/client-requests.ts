@@ -1,11 +1,14 @@
 import type { DwcpError } from '@dwcp/interface'
 import { type WasmErrorCode, wasmError } from '../errors.js'
+import { clientOfLane } from './lanes.js'
 
 /** One request of one client. `sequence` grows with each new request, and stays the same when a request is repeated. */
 export interface WorkloadRequest {
   readonly client: string
   readonly sequence: number
   readonly payload: Uint8Array
+  /** On a lane: the sequence of an earlier request of the same client, on any lane, that must have been accepted before this one. */
+  readonly after?: number
 }
 
 /** The last answer of a program to a client. */
@@ -16,7 +19,7 @@ export interface Answer {
 }
 
 export interface MailboxLimits {
-  /** How many clients may have a request waiting, and of how many the last answer is kept. */
+  /** How many requests may wait, and of how many clients the last answers are kept. */
   readonly maxClients: number
   readonly maxRequestBytes: number
   readonly maxReplyBytes: number
@@ -31,9 +34,14 @@ export interface MailboxState {
   readonly queue: readonly WorkloadRequest[]
   /** The request that the program has received and not answered yet. */
   readonly open: WorkloadRequest | undefined
-  /** The last answer of each client, oldest first. */
+  /** The last answer of each client or lane, oldest first. */
   readonly answers: readonly Answer[]
+  /** The answers before the last `maxClients`. They are apart, since former versions refuse a longer list. */
+  readonly olderAnswers?: readonly Answer[]
 }
+
+/** The lanes of all clients together keep at most `maxClients` times this many answers, which bounds what a move has to carry. */
+export const ANSWERS_PER_CLIENT = 8
 
 const NOTHING = new Uint8Array(0)
 /** The most bytes that the numbers of a request take in a record. */
@@ -42,7 +50,7 @@ const REQUEST_HEAD_BYTES = 16
 /**
  * Delivers each request once, however often it is sent and wherever the workload has moved meanwhile.
  *
- * arrivals ──slice──▶ queue ──receive──▶ open ──reply──▶ answers (one per client)
+ * arrivals ──slice──▶ queue ──receive──▶ open ──reply──▶ answers (one per client or lane)
  *
  * Only slices change the last three, so a recording of the slices' inputs reproduces them exactly. That is why the oldest answer is
  * dropped first, and not the one that was asked for least recently: a repeated request is not an input of the program.
@@ -53,6 +61,10 @@ export class ClientRequests {
   readonly #queue: WorkloadRequest[] = []
   readonly #waiting = new Map<string, number>()
   readonly #answers = new Map<string, Answer>()
+  /** The clients of which a request or an answer is here. */
+  readonly #clients = new Map<string, { highestSequence: number; waiting: number; answers: number }>()
+  /** How many of them have an answer. */
+  #answeredClients = 0
   #open: WorkloadRequest | undefined
   #waitingBytes = 0
   #answerBytes = 0
@@ -60,15 +72,11 @@ export class ClientRequests {
   constructor(limits: MailboxLimits, state?: MailboxState) {
     this.limits = limits
     if (state === undefined) return
-    for (const answer of state.answers) this.#answers.set(answer.client, answer)
+    for (const answer of [...(state.olderAnswers ?? []), ...state.answers]) this.#keep(answer)
     this.#queue.push(...state.queue)
     this.#arrivals.push(...state.arrivals)
     this.#open = state.open
-    for (const { client, sequence, payload } of this.#unanswered()) {
-      this.#waiting.set(client, sequence)
-      this.#waitingBytes += payload.length
-    }
-    for (const { payload } of state.answers) this.#answerBytes += payload.length
+    for (const request of this.#unanswered()) this.#beginWaiting(request)
   }
 
   /**
@@ -90,8 +98,9 @@ export class ClientRequests {
         waiting,
       })
     }
+    this.#checkOrder(request)
     if (this.#waiting.size >= this.limits.maxClients) {
-      throw wasmError('ERR_WORKLOAD_BUSY', `${this.#waiting.size} clients are waiting already; ask again later`, {
+      throw wasmError('ERR_WORKLOAD_BUSY', `${this.#waiting.size} requests are waiting already; ask again later`, {
         maxClients: this.limits.maxClients,
       })
     }
@@ -106,10 +115,16 @@ export class ClientRequests {
         maxMailboxBytes: this.limits.maxMailboxBytes,
       })
     }
-    this.#waiting.set(client, sequence)
-    this.#waitingBytes += request.payload.length
-    this.#arrivals.push(request)
+    this.acceptRecorded(request)
     return undefined
+  }
+
+  /** Accepts a request that was accepted in the first run, whatever the node of that run remembered of its client. */
+  acceptRecorded({ client, sequence, payload }: WorkloadRequest): void {
+    if (this.#waiting.get(client) === sequence) return
+    const request = { client, sequence, payload }
+    this.#beginWaiting(request)
+    this.#arrivals.push(request)
   }
 
   /** Returns the answer to `request`, if it is the client's last one. */
@@ -125,6 +140,11 @@ export class ClientRequests {
 
   get hasArrivals(): boolean {
     return this.#arrivals.length > 0
+  }
+
+  /** The number of requests that a slice has seen and the program has not received. */
+  get unreceived(): number {
+    return this.#queue.length
   }
 
   /** Makes the requests that have arrived visible to the slice that begins now: the first one, and more up to `maxBytes`. */
@@ -161,15 +181,16 @@ export class ClientRequests {
     if (this.#open === undefined) return undefined
     const { client, sequence } = this.#open
     const answer = { client, sequence, payload }
-    this.#waitingBytes -= this.#open.payload.length
+    this.#keep(answer)
+    this.#endWaiting(this.#open)
     this.#open = undefined
-    this.#waiting.delete(client)
-    this.#forget(client)
-    this.#answers.set(client, answer)
-    this.#answerBytes += payload.length
-    for (const oldest of this.#answers.keys()) {
-      if (oldest === client || (this.#answers.size <= this.limits.maxClients && this.#answerBytes <= this.limits.maxMailboxBytes)) break
-      this.#forget(oldest)
+    const { maxClients, maxMailboxBytes } = this.limits
+    while (
+      this.#answers.size > 1 &&
+      (this.#answeredClients > maxClients || this.#answers.size > ANSWERS_PER_CLIENT * maxClients || this.#answerBytes > maxMailboxBytes)
+    ) {
+      const [oldest] = this.#answers.values()
+      if (oldest !== undefined) this.#forget(oldest)
     }
     return answer
   }
@@ -178,20 +199,67 @@ export class ClientRequests {
   withdraw(): readonly WorkloadRequest[] {
     const seen = [...(this.#open === undefined ? [] : [this.#open]), ...this.#queue.splice(0)]
     this.#open = undefined
-    for (const { client, payload } of seen) {
-      this.#waiting.delete(client)
-      this.#waitingBytes -= payload.length
-    }
+    for (const request of seen) this.#endWaiting(request)
     return seen
   }
 
   state(): MailboxState {
-    return { arrivals: [...this.#arrivals], queue: [...this.#queue], open: this.#open, answers: [...this.#answers.values()] }
+    const answers = [...this.#answers.values()]
+    const olderAnswers = answers.splice(0, Math.max(0, answers.length - this.limits.maxClients))
+    return {
+      arrivals: [...this.#arrivals],
+      queue: [...this.#queue],
+      open: this.#open,
+      answers,
+      ...(olderAnswers.length > 0 && { olderAnswers }),
+    }
   }
 
-  #forget(client: string): void {
-    this.#answerBytes -= this.#answers.get(client)?.payload.length ?? 0
-    this.#answers.delete(client)
+  /** The requests of one client begin in the order of their sequences, so one that is not above the highest has had its turn. */
+  #checkOrder(request: WorkloadRequest): void {
+    const { client, sequence, after = -1 } = request
+    const owner = clientOfLane(client)
+    const highest = (owner === client ? undefined : this.#clients.get(owner)?.highestSequence) ?? -1
+    if (sequence <= highest) throw stale(request, highest)
+    if (after > highest)
+      throw wasmError('ERR_WORKLOAD_BUSY', `request ${after} of "${client}" has not arrived; ask again after it`, { after })
+  }
+
+  #beginWaiting(request: WorkloadRequest): void {
+    this.#waiting.set(request.client, request.sequence)
+    this.#waitingBytes += request.payload.length
+    this.#count(request, 1, 0)
+  }
+
+  #endWaiting(request: WorkloadRequest): void {
+    this.#waiting.delete(request.client)
+    this.#waitingBytes -= request.payload.length
+    this.#count(request, -1, 0)
+  }
+
+  #keep(answer: Answer): void {
+    const former = this.#answers.get(answer.client)
+    if (former !== undefined) this.#forget(former)
+    this.#answers.set(answer.client, answer)
+    this.#answerBytes += answer.payload.length
+    this.#count(answer, 0, 1)
+  }
+
+  #forget(answer: Answer): void {
+    this.#answers.delete(answer.client)
+    this.#answerBytes -= answer.payload.length
+    this.#count(answer, 0, -1)
+  }
+
+  #count({ client: lane, sequence }: Answer, waiting: number, answers: number): void {
+    const name = clientOfLane(lane)
+    const client = this.#clients.get(name) ?? { highestSequence: sequence, waiting: 0, answers: 0 }
+    if (client.waiting + client.answers === 0) this.#clients.set(name, client)
+    this.#answeredClients += Math.sign(client.answers + answers) - Math.sign(client.answers)
+    client.highestSequence = Math.max(client.highestSequence, sequence)
+    client.waiting += waiting
+    client.answers += answers
+    if (client.waiting + client.answers === 0) this.#clients.delete(name)
   }
 
   *#unanswered(): Iterable<WorkloadRequest> {

@@ -1,7 +1,7 @@
 import { decodeBounded } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import { invalidState } from '../errors.js'
-import type { Answer, MailboxLimits, MailboxState, WorkloadRequest } from './client-requests.js'
+import { ANSWERS_PER_CLIENT, type Answer, type MailboxLimits, type MailboxState, type WorkloadRequest } from './client-requests.js'
 import type { RandomState } from './seeded-random.js'
 
 /** The state of a workload that is not in its memory. */
@@ -35,6 +35,7 @@ const MAX_GLOBALS = 100_000
 
 export function encodeHostState(state: HostState): Uint8Array {
   const { mailbox } = state
+  const older = mailbox.olderAnswers ?? []
   return encode(
     [
       VERSION,
@@ -55,6 +56,7 @@ export function encodeHostState(state: HostState): Uint8Array {
       mailbox.queue.map(requestFields),
       mailbox.open === undefined ? [] : [requestFields(mailbox.open)],
       mailbox.answers.map(requestFields),
+      ...(older.length > 0 ? [older.map(requestFields)] : []),
     ],
     { useBigInt64: true, forceIntegerToFloat: false },
   )
@@ -88,13 +90,14 @@ function readMailbox(fields: Fields, limits: MailboxLimits): MailboxState {
   const queue = letters(limits.maxClients, limits.maxRequestBytes)
   const [open] = letters(1, limits.maxRequestBytes)
   const answers: readonly Answer[] = letters(limits.maxClients, limits.maxReplyBytes)
+  const olderAnswers = fields.isAtEnd ? [] : letters(ANSWERS_PER_CLIENT * limits.maxClients, limits.maxReplyBytes)
   const waiting = [...arrivals, ...queue, ...(open === undefined ? [] : [open])]
   if (new Set(waiting.map(({ client }) => client)).size !== waiting.length) throw invalidState('two requests of one client at a time')
-  if (total(waiting) > limits.maxMailboxBytes || total(answers) > limits.maxMailboxBytes) {
+  if (total(waiting) > limits.maxMailboxBytes || total(answers) + total(olderAnswers) > limits.maxMailboxBytes) {
     throw invalidState(`more than ${limits.maxMailboxBytes} bytes of requests or of answers (maxMailboxBytes)`)
   }
   if (waiting.length > limits.maxClients) throw invalidState(`${waiting.length} clients wait, ${limits.maxClients} are allowed`)
-  return { arrivals, queue, open, answers }
+  return { arrivals, queue, open, answers, ...(olderAnswers.length > 0 && { olderAnswers }) }
 }
 
 function total(letters: readonly WorkloadRequest[]): number {
@@ -132,7 +135,7 @@ function parse(bytes: Uint8Array, limits: MailboxLimits): unknown {
     useBigInt64: true,
     maxStrLength: MAX_CLIENT_NAME_BYTES,
     maxBinLength: Math.max(limits.maxRequestBytes, limits.maxReplyBytes, INPUT_DIGEST_BYTES),
-    maxArrayLength: Math.max(MAX_GLOBALS, limits.maxClients),
+    maxArrayLength: Math.max(MAX_GLOBALS, ANSWERS_PER_CLIENT * limits.maxClients),
     maxMapLength: 0,
     maxExtLength: 0,
   }
@@ -149,6 +152,10 @@ class Fields {
     if (!Array.isArray(items)) throw invalidState(`a ${what} that is no list`)
     this.#items = items
     this.#what = what
+  }
+
+  get isAtEnd(): boolean {
+    return this.#next >= this.#items.length
   }
 
   boolean(): boolean {

@@ -10,6 +10,8 @@ import { SeededRandom } from './seeded-random.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
 
 const MAX_LOG_BYTES = 4096
+/** A program that has gone idle this often in front of a request for which it has no room will never make room. */
+const MAX_BLOCKED_SLICES = 10
 
 /** What a program gives to its host while it runs. */
 export interface ProgramEvents {
@@ -43,6 +45,8 @@ export class Program {
   /** The program's clock in the last slice. */
   nowMs = 0
   wakeMs: number | undefined
+  /** Whether the last slice has received a request. */
+  hasReceived = false
   /** How many bytes of new requests one slice is shown at most. */
   admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
@@ -52,6 +56,9 @@ export class Program {
   #random: SeededRandom
   #seed: number
   #begun = false
+  /** The capacity that was too small for the next request, and in how many idle slices the program has offered it. */
+  #blocked: { readonly capacityBytes: number; slices: number } | undefined
+  #hasDeclined = false
   /** Takes the replies during `leave`. */
   #leaving: ByteWriter | undefined
   /** The parts that `receive` gives during an upgrade, the next one last. */
@@ -89,7 +96,7 @@ export class Program {
    * @throws `ERR_WORKLOAD_TRAPPED`. The program must not run on after that.
    */
   slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = []): SliceInput {
-    for (const request of replayed) this.#clientRequests.accept(request)
+    for (const request of replayed) this.#clientRequests.acceptRecorded(request)
     const requests = this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
     const begins = !this.#begun
     const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...(begins ? { seed: this.#seed } : {}) }
@@ -97,6 +104,8 @@ export class Program {
     this.slices++
     this.nowMs = nowMs
     this.wakeMs = undefined
+    this.hasReceived = false
+    this.#hasDeclined = false
     const status = this.#guarded(() => {
       this.#begin()
       return this.#call('step', budget)
@@ -109,7 +118,20 @@ export class Program {
     }
     this.more = status === 1
     this.finished = status === 2
+    if (this.#blocked !== undefined && this.#hasDeclined && status === 0) this.#blocked.slices++
     return input
+  }
+
+  /** Call this before a slice that is not replayed. @throws `ERR_WORKLOAD_TRAPPED` if a request blocks all others for good. */
+  checkNotBlocked(): void {
+    if (this.#blocked === undefined || this.#blocked.slices < MAX_BLOCKED_SLICES) return
+    const [{ capacityBytes }, neededBytes] = [this.#blocked, this.#clientRequests.peek()]
+    if (neededBytes === undefined || neededBytes <= capacityBytes) return
+    throw wasmError(
+      'ERR_WORKLOAD_TRAPPED',
+      `the program offers ${capacityBytes} bytes for a request of ${neededBytes} and makes no room, so no other request can reach it`,
+      { capacityBytes, neededBytes },
+    )
   }
 
   /** Lets the program write its state for its successor. It must not run afterwards. @throws `ERR_WORKLOAD_TRAPPED` */
@@ -230,7 +252,13 @@ export class Program {
   #receive(pointer: number, capacityBytes: number): number {
     const needed = this.#entering === undefined ? this.#clientRequests.peek() : this.#entering.at(-1)?.length
     if (needed === undefined) return -1
-    if (needed > capacityBytes) return -(needed + 1)
+    if (needed > capacityBytes) {
+      if (this.#blocked?.capacityBytes !== capacityBytes) this.#blocked = { capacityBytes, slices: 0 }
+      this.#hasDeclined = true
+      return -(needed + 1)
+    }
+    this.#blocked = undefined
+    this.hasReceived = true
     const target = this.#view(pointer, needed)
     const part = this.#entering?.pop()
     if (part !== undefined) {

@@ -1,6 +1,6 @@
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { expect, test } from 'vitest'
-import { assemble, F64, i32Const, importedFunction } from '../../../test/assembler.ts'
+import { assemble, F64, I32, i32Const, importedFunction } from '../../../test/assembler.ts'
 import { checkModule } from '../module/module-check.js'
 import { Program } from './program.js'
 import { RunLoop } from './run-loop.js'
@@ -48,6 +48,7 @@ function watch(module: Uint8Array, options: { readonly tickMs?: number; readonly
     budget: 1,
     sinceMs: options.sinceMs ?? 0,
     slice(nowMs, budget) {
+      program.checkNotBlocked()
       inputs.push(program.slice(nowMs, budget))
       if (inputs.length >= wanted) reached(inputs.length)
     },
@@ -141,4 +142,27 @@ test('a program that finishes or traps runs no more, whatever comes', async () =
   expect(await trapped.until(9)).toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED' })
   trapped.loop.start()
   expect(trapped.loop.running).toBe(false)
+})
+
+/** Receives at most one request of at most 4 bytes in each slice, and says that it is idle. */
+const ONE_SHORT = assemble({
+  types: [[0x60, 2, I32, I32, 1, I32]],
+  imports: [importedFunction('dwcp', 'receive', 4)],
+  step: [...i32Const(0), ...i32Const(4), 0x10, 0, 0x1a, ...i32Const(0), END],
+})
+
+test('a program that sleeps after each request still gets all that came together', async () => {
+  const { loop, program, until } = watch(ONE_SHORT, { tickMs: 3_600_000 })
+  for (const client of 'abc') program.clientRequests.accept({ client, sequence: 1, payload: new Uint8Array(4) })
+  loop.start()
+  await until(3)
+  loop.stop()
+  expect(program.clientRequests.unreceived).toBe(0)
+})
+
+test('a program that never makes room for the next request fails, and says why', async () => {
+  const { loop, program, until } = watch(ONE_SHORT, { tickMs: 1 })
+  program.clientRequests.accept({ client: 'a', sequence: 1, payload: new Uint8Array(5) })
+  loop.start()
+  expect(await until(50)).toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED', details: { capacityBytes: 4, neededBytes: 5 } })
 })

@@ -12,6 +12,8 @@ export interface RunLoopOptions {
   onTrapped(error: unknown): void
 }
 
+/** A program that leaves requests unreceived sleeps no longer than this, since their arrival will not wake it again. */
+const UNRECEIVED_MS = 100
 const MAX_BUDGET = 2 ** 31 - 1
 const MAX_GROWTH = 4
 const MAX_THROTTLE = 0.99
@@ -132,9 +134,11 @@ export class RunLoop {
 
   #schedule(): void {
     if (this.#pauseDueMs >= MIN_PAUSE_MS) return this.#pause()
-    if (this.#program.more || this.#program.clientRequests.hasArrivals) return this.#runSoon()
-    const { wakeMs } = this.#program
-    const waitMs = wakeMs === undefined ? this.#options.tickMs - this.sinceMs : wakeMs - this.nowMs
+    const { clientRequests, hasReceived, more, wakeMs } = this.#program
+    const hasRequests = clientRequests.unreceived > 0
+    if (more || clientRequests.hasArrivals || (hasRequests && hasReceived)) return this.#runSoon()
+    const askedMs = wakeMs === undefined ? this.#options.tickMs - this.sinceMs : wakeMs - this.nowMs
+    const waitMs = hasRequests ? Math.min(askedMs, UNRECEIVED_MS) : askedMs
     if (waitMs === Number.POSITIVE_INFINITY) return
     this.#timer = setTimeout(this.#runSlice, Math.min(Math.max(waitMs, 0), MAX_WAIT_MS))
   }

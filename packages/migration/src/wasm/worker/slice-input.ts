@@ -15,26 +15,25 @@ export interface SliceInput {
   readonly seed?: number
 }
 
-const encoder = new TextEncoder()
+const SCRATCH_BYTES = 64 << 10
+/** Most inputs are put together here and hashed in one call, since each call into the addon costs more than the hashing. */
+let scratch: Buffer | undefined
 
 /** The rolling digest after `input`: XXH3-128 over the digest before it and the input's fields, lengths first. */
-export function extendInputDigest(hash: Hash, before: Uint8Array, input: SliceInput): Uint8Array {
-  const stream = hash.stream()
-  stream.update(before)
-  stream.update(numbers(input.slice, input.nowMs, input.budget, input.seed ?? -1, input.requests.length))
-  for (const { client, sequence, payload } of input.requests) {
-    const name = encoder.encode(client)
-    stream.update(numbers(name.length, sequence, payload.length))
-    stream.update(name)
-    stream.update(payload)
+export function extendInputDigest(hash: Hash, before: Uint8Array, { slice, nowMs, budget, seed = -1, requests }: SliceInput): Uint8Array {
+  let mostBytes = before.length + 5 * 8
+  for (const { client, payload } of requests) mostBytes += 3 * 8 + 3 * client.length + payload.length
+  const bytes = mostBytes <= SCRATCH_BYTES ? (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES)) : Buffer.allocUnsafeSlow(mostBytes)
+  bytes.set(before)
+  let at = before.length
+  for (const value of [slice, nowMs, budget, seed, requests.length]) at = bytes.writeDoubleBE(value, at)
+  for (const { client, sequence, payload } of requests) {
+    const nameBytes = bytes.write(client, at + 3 * 8)
+    at = bytes.writeDoubleBE(payload.length, bytes.writeDoubleBE(sequence, bytes.writeDoubleBE(nameBytes, at))) + nameBytes
+    bytes.set(payload, at)
+    at += payload.length
   }
-  return stream.digest()
-}
-
-function numbers(...values: readonly number[]): Uint8Array {
-  const view = new DataView(new ArrayBuffer(8 * values.length))
-  for (const [index, value] of values.entries()) view.setFloat64(8 * index, value)
-  return new Uint8Array(view.buffer)
+  return hash.xxh3_128(bytes.subarray(0, at))
 }
 
 /** Names one request of one client. */

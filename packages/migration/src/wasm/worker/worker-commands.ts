@@ -14,7 +14,8 @@ import { PAGE_BYTES, stateDigest } from './state-digest.js'
 import { type Handlers, LATER, type WorkerSetup } from './worker-protocol.js'
 
 export interface WorkerEvents {
-  answered(id: number, payload: Uint8Array): void
+  /** @param isLast - Whether the program has received all requests that its slice can see. */
+  answered(id: number, payload: Uint8Array, isLast: boolean): void
   recorded(input: SliceInput): void
   sliced(slices: RecordedSlices): void
   logged(text: string): void
@@ -26,7 +27,8 @@ export interface WorkerEvents {
 export class WorkerWorkload {
   readonly #hash: Hash
   readonly #events: WorkerEvents
-  readonly #openCalls = new Map<string, readonly number[]>()
+  /** The calls that wait for an answer, by client or lane. Each has one open request. */
+  readonly #openCalls = new Map<string, number[]>()
   #setup: WorkerSetup | undefined
   #program: Program | undefined
   #loop: RunLoop | undefined
@@ -140,8 +142,9 @@ export class WorkerWorkload {
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
       if (known !== undefined) return known
       if (finished) throw wasmError('ERR_WORKLOAD_FINISHED', 'the program has finished and answers nothing new')
-      const key = requestKey(request.client, request.sequence)
-      this.#openCalls.set(key, [...(this.#openCalls.get(key) ?? []), id])
+      const calls = this.#openCalls.get(request.client)
+      if (calls === undefined) this.#openCalls.set(request.client, [id])
+      else calls.push(id)
       this.#require(this.#loop).onRequest()
       return LATER
     },
@@ -214,15 +217,15 @@ export class WorkerWorkload {
     return this.#require(this.#program).state(loop.sinceMs, loop.budget)
   }
 
-  #takeCalls({ client, sequence }: Answer): readonly number[] {
-    const key = requestKey(client, sequence)
-    const calls = this.#openCalls.get(key) ?? []
-    this.#openCalls.delete(key)
+  #takeCalls({ client }: Answer): readonly number[] {
+    const calls = this.#openCalls.get(client) ?? []
+    this.#openCalls.delete(client)
     return calls
   }
 
   #answer(answer: Answer): void {
-    for (const id of this.#takeCalls(answer)) this.#events.answered(id, answer.payload)
+    const isLast = this.#program?.clientRequests.unreceived === 0
+    for (const id of this.#takeCalls(answer)) this.#events.answered(id, answer.payload, isLast)
   }
 
   #releaseHeld(): void {
@@ -244,7 +247,11 @@ export class WorkerWorkload {
       tickMs: limits.tickMs,
       budget,
       sinceMs,
-      slice: (nowMs, units) => (this.#recorder ? this.#recorder.slice(nowMs, units, onInput) : onInput(program.slice(nowMs, units))),
+      slice: (nowMs, units) => {
+        program.checkNotBlocked()
+        if (this.#recorder) this.#recorder.slice(nowMs, units, onInput)
+        else onInput(program.slice(nowMs, units))
+      },
       onFinished: () => this.#events.finished(),
       onTrapped: (error) => {
         this.#releaseHeld()
@@ -258,8 +265,4 @@ export class WorkerWorkload {
     if (thing === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'the worker got a command before it was set up for it')
     return thing
   }
-}
-
-function requestKey(client: string, sequence: number): string {
-  return `${sequence} ${client}`
 }

@@ -2,7 +2,7 @@ import type { Digest, LentMemory } from '@dwcp/interface'
 import type { WorkloadErrorCode } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
 import type { HostState } from './host-state.js'
-import type { CheckpointBatch, CheckpointEnd, Failures, RecordedSlices, RecorderState } from './recorder.js'
+import type { CheckpointBatch, CheckpointEnd, Failures, RecorderState } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
 import type { WasmLimits } from './worker-limits.js'
 
@@ -114,7 +114,7 @@ export type WorkerMessage =
   | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
-  | ({ readonly kind: 'slices' } & RecordedSlices)
+  | { readonly kind: 'slices'; readonly data: Uint8Array; readonly answers: Uint8Array; readonly busyMs: number }
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -1,0 +1,40 @@
+// Requests and answers cross between the threads as bytes, many in one message. A message of objects for each costs more than the
+// program's own work.
+import { ByteReader, type ByteWriter } from '@dwcp/base'
+import type { WorkloadRequest } from './client-requests.js'
+
+/** A batch is sent without waiting for more once it has this many bytes. */
+export const BATCH_BYTES: number = 256 << 10
+
+const readerOf = (batch: Uint8Array): ByteReader => new ByteReader(batch, (reason) => new RangeError(reason))
+
+export function writeRequest(batch: ByteWriter, call: number, { client, sequence, after = -1, payload }: WorkloadRequest): void {
+  batch
+    .varint(call)
+    .text(client)
+    .varint(sequence)
+    .varint(after + 1)
+    .varint(payload.length)
+    .raw(payload)
+}
+
+/** The payloads are views of the batch. */
+export function readRequests(batch: Uint8Array, take: (call: number, request: WorkloadRequest) => void): void {
+  for (const from = readerOf(batch); !from.isAtEnd; ) {
+    take(from.varint(), {
+      client: from.utf8(from.varint()),
+      sequence: from.varint(),
+      after: from.varint() - 1,
+      payload: from.take(from.varint()),
+    })
+  }
+}
+
+export function writeAnswer(batch: ByteWriter, call: number, payload: Uint8Array): void {
+  batch.varint(call).varint(payload.length).raw(payload)
+}
+
+/** Each payload has a buffer of its own. */
+export function readAnswers(batch: Uint8Array, take: (call: number, payload: Uint8Array) => void): void {
+  for (const from = readerOf(batch); !from.isAtEnd; ) take(from.varint(), from.take(from.varint()).slice())
+}

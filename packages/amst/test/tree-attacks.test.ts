@@ -114,15 +114,16 @@ test('the target of a symbolic link is never written to, whether the link is old
   const data = Buffer.from('evil')
   await offer(session, [folder('before'), file('secret'), up, symlink('x', outside)], '', data)
   expect(readlinkSync(join(to, 'x'))).toBe(outside)
-  await offer(await served.call(), [folder('x'), file('secret'), up], '', data)
   await expect(offer(await served.call(), [file('secret')], 'x', data)).rejects.toEqual(rejected('ENOTDIR'))
   await offer(await served.call(), [link('y', 'x/secret')], '', data)
+  await offer(await served.call(), [folder('x'), file('secret'), up], '', data)
   expect(readdirSync(outside)).toEqual(['secret'])
   expect(readFileSync(join(outside, 'secret'), 'utf8')).toBe('secret')
   expect(existsSync(join(to, 'y'))).toBe(false)
+  symlinkSync(join(outside, 'secret'), join(to, 'last'))
   // The file replaces the link itself, not the file that it leads to.
-  await offer(await served.call(), [file('before')], '', data)
-  expect(lstatSync(join(to, 'before')).isFile()).toBe(true)
+  await offer(await served.call(), [file('last')], '', data)
+  expect(lstatSync(join(to, 'last')).isFile()).toBe(true)
   expect(readFileSync(join(outside, 'secret'), 'utf8')).toBe('secret')
 })
 
@@ -271,9 +272,8 @@ describe('a peer can read nothing outside the served directory', () => {
       const back = ground()
       await using directory = await openTreeDirectory(back, { allowsLinksOut: true })
       const got = await directory.get(session, [path]).catch((error: unknown) => error)
-      if (path === 'out/') expect(readlinkSync(join(back, 'out'))).toBe(outside)
-      else expect(got).toMatchObject({ code: 'ERR_AMST_REQUEST_FAILED', details: { peerCode: 'ERR_AMST_PATH' } })
-      expect(readdirSync(back).filter((one) => !['.dwcp', 'out'].includes(one))).toEqual([])
+      expect(got).toMatchObject({ code: 'ERR_AMST_REQUEST_FAILED', details: { peerCode: 'ERR_AMST_PATH' } })
+      expect(readdirSync(back).filter((one) => one !== '.dwcp')).toEqual([])
     },
   )
 

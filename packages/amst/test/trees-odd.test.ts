@@ -1,6 +1,17 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { linkSync, mkdirSync, readdirSync, readFileSync, truncateSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, listen, openTreeDirectory, type Session, sendTree } from '../src/index.ts'
@@ -99,10 +110,9 @@ test('files in a directory that could not be created count neither as sent nor a
   for (const one of ['1', '2', '3']) writeFileSync(join(from, 'd', one), one)
   for (const one of ['p', 'q']) execFileSync('mkfifo', [join(from, one)])
   writeFileSync(join(from, 'e'), 'e')
-  writeFileSync(join(to, 'd'), 'in the way')
-  const served = await serve(to)
-  expect(await sendTree(await served.call(), [`${from}/`])).toMatchObject({ movedFiles: 1, keptFiles: 0, failed: 3 })
-  expect(await sendTree(await served.call(), [`${from}/`])).toMatchObject({ movedFiles: 0, keptFiles: 1, failed: 3 })
+  const served = await serve(to, { limits: { depth: 1 } })
+  expect(await sendTree(await served.call(), [`${from}/`], { directory: 'in' })).toMatchObject({ movedFiles: 1, keptFiles: 0, failed: 3 })
+  expect(await sendTree(await served.call(), [`${from}/`], { directory: 'in' })).toMatchObject({ movedFiles: 0, keptFiles: 1, failed: 3 })
 })
 
 test('a peer that requests a tree is told what the server could not send', async () => {
@@ -192,4 +202,58 @@ test('a receiver gets reports of changed files only if it has said that it accep
   const changed = (path: string) => ({ path, code: 'ERR_AMST_SOURCE_CHANGED' })
   const { failures } = await sending
   expect(new Set(failures)).toEqual(new Set([{ path: 'pipe', code: 'ERR_AMST_PATH' }, ...['large', 'small'].map(changed)]))
+})
+
+test('a directory replaces a file or link, and a file or link replaces an empty directory', async () => {
+  const [from, to] = [ground(), ground()]
+  for (const name of ['file', 'link']) {
+    mkdirSync(join(from, `was-${name}`))
+    writeFileSync(join(from, `was-${name}`, 'new'), name)
+    mkdirSync(join(to, `now-${name}`))
+  }
+  writeFileSync(join(to, 'was-file'), 'old')
+  mkdirSync(join(to, 'kept'))
+  symlinkSync('kept', join(to, 'was-link'))
+  writeFileSync(join(from, 'now-file'), 'file')
+  symlinkSync('now-file', join(from, 'now-link'))
+  expect(await sendTree(await (await serve(to)).call(), [`${from}/`])).toMatchObject({ failed: 0 })
+  const texts = ['was-file/new', 'was-link/new', 'now-file', 'now-link'].map((path) => readFileSync(join(to, path), 'utf8'))
+  expect(texts).toEqual(['file', 'link', 'file', 'file'])
+  expect(readdirSync(join(to, 'kept'))).toEqual([])
+})
+
+test('directories keep their sticky and set-group-id bits, and files get no such bits', async () => {
+  const [from, to] = [ground(), ground()]
+  const modes = { drop: 0o1777, team: 0o2775, program: 0o6755 }
+  for (const name of ['drop', 'team']) mkdirSync(join(from, name))
+  writeFileSync(join(from, 'program'), '')
+  for (const [name, mode] of Object.entries(modes)) chmodSync(join(from, name), mode)
+  await sendTree(await (await serve(to)).call(), [`${from}/`])
+  expect(Object.keys(modes).map((name) => statSync(join(to, name)).mode & 0o7777)).toEqual([0o1777, 0o2775, 0o755])
+})
+
+test('a requested path leads through links that stay inside the served directory, and through no others', async () => {
+  const [from, outside] = [ground(), ground()]
+  mkdirSync(join(from, 'releases', '1'), { recursive: true })
+  writeFileSync(join(from, 'releases', '1', 'app'), '1')
+  const links = {
+    current: 'releases/last',
+    'releases/last': '../releases/1',
+    up: '..',
+    far: outside,
+    loop: 'loop',
+    staged: '.dwcp',
+    no: 'x',
+  }
+  for (const [name, target] of Object.entries(links)) symlinkSync(target, join(from, name))
+  const served = await serve(from)
+  const get = async (path: string): Promise<readonly string[]> => {
+    const to = ground()
+    await using directory = await openTreeDirectory(to)
+    await directory.get(await served.call(), [path])
+    return readdirSync(to).filter((name) => name !== '.dwcp')
+  }
+  expect([await get('current/'), await get('current/app'), await get('current')]).toEqual([['app'], ['app'], ['current']])
+  const refusals = { 'up/': 'leads out', 'far/': 'leads out', 'loop/': 'loop', 'staged/': 'incomplete files', 'no/': 'there is no' }
+  for (const [path, why] of Object.entries(refusals)) await expect(get(path), path).rejects.toThrow(why)
 })

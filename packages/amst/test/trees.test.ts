@@ -185,7 +185,7 @@ test('entries that cannot be read or created are reported at both ends, and the 
   const [from, to] = [ground(), ground()]
   for (const one of ['a', 'b', 'c']) plant(from, one, { kind: 'file', bytes: Buffer.from(one) })
   execFileSync('mkfifo', [join(from, 'pipe')])
-  mkdirSync(join(to, 'b'))
+  mkdirSync(join(to, 'b', 'kept'), { recursive: true })
   const served = await serve(to)
   const report = await sendTree(await served.call(), [`${from}/`])
   expect(report.failed).toBe(2)
@@ -245,7 +245,7 @@ test('times are exact to a microsecond', async () => {
 test('names that are not text are reported with escapes', async () => {
   const [from, to] = [ground(), ground()]
   plant(from, 'caf\xe9\n', { kind: 'file', bytes: Buffer.from('1') })
-  mkdirSync(at(to, 'caf\xe9\n'))
+  mkdirSync(at(to, 'caf\xe9\n/kept'), { recursive: true })
   const served = await serve(to)
   expect((await sendTree(await served.call(), [`${from}/`])).failures).toEqual([{ path: 'caf\\xe9\\x0a', code: 'EISDIR' }])
 })

@@ -5,16 +5,25 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /**
  * Turns the first SIGINT, SIGTERM or SIGHUP into an abort with the reason `ERR_CLI_INTERRUPTED`. A second one ends the process at once, as
  * it does by default.
+ *
+ * @param isWatching - The command only prints changes, so it is also interrupted when its output is no longer read, as after `| head -1`.
  */
-export function listenForInterruption(): Disposable & { readonly signal: AbortSignal } {
+export function listenForInterruption({
+  isWatching = false,
+}: {
+  readonly isWatching?: boolean
+} = {}): Disposable & { readonly signal: AbortSignal } {
   const controller = new AbortController()
   const stopListening = (): void => {
     for (const name of SIGNALS) process.off(name, interrupt)
+    process.stdout.off('error', loseReader)
   }
   const interrupt = (name: NodeJS.Signals): void => {
     stopListening()
     controller.abort(cliError('ERR_CLI_INTERRUPTED', `interrupted by ${name}`))
   }
+  const loseReader = (): void => interrupt('SIGPIPE')
   for (const name of SIGNALS) process.on(name, interrupt)
+  if (isWatching) process.stdout.on('error', loseReader)
   return { signal: controller.signal, [Symbol.dispose]: stopListening }
 }

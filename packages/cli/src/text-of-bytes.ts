@@ -4,7 +4,8 @@ const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 export function asText(bytes: Uint8Array): string | undefined {
   try {
     const text = DECODER.decode(bytes)
-    return /^[\P{Cc}\n\t]*$/u.test(text) ? text : undefined
+    // A carriage return alone would let later text overwrite the line.
+    return /[^\P{Cc}\r\n\t]|\r(?!\n)/u.test(text) ? undefined : text
   } catch {
     return undefined
   }

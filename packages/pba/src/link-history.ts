@@ -143,7 +143,8 @@ export class LinkHistory {
     let inverse = 0
     const span = Math.min(HARMONIC_SPAN, this.#count)
     for (let back = 0; back < span; back += 1) inverse += 1 / Math.max(this.#recent[back] ?? 0, MIN_SHARE * (guesses[MEAN] ?? 0), 1)
-    guesses[HARMONIC] = span / inverse
+    // The floor of 1 must not give a rate to a link that carries nothing.
+    guesses[HARMONIC] = guesses[MEAN] === 0 ? 0 : span / inverse
     const level = this.#count === 1 ? rate : mixed(this.#level + this.#trend, rate, 0.5)
     this.#trend = this.#count === 1 ? 0 : mixed(this.#trend, level - this.#level, 0.2)
     this.#level = level

@@ -48,3 +48,11 @@ test('the mean over traces is of each figure', () => {
   expect(meanScores([table(10), table(20)])).toEqual({ pba: { h1: { acc: 15, wape: 1, p50: 2, p90: 3, coverage: 30 } } })
   expect(meanScores([])).toEqual({})
 })
+
+test('a link that carries nothing is forecast exactly, and one that falls idle has finite scores', () => {
+  const idle = replayTrace(traceOf(Array.from({ length: 40 }, () => 0)))
+  for (const horizons of Object.values(idle?.scores ?? {})) expect(horizons['h1']).toMatchObject({ acc: 100, wape: 0, p90: 0 })
+  expect(idle?.forecasts['h5']?.at(-1)?.point).toBe(0)
+  const fallen = replayTrace(traceOf(Array.from({ length: 40 }, (_, at) => (at < 10 ? 1e6 : 0))))
+  expect(fallen?.scores['pba']?.['h1']?.wape).toBeLessThan(1000)
+})

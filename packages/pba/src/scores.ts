@@ -106,7 +106,7 @@ function scoresOf(forecasts: readonly Forecast[], actual: readonly number[], lea
     rate >= (forecast?.p10 ?? 0) * (1 - ROUNDING) && rate <= (forecast?.p90 ?? 0) * (1 + ROUNDING)
   return {
     acc: 100 * (1 - meanOf(relative.map((error) => Math.min(1, error)))),
-    wape: (100 * meanOf(errors)) / Math.max(meanOf(actual), Number.MIN_VALUE),
+    wape: (100 * meanOf(errors)) / Math.max(meanOf(actual), least, Number.MIN_VALUE),
     p50: 100 * (sorted[Math.floor(sorted.length / 2)] ?? 0),
     p90: 100 * (sorted[Math.floor(sorted.length * 0.9)] ?? 0),
     ...(forecasts[0]?.p90 === undefined

@@ -26,7 +26,9 @@ export interface FileEntry {
 
 const [UP, DIRECTORY, FILE, SYMLINK, LINK] = [0, 1, 2, 3, 4] as const
 const LINKED = 0x8000
-const MODE_BITS = 0o777
+const PERMISSION_BITS = 0o777
+/** A directory also keeps its set-group-id and sticky bits. Receivers of earlier releases ignore them. */
+export const DIRECTORY_BITS = 0o3777
 const NAME_OFFSET = 12
 const DIGEST_BYTES = 16
 /** The longest path, and target of a symbolic link, on Linux. */
@@ -78,13 +80,21 @@ export function decodeEntry(record: Buffer, hasDigests: boolean): TreeEntry {
   switch (type) {
     case DIRECTORY:
       if (rest.byteLength > 0) throw noEntry('bytes follow a directory')
-      return { kind: 'directory', name, mode: mode & MODE_BITS, mtimeNs }
+      return { kind: 'directory', name, mode: mode & DIRECTORY_BITS, mtimeNs }
     case FILE: {
       if (rest.byteLength !== 8 + (hasDigests ? DIGEST_BYTES : 0)) throw noEntry('a file has a size, and a digest where they are compared')
       const size = rest.readBigUInt64BE(0)
       if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw noEntry(`a file of ${size} bytes`)
       const digest = hasDigests ? { digest: Uint8Array.from(rest.subarray(8)) } : {}
-      return { kind: 'file', name, mode: mode & MODE_BITS, mtimeNs, sizeBytes: Number(size), isLinked: (mode & LINKED) !== 0, ...digest }
+      return {
+        kind: 'file',
+        name,
+        mode: mode & PERMISSION_BITS,
+        mtimeNs,
+        sizeBytes: Number(size),
+        isLinked: (mode & LINKED) !== 0,
+        ...digest,
+      }
     }
     case SYMLINK:
     case LINK: {
@@ -107,7 +117,6 @@ export interface FileState {
 }
 
 export const STATE_BYTES = 10
-const PERMISSION_BITS = 0o777
 /** The latest time that fits into 64 bits, rounded to seconds because Node sets times as doubles, which are not more exact there. */
 const LATEST_NS = 9_223_372_036_000_000_000n
 

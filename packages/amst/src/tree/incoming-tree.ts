@@ -185,7 +185,7 @@ export class IncomingTree {
       if (isStaging(entry.name)) this.#answers.addFailure(number, path, 'ERR_AMST_PATH')
       else if (depthOf(node) > limits.depth) this.#answers.addFailure(number, path, 'ERR_AMST_LIMIT')
       else {
-        inside.isNew = placement.enterDirectory(node)
+        inside.isNew = placement.placeDirectory(level.node, node)
         inside.isSkipped = false
       }
     } catch (error) {

@@ -10,8 +10,10 @@ import {
   lutimesSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readlinkSync,
   renameSync,
+  rmdirSync,
   symlinkSync,
   unlinkSync,
   utimesSync,
@@ -20,7 +22,7 @@ import {
 import { open } from 'node:fs/promises'
 import { codeOf } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import type { FileEntry } from './entry.js'
+import { DIRECTORY_BITS, type FileEntry } from './entry.js'
 import { type DirectoryNode, O_PATH, type OpenDirectories } from './open-directories.js'
 import { digestAt } from './read-file.js'
 
@@ -46,10 +48,10 @@ export class Placement {
     this.#staging = staging
   }
 
-  /** Checks whether a file is already here. @throws the system's error; `EISDIR` if a directory has that name. */
+  /** Checks whether a file is already here. @throws the system's error; `EISDIR` if a directory that is not empty has that name. */
   check(node: DirectoryNode, { name, sizeBytes, mtimeNs, mode, digest }: FileEntry): 'have' | 'want' | 'compare' {
     const found = lstatSync(this.#directories.path(node, name), { bigint: true, throwIfNoEntry: false })
-    if (found?.isDirectory()) throw systemError('EISDIR')
+    if (found?.isDirectory() && readdirSync(this.#directories.path({ parent: node, name }, '.')).length > 0) throw systemError('EISDIR')
     if (!found?.isFile() || found.size !== BigInt(sizeBytes)) return 'want'
     if (digest) return 'compare'
     if (!isSameTime(found.mtimeNs, mtimeNs)) return 'want'
@@ -121,6 +123,17 @@ export class Placement {
     this.#rename(LINK, node, name)
   }
 
+  /** Enters a directory of the tree. It replaces a file or link of its name, as a file would. */
+  placeDirectory(parent: DirectoryNode, node: DirectoryNode): boolean {
+    try {
+      return this.enterDirectory(node)
+    } catch (error) {
+      if (codeOf(error) !== 'ENOTDIR') throw error
+      unlinkSync(this.#directories.path(parent, node.name))
+      return this.enterDirectory(node)
+    }
+  }
+
   /** Creates a directory, or makes an existing one writable for its owner. @returns whether it is new, and so empty. */
   enterDirectory(node: DirectoryNode, mode: number = OWNER_MAY_FILL): boolean {
     const { parent, name } = node
@@ -135,7 +148,7 @@ export class Placement {
     const found = lstatSync(path)
     if (!found.isDirectory()) throw systemError('ENOTDIR')
     // An earlier run may already have given the directory its final permissions.
-    if ((found.mode & OWNER_MAY_FILL) !== OWNER_MAY_FILL) this.finishDirectory(node, (found.mode & 0o777) | OWNER_MAY_FILL)
+    if ((found.mode & OWNER_MAY_FILL) !== OWNER_MAY_FILL) this.finishDirectory(node, (found.mode & DIRECTORY_BITS) | OWNER_MAY_FILL)
     return false
   }
 
@@ -196,11 +209,26 @@ export class Placement {
   #rename(staged: Buffer, node: DirectoryNode, name: Buffer): void {
     const from = this.#directories.path(this.#staging, staged)
     try {
-      renameSync(from, this.#directories.path(node, name))
+      renameOverEmpty(from, this.#directories.path(node, name))
     } catch (error) {
       unlinkSync(from)
       throw error
     }
+  }
+}
+
+/** Replaces an empty directory too. One with content stays, because a transfer deletes nothing that the sender has not named. */
+function renameOverEmpty(from: Buffer, to: Buffer): void {
+  try {
+    renameSync(from, to)
+  } catch (error) {
+    if (codeOf(error) !== 'EISDIR') throw error
+    try {
+      rmdirSync(to)
+    } catch {
+      throw error
+    }
+    renameSync(from, to)
   }
 }
 

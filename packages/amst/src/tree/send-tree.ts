@@ -1,16 +1,19 @@
-import { lstatSync } from 'node:fs'
+import { lstatSync, readlinkSync } from 'node:fs'
 import { basename, dirname, normalize } from 'node:path'
 import { codeOf } from '@dwcp/base'
-import type { TrafficClass } from '@dwcp/interface'
+import { isDwcpError, type TrafficClass } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
-import { namesOf, shown } from './names.js'
+import { checkNotStaging, namesOf, shown } from './names.js'
 import { ANSWERS } from './offer.js'
-import { OpenDirectories } from './open-directories.js'
+import { type DirectoryNode, OpenDirectories } from './open-directories.js'
 import { OutgoingTree } from './outgoing-tree.js'
 import type { TreeProgress, TreeReport } from './tree-report.js'
 import { rootsIn, type TreeRoot } from './walk.js'
+
+/** As many links as Linux follows in one path. */
+const LINKS_MAX = 40
 
 /** Options for sending or requesting a tree. @public */
 export interface TreeOptions {
@@ -85,17 +88,16 @@ function rootsAt(directories: OpenDirectories, path: string | Uint8Array): reado
 }
 
 /** Returns what a peer has requested. It is always below the served directory. @throws `ERR_AMST_PATH` */
-export function rootsBelow(directories: OpenDirectories, root: ReturnType<OpenDirectories['addRoot']>, path: Buffer): readonly TreeRoot[] {
+export function rootsBelow(directories: OpenDirectories, root: DirectoryNode, path: Buffer): readonly TreeRoot[] {
   const names = namesOf(path)
   try {
     const last = names.at(-1)
-    let node = root
-    for (const name of names.slice(0, -1)) node = { parent: node, name }
     if (!last) return rootsIn(directories, root)
-    const found = lstatSync(directories.path(node, last))
-    const isOpened = found.isDirectory() && path.at(-1) === 0x2f
-    return isOpened ? rootsIn(directories, { parent: node, name: last }) : [{ node, name: last }]
+    const node = follow(directories, root, names.slice(0, -1), path)
+    const isFile = lstatSync(directories.path(node, last)).isFile()
+    return path.at(-1) === 0x2f && !isFile ? rootsIn(directories, follow(directories, node, [last], path)) : [{ node, name: last }]
   } catch (cause) {
+    if (isDwcpError(cause)) throw cause
     const isMissing = ['ENOENT', 'ENOTDIR', 'ELOOP'].includes(codeOf(cause))
     throw amstError(
       'ERR_AMST_PATH',
@@ -103,6 +105,32 @@ export function rootsBelow(directories: OpenDirectories, root: ReturnType<OpenDi
       { cause },
     )
   }
+}
+
+/**
+ * Returns the directory to which these names lead. Symbolic links are resolved here and never by the system, so the result is a chain of
+ * real directories below the root, even if a link is replaced meanwhile.
+ */
+function follow(directories: OpenDirectories, from: DirectoryNode, names: readonly Buffer[], path: Buffer): DirectoryNode {
+  const refusal = (why: string): Error => amstError('ERR_AMST_PATH', `there is no "${shown(path)}" here: ${why}`)
+  const leadsOut = 'a symbolic link in it leads out of the served directory'
+  const left = names.map((name) => name.toString('latin1'))
+  let node = from
+  let links = 0
+  for (let step = left.shift(); step !== undefined; step = left.shift()) {
+    const name = Buffer.from(step, 'latin1')
+    if (step === '' || step === '.') continue
+    if (step === '..') {
+      if (!node.parent) throw refusal(leadsOut)
+      node = node.parent
+    } else if (lstatSync(directories.path(node, checkNotStaging(name))).isSymbolicLink()) {
+      const target = readlinkSync(directories.path(node, name), 'latin1')
+      if (target.startsWith('/')) throw refusal(leadsOut)
+      if (++links > LINKS_MAX) throw refusal('its symbolic links form a loop')
+      left.unshift(...target.split('/'))
+    } else node = { parent: node, name }
+  }
+  return node
 }
 
 /** Checks that all names differ. @throws `RangeError` */

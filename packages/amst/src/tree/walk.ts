@@ -1,6 +1,6 @@
 import { type BigIntStats, lstatSync, readdirSync, readlinkSync } from 'node:fs'
 import { codeOf } from '@dwcp/base'
-import { type FileEntry, stateOf, TARGET_BYTES_MAX, type TreeEntry } from './entry.js'
+import { DIRECTORY_BITS, type FileEntry, stateOf, TARGET_BYTES_MAX, type TreeEntry } from './entry.js'
 import { isStaging } from './names.js'
 import type { DirectoryNode, OpenDirectories } from './open-directories.js'
 
@@ -68,7 +68,7 @@ export function* walk(directories: OpenDirectories, roots: readonly TreeRoot[]):
       } else if (stats.isDirectory()) {
         const inside = { parent: node, name }
         const below = rootsIn(directories, inside)
-        yield { kind: 'entry', entry: { kind: 'directory', name, mode, mtimeNs } }
+        yield { kind: 'entry', entry: { kind: 'directory', name, mode: Number(stats.mode) & DIRECTORY_BITS, mtimeNs } }
         levels.push({ path, roots: inOrder(below), next: 0 })
       } else if (stats.isSymbolicLink()) {
         const target = readlinkSync(directories.path(node, name), { encoding: 'buffer' })

@@ -1,7 +1,13 @@
 export { type CarriedStream, type OpenCarriedPair, testCarrier } from './carrier.js'
 export { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from './memory-network.js'
 export type { MemoryTransport } from './memory-transport.js'
-export { createMemoryDriver, type MemoryDriverOptions, type MemoryWorkload } from './memory-workload.js'
+export {
+  createHostingMemoryDriver,
+  createMemoryDriver,
+  type HostingMemoryOptions,
+  type MemoryDriverOptions,
+  type MemoryWorkload,
+} from './memory-workload.js'
 export { type OwnershipLab, ownershipCompliance } from './ownership.js'
 export { type TransportFixture, transportCompliance } from './transport.js'
 export { type WorkloadLab, workloadCompliance } from './workload.js'

@@ -4,11 +4,14 @@ import {
   DwcpError,
   type ExportControl,
   type Grant,
+  type HostedEnd,
+  type HostedWorkload,
+  type HostingDriver,
+  type HostingTarget,
   type StateChunk,
-  type Workload,
   type WorkloadDriver,
   type WorkloadManifest,
-  type WorkloadTarget,
+  type WorkloadSpec,
 } from '@dwcp/interface'
 
 const PAGE_BYTES = 4096
@@ -16,7 +19,7 @@ const KIND = 'memory'
 const BATCH_PAGES = 16
 
 /** A workload that is a byte array and a chain of steps over it: the whole contract in one process, for tests. */
-export interface MemoryWorkload extends Workload {
+export interface MemoryWorkload extends HostedWorkload {
   readonly running: boolean
   /** Steps taken over its whole life, on whichever node. */
   readonly steps: number
@@ -24,6 +27,8 @@ export interface MemoryWorkload extends Workload {
   step(times?: number): void
   /** Over the memory as it is. */
   digest(): Digest
+  /** Stops it for good, as if it had done so by itself. */
+  exit(end: HostedEnd): void
 }
 
 export interface MemoryDriverOptions {
@@ -48,19 +53,57 @@ export function createMemoryDriver(options: MemoryDriverOptions = {}): WorkloadD
   }
 }
 
+export interface HostingMemoryOptions extends MemoryDriverOptions {
+  /** Stands for a host on which workloads outlive their node, and has all that live there. Give it to the node's next process too. */
+  readonly host?: Map<string, MemoryWorkload>
+  readonly trustedOnly?: boolean
+}
+
+/** @returns a driver for `NodeOptions.drivers`. A spec has `pages`, and its image becomes the start of the memory. */
+export function createHostingMemoryDriver(options: HostingMemoryOptions = {}): HostingDriver {
+  const { host, trustedOnly = false } = options
+  const bytesOf = ({ pages }: WorkloadSpec): number => {
+    if (typeof pages !== 'number' || !Number.isInteger(pages) || pages < 1) throw new RangeError('pages must be a whole number above 0')
+    return pages * PAGE_BYTES
+  }
+  return {
+    kind: KIND,
+    capabilities: { requests: false, durable: false, upgrade: false, trustedOnly },
+    maxImageBytes: 64 << 20,
+    inspect: async (spec) => ({ memoryBytes: bytesOf(spec) }),
+    async run(spec) {
+      const memory = new Uint8Array(bytesOf(spec))
+      let at = 0
+      for await (const piece of spec.image?.stream() ?? []) {
+        memory.set(piece, at)
+        at += piece.length
+      }
+      return new Instance(spec.id, memory, options)
+    },
+    target: () => new Target(options),
+    ...(host && { recover: async () => [...host.values()] }),
+  }
+}
+
 class Instance implements MemoryWorkload {
   readonly id: string
+  readonly finished: Promise<HostedEnd>
+  readonly detach?: () => Promise<void>
+  #settle: (end: HostedEnd) => void = () => undefined
   readonly #memory: Uint8Array
   readonly #view: DataView
-  readonly #options: MemoryDriverOptions
+  readonly #options: HostingMemoryOptions
   readonly #dirty = new Set<number>()
   #running = false
 
-  constructor(id: string, memory: Uint8Array, options: MemoryDriverOptions) {
+  constructor(id: string, memory: Uint8Array, options: HostingMemoryOptions) {
     this.id = id
     this.#memory = memory
     this.#view = new DataView(memory.buffer)
     this.#options = options
+    this.finished = new Promise((resolve) => (this.#settle = resolve))
+    options.host?.set(id, this)
+    if (options.host !== undefined) this.detach = () => Promise.resolve()
   }
 
   get running(): boolean {
@@ -121,9 +164,27 @@ class Instance implements MemoryWorkload {
     return Promise.resolve()
   }
 
-  release(): Promise<void> {
+  start(): Promise<void> {
+    return this.resume()
+  }
+
+  async stats(): Promise<{ readonly memoryBytes: number }> {
+    return { memoryBytes: this.#memory.length }
+  }
+
+  async release(): Promise<void> {
+    this.exit({ kind: 'moved' })
+  }
+
+  async close(): Promise<void> {
+    this.exit({ kind: 'closed' })
+  }
+
+  exit(end: HostedEnd): void {
+    const { host } = this.#options
     this.#end()
-    return Promise.resolve()
+    if (host?.get(this.id) === this) host.delete(this.id)
+    this.#settle(end)
   }
 
   *#batches(pages: readonly number[], control: ExportControl): Generator<StateChunk, void, undefined> {
@@ -149,12 +210,14 @@ class Instance implements MemoryWorkload {
   }
 }
 
-class Target implements WorkloadTarget {
-  readonly #options: MemoryDriverOptions
+class Target implements HostingTarget {
+  readonly #options: HostingMemoryOptions
   #manifest: WorkloadManifest | undefined
   #memory: Uint8Array | undefined
+  /** The paused workload, from the end of the import until its start. */
+  #arrived: Instance | undefined
 
-  constructor(options: MemoryDriverOptions) {
+  constructor(options: HostingMemoryOptions) {
     this.#options = options
   }
 
@@ -175,19 +238,22 @@ class Target implements WorkloadTarget {
       if (chunk.kind !== 'pages') continue
       chunk.pages.forEach((page, i) => memory.set(chunk.bytes.subarray(i * PAGE_BYTES, (i + 1) * PAGE_BYTES), page * PAGE_BYTES))
     }
-    return `sha-256:${createHash('sha256').update(memory).digest('hex')}`
+    this.#arrived = new Instance(this.#manifest?.workload ?? '', memory, this.#options)
+    return this.#arrived.digest()
   }
 
-  async start(grant: Grant): Promise<Workload> {
-    if (!grant.active || this.#memory === undefined || this.#manifest === undefined)
-      throw new TypeError('import first, and start under an active grant')
-    const workload = new Instance(this.#manifest.workload, this.#memory, this.#options)
+  async start(grant: Grant): Promise<HostedWorkload> {
+    const workload = this.#arrived
+    if (!grant.active || workload === undefined) throw new TypeError('import first, and start under an active grant')
     this.#memory = undefined
+    this.#arrived = undefined
     workload.begin()
     return workload
   }
 
   async discard(): Promise<void> {
     this.#memory = undefined
+    await this.#arrived?.close()
+    this.#arrived = undefined
   }
 }

@@ -5,6 +5,8 @@ export interface Broadcast<T> {
   send(value: T): void
   /** Ends when the broadcast is closed, or rejects with the signal's reason. */
   listen(options?: { readonly signal?: AbortSignal }): AsyncIterable<T>
+  /** Calls `follower` with each value at once, before any iteration gets it. */
+  follow(follower: (value: T) => void): void
   close(): void
 }
 
@@ -12,9 +14,12 @@ const MAX_QUEUED = 1024
 
 export function createBroadcast<T>(): Broadcast<T> {
   const listeners = new Set<{ readonly queue: T[]; wake: () => void }>()
+  const followers: ((value: T) => void)[] = []
   let closed = false
   return {
+    follow: (follower) => void followers.push(follower),
     send(value) {
+      for (const follower of followers) follower(value)
       for (const listener of listeners) {
         listener.queue.push(value)
         if (listener.queue.length > MAX_QUEUED) listener.queue.shift()

@@ -1,20 +1,25 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
-import type { WasmWorkload } from '@dwcp/migration'
+import { DwcpError, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
+import type { KindOptions } from '../kinds/kinds.js'
+import { programOf } from '../kinds/programs.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
 import type { DurableParts } from './durable-parts.js'
 import type { DurableWorkloads } from './durable-workloads.js'
+
+type LazyParts = Omit<DurableParts, 'candidates' | 'wasm'> & { readonly options: KindOptions }
 
 /** Loads the code and opens the store of durable workloads when a node first needs them. */
 export class LazyDurable implements AsyncDisposable {
   /** Undefined while this node has had nothing to do with durable workloads. */
-  current: DurableWorkloads | undefined
-  readonly #parts: DurableParts
+  #current: DurableWorkloads | undefined
+  readonly #parts: LazyParts
   readonly #closing = new AbortController()
   #opening: Promise<DurableWorkloads> | undefined
-  #isStarted = false
+  /** Undefined until `start`. */
+  #candidates: DurableParts['candidates'] | undefined
 
-  constructor(parts: DurableParts) {
+  constructor(parts: LazyParts) {
     this.#parts = parts
   }
 
@@ -25,11 +30,11 @@ export class LazyDurable implements AsyncDisposable {
   }
 
   /** Call this when the node can run workloads. */
-  start(): void {
+  start(candidates: (workload: WorkloadId) => readonly NodeId[]): void {
     const { group, logger } = this.#parts
     const { signal } = this.#closing
-    this.#isStarted = true
-    this.current?.start()
+    this.#candidates = candidates
+    this.#current?.start()
     group?.ownership
       .durableInUse({ signal })
       .then(() => this.open())
@@ -44,29 +49,44 @@ export class LazyDurable implements AsyncDisposable {
     return this.#opening
   }
 
-  /** Stands in for a workload whose only copy cannot be loaded, so that its clients learn why. */
-  unreadable(id: WorkloadId): Pick<WasmWorkload, 'request'> | undefined {
-    const error = this.current?.loaded.failures.get(id)
-    const grant = error === undefined ? undefined : this.current?.owned(id)
-    return grant && grant.keepers?.length === 1 ? { request: () => Promise.reject(error) } : undefined
+  /** Starts a new durable workload. */
+  async begin(spec: WorkloadSpec, options: DurableOptions): Promise<void> {
+    const program = await programOf(spec, this.#parts.options.wasm)
+    await (await this.open()).begin(program, options)
+  }
+
+  /** How many copies a workload wants on other nodes than its owner, if this node has one. */
+  replicas(id: WorkloadId): number {
+    return this.#current?.stored(id)?.settings?.replicas ?? 0
+  }
+
+  /** Asks the owners of the copies on this node to keep them elsewhere. */
+  async drainCopies(signal: AbortSignal): Promise<void> {
+    await this.#current?.keepers?.drain(signal)
+  }
+
+  stopDraining(): void {
+    this.#current?.keepers?.stopDraining()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
     await this.#opening?.catch(() => undefined)
-    await this.current?.[Symbol.asyncDispose]()
+    await this.#current?.[Symbol.asyncDispose]()
   }
 
   async #open(): Promise<DurableWorkloads> {
     try {
       const { openDurable } = await import('./open-durable.js')
-      this.current = await openDurable(this.#parts)
+      const candidates = (workload: WorkloadId): readonly NodeId[] => this.#candidates?.(workload) ?? []
+      this.#current = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates })
     } catch (error) {
       this.#opening = undefined
       throw error
     }
-    if (this.#isStarted) this.current.start()
-    return this.current
+    this.#parts.table.answerFor(this.#current)
+    if (this.#candidates !== undefined) this.#current.start()
+    return this.#current
   }
 }

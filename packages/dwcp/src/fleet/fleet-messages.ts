@@ -14,6 +14,10 @@ export type Labels = Readonly<Record<string, string>>
 export interface Needs {
   readonly demand: NodeResources
   readonly nodeLabels: Labels
+  /** The kind of driver. Absent for a program. */
+  readonly kind?: string
+  /** As `domain` of `run`. */
+  readonly domain?: 'trusted' | 'any'
 }
 
 /** What a node says of itself in its membership record. */
@@ -25,6 +29,8 @@ export interface NodeMetadata {
   readonly isInGroup: boolean
   /** Whether it was started with `join`. */
   readonly hasJoined: boolean
+  /** The kinds of workloads that it runs. A node without them runs only programs, and knows neither images nor `domain`. */
+  readonly kinds?: readonly string[]
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link. */
@@ -39,7 +45,16 @@ export type FleetRequest = { readonly workload: WorkloadId } & (
   | { readonly kind: 'program' }
   /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
   | { readonly kind: 'expect'; readonly needs: Needs }
-  | { readonly kind: 'run'; readonly needs: Needs; readonly module: Uint8Array; readonly seed?: number; readonly durable?: DurableOptions }
+  /** Has `module` and `seed`, or else `fields` and `image`. A node that announces no kinds refuses a request without a module. */
+  | {
+      readonly kind: 'run'
+      readonly needs: Needs
+      readonly durable?: DurableOptions
+      readonly module?: Uint8Array
+      readonly seed?: number
+      readonly fields?: Readonly<Record<string, unknown>>
+      readonly image?: { readonly digest: string; readonly lengthBytes: number }
+    }
   | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
 )
 
@@ -60,7 +75,12 @@ export const LabelsSchema: v.GenericSchema<Labels> = v.pipe(
   v.record(Name, v.string()),
   v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= MAX_LABEL_BYTES),
 )
-export const NeedsSchema: v.GenericSchema<Needs> = v.object({ demand: Resources, nodeLabels: LabelsSchema })
+export const NeedsSchema: v.GenericSchema<Needs> = v.object({
+  demand: Resources,
+  nodeLabels: LabelsSchema,
+  kind: v.exactOptional(Name),
+  domain: v.exactOptional(v.picklist(['trusted', 'any'])),
+})
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
 
@@ -72,6 +92,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     isDraining: v.boolean(),
     isInGroup: v.boolean(),
     hasJoined: v.boolean(),
+    kinds: v.exactOptional(v.array(Name)),
   }),
 )
 
@@ -84,6 +105,8 @@ export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
       demand: Resources,
       migration: v.exactOptional(v.object({ to: Name, phase: Phase, round: Amount, ackedBytes: Amount })),
       from: v.exactOptional(Name),
+      kind: v.exactOptional(Name),
+      outlivesNode: v.exactOptional(v.boolean()),
     }),
   }),
   v.object({
@@ -122,8 +145,10 @@ export const RequestSchema: v.GenericSchema<FleetRequest> = v.variant('kind', [
     kind: v.literal('run'),
     workload: Name,
     needs: NeedsSchema,
-    module: v.custom<Uint8Array<ArrayBuffer>>(isUint8Array),
+    module: v.exactOptional(v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)),
     seed: v.exactOptional(v.number()),
+    fields: v.exactOptional(v.record(v.string(), v.unknown())),
+    image: v.exactOptional(v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })),
     durable: v.exactOptional(Durable),
   }),
   v.object({

@@ -1,4 +1,4 @@
-import type { Address, MemberState, NetworkMode, NodeId, Quantiles, WorkloadId } from '@dwcp/interface'
+import type { Address, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from '@dwcp/migration'
 
 /** What a node offers to workloads, or what a workload reserves. */
@@ -23,6 +23,10 @@ export interface FleetMember {
   /** The capacity less the demands of its workloads. */
   readonly free?: NodeResources
   readonly labels: Readonly<Record<string, string>>
+  /** The kinds of workloads that it runs. Absent for a node of a version that runs only WebAssembly programs. */
+  readonly kinds?: readonly string[]
+  /** Its trust domain. Absent without a trust store, and until this node has had a session with it. */
+  readonly domain?: TrustDomain
   /** A draining node accepts no workloads. */
   readonly isDraining: boolean
   /** How far this node trusts it, from 0 to 1. A node that was proved to lie has 0. */
@@ -40,6 +44,10 @@ export interface FleetWorkload {
   readonly migration?: { readonly to: NodeId; readonly phase: MigrationPhase; readonly round: number; readonly ackedBytes: number }
   /** The node from which it came last. */
   readonly from?: NodeId
+  /** The kind of its driver. Absent for a WebAssembly program. */
+  readonly kind?: string
+  /** Set if it runs on when the process of its node ends. Its name then stays in use, also while that node is gone. */
+  readonly outlivesNode?: boolean
 }
 
 /** A link that `from` has measured. Links that carry only gossip are not measured. */

@@ -6,6 +6,7 @@ import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { type Broadcast, createBroadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
+import type { PeerDomains } from '../links/peer-domains.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload } from './fleet-types.js'
 
@@ -14,6 +15,7 @@ export type FleetRecords = ReadonlyMap<string, FleetRecord>
 
 export interface FleetViewParts {
   readonly network: Network
+  readonly domains: PeerDomains
   readonly membership: Membership
   readonly reputation: Reputation
   readonly shared: OwnedMap<unknown>
@@ -48,7 +50,7 @@ export class FleetView implements Disposable {
   }
 
   nodes(): readonly FleetMember[] {
-    const { membership, network, ownMetadata, reputation } = this.#parts
+    const { domains, membership, network, ownMetadata, reputation } = this.#parts
     const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
     for (const [, record] of this.#liveRecords()) {
       if (!('peer' in record)) continue
@@ -69,7 +71,7 @@ export class FleetView implements Disposable {
       ...profileOf(ownMetadata()),
       reputation: 1,
     })
-    return [...nodes.values()].sort(byId)
+    return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
   }
 
   workloads(): readonly FleetWorkload[] {
@@ -89,6 +91,15 @@ export class FleetView implements Disposable {
       const record = records.get(`workloads/${workload}`)
       return record && 'workload' in record && this.isMember(node) ? [{ ...record.workload, node }] : []
     })
+  }
+
+  /** The node, gone or not, that has published a workload of this name that would outlive it. */
+  outlivingHolder(workload: WorkloadId): FleetWorkload | undefined {
+    for (const [node, records] of this.#records) {
+      const record = records.get(`workloads/${workload}`)
+      if (record && 'workload' in record && record.workload.outlivesNode) return { ...record.workload, node }
+    }
+    return undefined
   }
 
   /** The other members that are alive. */
@@ -166,10 +177,10 @@ export class FleetView implements Disposable {
   }
 }
 
-function profileOf(metadata: NodeMetadata | undefined): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'isDraining'> {
+function profileOf(metadata: NodeMetadata | undefined): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining'> {
   if (metadata === undefined) return { labels: {}, isDraining: false }
-  const { capacity, free, labels, isDraining } = metadata
-  return { capacity, free, labels, isDraining }
+  const { capacity, free, labels, kinds, isDraining } = metadata
+  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds }) }
 }
 
 const byId = (one: { readonly id: string }, other: { readonly id: string }): number => Number(one.id > other.id) - Number(one.id < other.id)

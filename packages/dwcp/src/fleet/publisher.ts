@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { withoutUndefined } from '@dwcp/base'
-import type { Logger } from '@dwcp/interface'
+import type { Logger, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import type { Network } from '../links/network.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
@@ -37,6 +37,12 @@ export class Publisher implements Disposable {
       parts.membership.onChange(() => this.publishSoon()),
     ]
     this.publish()
+  }
+
+  /** Whether the fleet was last told that this node has a workload of that name that would outlive it. */
+  listsAsOutliving(workload: WorkloadId): boolean {
+    const record = this.#records.get(`workloads/${workload}`)
+    return record !== undefined && 'workload' in record && record.workload.outlivesNode === true
   }
 
   publishSoon(): void {

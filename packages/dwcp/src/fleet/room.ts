@@ -1,6 +1,7 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { PROGRAM_KIND } from '../kinds/programs.js'
 import { setBounded } from '../links/bounded-map.js'
 import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
 import type { NodeResources } from './fleet-types.js'
@@ -8,13 +9,14 @@ import type { NodeResources } from './fleet-types.js'
 export const NO_NEEDS: Needs = { demand: { cpuMilli: 0, memoryBytes: 0 }, nodeLabels: {} }
 /** How long room is kept for a workload that was admitted, and whose state has not begun to arrive. */
 const PREPARE_MS = 5_000
+/** How long its needs are remembered after that, in case the preparation takes longer. */
+const REMEMBER_MS = 600_000
 
 interface RoomParts {
   readonly self: NodeId
   readonly capacity: Partial<NodeResources> | undefined
   readonly labels: Labels | undefined
-  /** Whether a workload starts here, runs here or is arriving. */
-  readonly isPresent: (workload: WorkloadId) => boolean
+  readonly kinds: readonly string[]
   readonly clock: Clock
 }
 
@@ -26,12 +28,18 @@ export class Room {
   readonly #parts: RoomParts
   readonly #reserved = new Map<WorkloadId, { readonly needs: Needs; readonly untilMs: number }>()
   readonly #expected = new Map<string, Needs>()
+  readonly #holders: ((workload: WorkloadId) => boolean)[] = []
 
   constructor(parts: RoomParts) {
     this.#parts = parts
     const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
     this.capacity = checkResources(parts.capacity, { cpuMilli: 1000 * availableParallelism(), memoryBytes }, 'capacity')
     this.labels = checkLabels(parts.labels, 'labels')
+  }
+
+  /** Keeps the reservation of each workload for which `isPresent` holds. */
+  keepWhile(isPresent: (workload: WorkloadId) => boolean): void {
+    this.#holders.push(isPresent)
   }
 
   free(except?: WorkloadId): NodeResources {
@@ -69,8 +77,8 @@ export class Room {
   }
 
   /** Reserves room for an incoming migration. @throws `ERR_CORE_NO_ROOM` */
-  admit(workload: WorkloadId, from: NodeId): void {
-    this.reserve(workload, this.takeExpected(workload, from), this.#parts.clock.monotonicMs() + PREPARE_MS)
+  admit(workload: WorkloadId, from: NodeId, kind: string): void {
+    this.reserve(workload, withKind(this.takeExpected(workload, from), kind), this.#parts.clock.monotonicMs() + PREPARE_MS)
   }
 
   arrived(workload: WorkloadId): void {
@@ -84,21 +92,39 @@ export class Room {
 
   /** The workloads that are here, or were admitted and may still come. */
   reserved(): readonly WorkloadId[] {
-    const { clock, isPresent } = this.#parts
-    for (const [workload, { untilMs }] of this.#reserved)
-      if (!isPresent(workload) && clock.monotonicMs() >= untilMs) this.#reserved.delete(workload)
-    return [...this.#reserved.keys()]
+    const nowMs = this.#parts.clock.monotonicMs()
+    const reserved: WorkloadId[] = []
+    for (const [workload, { untilMs }] of this.#reserved) {
+      if (nowMs < untilMs || this.#holders.some((isPresent) => isPresent(workload))) reserved.push(workload)
+      else if (untilMs === 0 || nowMs >= untilMs + REMEMBER_MS) this.#reserved.delete(workload)
+    }
+    return reserved
   }
 
   #check(workload: WorkloadId, needs: Needs): void {
-    const why = whyNoRoom({ free: this.free(workload), labels: this.labels, isDraining: this.isDraining }, needs)
+    const { labels, isDraining } = this
+    const why = whyNoRoom({ free: this.free(workload), labels, isDraining, kinds: this.#parts.kinds }, needs)
     if (why !== undefined) throw noRoom(workload, { [this.#parts.self]: why })
   }
 }
 
+/** Needs name no kind for a program, so that they are the same as those of nodes that know no other. */
+export function withKind({ kind: _former, ...needs }: Needs, kind: string): Needs {
+  return kind === PROGRAM_KIND ? needs : { ...needs, kind }
+}
+
+/** Says why a node that announces these kinds cannot take a workload, whatever room it has. */
+export function whyUnable(kinds: readonly string[] | undefined, { domain, kind = PROGRAM_KIND }: Needs): string | undefined {
+  if (!(kinds ?? [PROGRAM_KIND]).includes(kind)) return `it runs no workloads of the kind ${kind}`
+  return domain === 'trusted' && kinds === undefined ? 'its version cannot keep a workload in the trusted domain' : undefined
+}
+
 /** Says why a node cannot take a workload. Undefined if it can. */
-export function whyNoRoom(node: Pick<NodeMetadata, 'free' | 'labels' | 'isDraining'>, { demand, nodeLabels }: Needs): string | undefined {
-  const { free, labels, isDraining } = node
+export function whyNoRoom(node: Pick<NodeMetadata, 'free' | 'labels' | 'kinds' | 'isDraining'>, needs: Needs): string | undefined {
+  const { free, labels, kinds, isDraining } = node
+  const { demand, nodeLabels } = needs
+  const unable = whyUnable(kinds, needs)
+  if (unable !== undefined) return unable
   if (isDraining) return 'it is draining'
   const missing = Object.entries(nodeLabels).find(([name, value]) => labels[name] !== value)
   if (missing !== undefined) return `it lacks the label ${missing.join('=')}`

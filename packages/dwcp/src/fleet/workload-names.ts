@@ -38,13 +38,21 @@ export class WorkloadNames {
     return this.#starting.has(workload)
   }
 
-  /** Holds a name while `start` runs. @throws `ERR_OWNERSHIP_EPOCH` if it is in use here or, with `asksFleet`, on another node. */
-  async claim<T>(workload: WorkloadId, asksFleet: boolean, start: () => Promise<T>): Promise<T> {
+  /**
+   * Holds a name while `start` runs. With `fleet`, it must not be that of a workload that outlives another node, nor, with `asksFleet`, of
+   * any workload of another node.
+   * @throws `ERR_OWNERSHIP_EPOCH` if it is in use.
+   */
+  async claim<T>(workload: WorkloadId, fleet: { readonly asksFleet: boolean } | undefined, start: () => Promise<T>): Promise<T> {
     if (this.#starting.has(workload)) throw nameTaken(workload, `it is starting on ${this.#parts.self}; end it there`)
-    const claim: { isAsking: boolean; lostTo?: NodeId } = { isAsking: asksFleet }
+    const { view } = this.#parts
+    const outliving = fleet && view.outlivingHolder(workload)?.node
+    if (outliving !== undefined && !view.isMember(outliving))
+      throw nameTaken(workload, `it may still run on ${outliving}, whose node is gone; start that node and end it there`)
+    const claim: { isAsking: boolean; lostTo?: NodeId } = { isAsking: fleet?.asksFleet === true || outliving !== undefined }
     this.#starting.set(workload, claim)
     try {
-      const node = asksFleet ? ((await this.#search(workload, true))?.node ?? claim.lostTo) : undefined
+      const node = claim.isAsking ? ((await this.#search(workload, true))?.node ?? claim.lostTo) : undefined
       if (node !== undefined) throw nameTaken(workload, `it is on ${node}; end it there`)
       claim.isAsking = false
       return await start()

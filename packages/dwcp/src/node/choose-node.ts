@@ -1,8 +1,8 @@
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Placer } from '@dwcp/itp'
 import type { Needs } from '../fleet/fleet-messages.js'
 import type { FleetMember, PlacementChoice } from '../fleet/fleet-types.js'
-import { mebibytes, noRoom, whyNoRoom } from '../fleet/room.js'
+import { mebibytes, noRoom, whyNoRoom, whyUnable } from '../fleet/room.js'
 
 /** Says why a node gets no workload at all, whatever room it has. */
 export function whyUnfit({ gossips, reputation, state }: FleetMember): string | undefined {
@@ -28,14 +28,26 @@ export function chooseNode(
     const { id, capacity, free, labels, reputation } = node
     const why = whyUnfit(node) ?? ruledOut(id) ?? (free && whyNoRoom({ ...node, free }, needs))
     if (why !== undefined || !free || !capacity?.cpuMilli || !capacity.memoryBytes) reasons.set(id, why ?? 'its room is not known')
-    else fleet.upsert({ id, capacity, free, labels, reputation, architecture: 'wasm32', gpus: [], taints: [] })
+    else fleet.upsert({ id, capacity, free, labels, reputation, architecture: 'any', gpus: [], taints: [] })
   }
   const refused = Object.fromEntries(reasons)
-  const decision = placer.place({ id: workload, ...needs, tolerations: [], priority: 0 }, fleet)
+  const decision = placer.place({ id: workload, demand: needs.demand, nodeLabels: needs.nodeLabels, tolerations: [], priority: 0 }, fleet)
   const free = 'node' in decision ? nodes.find(({ id }) => id === decision.node)?.free : undefined
   if (!('node' in decision) || free === undefined) throw noRoom(workload, refused)
   const terms = decision.explanation.map(({ objective, value }) => `${objective} ${value.toFixed(2)}`).join(', ')
   const rank = fleet.size === 1 ? 'is the only node that can take it' : `scores best of ${fleet.size} nodes that can take it (${terms})`
   const reason = `${decision.node} ${rank}, and has ${free.cpuMilli / 1000} cores and ${mebibytes(free)} MiB free`
   return { node: decision.node, reason, refused }
+}
+
+/** Returns those of `members` that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
+export function chooseKeepers(members: readonly FleetMember[], needs: Needs, grants: readonly Grant[]): readonly NodeId[] {
+  const labels = Object.entries(needs.nodeLabels)
+  const kept = grants.flatMap(({ ended, keepers = [] }) => (ended === undefined ? keepers : []))
+  return members
+    .filter((node) => !node.isSelf && !node.isDraining && (whyUnfit(node) ?? whyUnable(node.kinds, needs)) === undefined)
+    .filter((node) => labels.every(([name, value]) => node.labels[name] === value))
+    .map(({ id }) => ({ id, copies: kept.filter((keeper) => keeper === id).length }))
+    .sort((one, other) => one.copies - other.copies)
+    .map(({ id }) => id)
 }

@@ -5,6 +5,11 @@ import type { MigrationPhase } from '@dwcp/migration'
 export interface DrainOptions {
   /** Moves only the durable workloads. @defaultValue all workloads */
   readonly only?: 'durable'
+  /**
+   * Lets workloads go to nodes outside the trusted domain, unless they demand it. Otherwise only those do that `auto` has placed or
+   * that were run with `domain: 'any'`. @defaultValue false
+   */
+  readonly toUntrusted?: boolean
   /** After this time the migrations in progress are cancelled, and the report lists what has stayed. @defaultValue no limit */
   readonly timeoutMs?: number
   /** Cancels the drain. What has moved stays where it is, and the node accepts workloads again if it did before. */

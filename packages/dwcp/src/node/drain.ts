@@ -8,8 +8,6 @@ import type { Scheduler } from './scheduler.js'
 
 interface DrainParts extends NodeContext, Runtime {
   readonly scheduler: Scheduler
-  /** Aborted when the node closes. */
-  readonly closing: AbortSignal
 }
 
 /** More migrations at a time would only share the link, and all be unfinished at a timeout. */
@@ -65,14 +63,14 @@ export class Drain {
   }
 
   async #move(workload: WorkloadId, signal: AbortSignal): Promise<void> {
-    const { durable, migrator, table } = this.#parts
+    const { migrator, table } = this.#parts
     try {
-      await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
+      await unlessAborted(signal, Promise.all([migrator.settled(workload), table.busy(workload)]))
       if (table.find(workload)) this.#moved.push(await this.#migrate(workload, signal))
-      else if (this.#isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
+      else if (table.isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
       else this.#seen.delete(workload)
     } catch (error) {
-      if (this.#here().includes(workload)) this.#stayed.push({ workload, isDurable: this.#isDurable(workload), reason: messageOf(error) })
+      if (this.#here().includes(workload)) this.#stayed.push({ workload, isDurable: table.isDurable(workload), reason: messageOf(error) })
       else {
         this.#seen.delete(workload)
         this.#parts.logger.warn({ workload, error }, 'a workload is no longer on this node, but its migration was not confirmed')
@@ -83,7 +81,9 @@ export class Drain {
   }
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
-    const { migrator, scheduler, table } = this.#parts
+    const { domains, migrator, options, room, scheduler, table } = this.#parts
+    // What was started on a trusted node by name may be meant for no other eyes.
+    const staysTrusted = !this.#options.toUntrusted && room.needsOf(workload).domain !== 'any' && !domains.isUntrusted(options.id)
     const onProgress = ({ phase, ackedBytes }: MigrationProgress): void => {
       const to = migrator.destination(workload)
       if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
@@ -94,7 +94,7 @@ export class Drain {
     for (;;) {
       try {
         // A longer pause is better than staying on a node that is about to stop.
-        const { to, pausedMs } = await scheduler.moveAway(workload, { exceedDowntime: true, signal, onProgress }, failed)
+        const { to, pausedMs } = await scheduler.moveAway(workload, { exceedDowntime: true, signal, onProgress }, { failed, staysTrusted })
         return { workload, to, pausedMs }
       } catch (error) {
         const to = this.#moving.get(workload)?.to
@@ -111,13 +111,13 @@ export class Drain {
     const canMove = (workload: WorkloadId): boolean => {
       const { keepers = [], owner = '' } = ownership.known(workload) ?? {}
       const candidates = scheduler.keeperCandidates(workload)
-      const wanted = 1 + (durable.current?.stored(workload)?.settings?.replicas ?? 0)
+      const wanted = 1 + durable.replicas(workload)
       return candidates.includes(owner) && (keepers.length > wanted || candidates.some((node) => !keepers.includes(node)))
     }
     if (signal.aborted || !this.#copies().some(canMove)) return
     // This only asks the owners. It is not awaited, since one of them may be gone.
     using asking = new LinkedAbort(signal)
-    durable.current?.keepers?.drain(asking.signal).catch(() => undefined)
+    durable.drainCopies(asking.signal).catch(() => undefined)
     while (!signal.aborted && this.#copies().some(canMove)) await sleepUntilAborted(clock, POLL_MS, signal)
     asking.abort()
   }
@@ -125,17 +125,13 @@ export class Drain {
   /** Durable workloads come first. */
   #here(): readonly WorkloadId[] {
     const { ownership, table } = this.#parts
-    const durable = ownership.allKnown().flatMap(({ workload }) => (this.#isDurable(workload) ? [workload] : []))
+    const durable = ownership.allKnown().flatMap(({ workload }) => (table.isDurable(workload) ? [workload] : []))
     return this.#options.only === 'durable' ? durable : [...new Set([...durable, ...table.names()])]
   }
 
   #isComing(id: WorkloadId): boolean {
     if (this.#seen.has(id) || this.#parts.table.find(id)) return false
-    return this.#options.only === undefined || this.#parts.durable.current?.busy(id) !== undefined
-  }
-
-  #isDurable(id: WorkloadId): boolean {
-    return this.#parts.durable.current?.owned(id) !== undefined
+    return this.#options.only === undefined || this.#parts.table.busy(id) !== undefined
   }
 
   #copies(): readonly WorkloadId[] {

@@ -1,9 +1,10 @@
 import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { programDigest } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { settingsFor } from '../durable/settings.js'
-import { DURABLE_OPTIONS, ProgramSchema, type RunRequest } from '../fleet/fleet-messages.js'
+import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
+import type { Launch } from '../fleet/launches.js'
+import { digestOf } from '../kinds/image.js'
 import { RETRY_MS } from '../limits.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
@@ -12,11 +13,11 @@ import type { StartedWorkload } from './node-options.js'
 import type { SchedulerParts } from './scheduler.js'
 
 interface DurableRun {
-  readonly request: RunRequest
+  readonly launch: Launch
   readonly options: DurableOptions
   readonly asksFleet: boolean
   readonly signal: AbortSignal | undefined
-  readonly start: (request: RunRequest) => Promise<StartedWorkload>
+  readonly start: (launch: Launch) => Promise<StartedWorkload>
 }
 
 /** How often a name is looked up again that is taken, while its workload is starting or moving and no node can show it. */
@@ -26,16 +27,16 @@ const POLL_MS = 10
 /** Starts a durable workload, unless it exists. Start scripts of several nodes may do that at the same time. */
 export async function runDurable(parts: SchedulerParts, run: DurableRun): Promise<StartedWorkload> {
   const { clock, crashRecovery, group } = parts
-  const { request, signal } = run
+  const { launch, signal } = run
   checkOptions(parts, run)
-  await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(request.workload)))
+  await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(launch.workload)))
   const { replicas = (group?.group.status().members.incoming.length ?? 0) >= 3 ? 1 : 0 } = run.options
   // Repeats until it is found or started, at most MAX_LOOKUPS times.
   for (let lookup = 1; ; lookup++) {
     const found = await unlessAborted(signal, findExisting(parts, run))
     if (found !== undefined) return { ...found, isNew: false }
     try {
-      return { ...(await run.start({ ...request, durable: { ...run.options, replicas } })), isNew: true }
+      return { ...(await run.start({ ...launch, durable: { ...run.options, replicas } })), isNew: true }
     } catch (error) {
       if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') || lookup === MAX_LOOKUPS) throw error
     }
@@ -43,26 +44,26 @@ export async function runDurable(parts: SchedulerParts, run: DurableRun): Promis
   }
 }
 
-function checkOptions({ group, options: { id } }: SchedulerParts, { options, request }: DurableRun): void {
+function checkOptions({ group, options: { id } }: SchedulerParts, { options, launch }: DurableRun): void {
   const unknown = Object.keys(options).find((name) => !DURABLE_OPTIONS.includes(name))
   if (unknown !== undefined) throw new RangeError(`durable has no "${unknown}": choose from ${DURABLE_OPTIONS.join(', ')}`)
-  if (settingsFor(options, request.needs).replicas > 0 && group === undefined)
+  if (settingsFor(options, launch.needs).replicas > 0 && group === undefined)
     throw new DwcpError('ERR_CORE_NO_GROUP', `replicas need a group, and node ${id} is a member of none: start it with "group"`)
 }
 
 async function findExisting(parts: SchedulerParts, run: DurableRun): Promise<WorkloadStatus | undefined> {
-  const { clock, durable, group, options, table } = parts
-  const { workload } = run.request
+  const { clock, closing, durable, group, options, table } = parts
+  const { workload } = run.launch
   await group?.ownership.current(workload)
-  await durable.current?.busy(workload)
-  const isRecovering = (): boolean =>
-    durable.current?.owned(workload) !== undefined && table.status(workload).durable?.condition === 'recovering'
+  await table.busy(workload)
+  const isRecovering = (): boolean => table.isDurable(workload) && table.status(workload).durable?.condition === 'recovering'
   // In a group, the keepers load it. `open` ends the wait when the node closes.
   while (group !== undefined && (await durable.open()) && isRecovering()) await sleep(clock, POLL_MS, run.signal)
-  if (durable.current?.owned(workload)) {
-    requireProgram(run.request, options.id, durable.current.program(workload))
+  if (table.isDurable(workload)) {
+    await requireProgram(run.launch, options.id, table.program(workload), closing)
     return table.status(workload)
   }
+  await table.endIfFinished(workload)
   if (table.find(workload)) throw notDurable(workload, options.id)
   const there = await locate(parts, run)
   return there && there.owner !== options.id ? askOwner(parts, run, there) : undefined
@@ -72,45 +73,45 @@ type Place = Pick<Grant, 'owner' | 'epoch' | 'keepers'>
 
 async function locate(
   { group, migrator, names, options, ownership }: SchedulerParts,
-  { asksFleet, request }: DurableRun,
+  { asksFleet, launch }: DurableRun,
 ): Promise<Place | undefined> {
-  const known = ownership.known(request.workload)
+  const known = ownership.known(launch.workload)
   const live = known?.ended === undefined ? known : undefined
   if (group !== undefined) {
     if (live && live.keepers === undefined) throw notDurable(live.workload, live.owner)
     return live
   }
-  const holder = asksFleet ? await names.find(request.workload) : undefined
+  const holder = asksFleet ? await names.find(launch.workload) : undefined
   if (holder !== undefined) return { owner: holder.node, epoch: holder.epoch }
   const now = live && (await migrator.whereabouts(live).catch(() => live))
   if (now === undefined || now.ended !== undefined || now.owner === options.id) return undefined
-  if (live?.keepers === undefined) throw notDurable(request.workload, now.owner)
+  if (live?.keepers === undefined) throw notDurable(launch.workload, now.owner)
   return now
 }
 
 async function askOwner(
-  { calls, durable, network }: SchedulerParts,
-  { request, signal }: DurableRun,
+  { calls, closing, network, table }: SchedulerParts,
+  { launch, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {
-  const { workload } = request
+  const { workload } = launch
   const status = { id: workload, owner, ...withoutUndefined({ address: network.peers.lookup(owner)[0] }) }
   try {
     const answer = await calls.call(owner, { kind: 'program', workload }, signal)
     if (!v.is(ProgramSchema, answer)) return undefined
     if (!answer.isDurable) throw notDurable(workload, owner)
-    requireProgram(request, owner, answer.program)
+    await requireProgram(launch, owner, answer.program, closing)
     return { ...status, state: 'moved', epoch: answer.epoch }
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CORE_NO_ANSWER')) throw error
     // A start script must work while the owner is down, and must not start a second workload.
-    if (keepers?.includes(network.transport.self)) requireProgram(request, owner, durable.current?.program(workload))
+    if (keepers?.includes(network.transport.self)) await requireProgram(launch, owner, table.program(workload), closing)
     return { ...status, state: 'moved', epoch, reason: `${owner} does not answer` }
   }
 }
 
-function requireProgram({ module, workload }: RunRequest, owner: NodeId, program: string | undefined): void {
-  if (program === undefined || program === programDigest(module)) return
+async function requireProgram({ image, workload }: Launch, owner: NodeId, program: string | undefined, signal: AbortSignal): Promise<void> {
+  if (program === undefined || (image && program === `sha-256:${await digestOf(image, signal)}`)) return
   throw new DwcpError('ERR_CORE_OTHER_PROGRAM', `${workload} is on ${owner} with another program: upgrade it, or end it first`, {
     details: { workload, owner },
   })

@@ -1,53 +1,62 @@
 import { setMaxListeners } from 'node:events'
+import { join } from 'node:path'
 import { disposable, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import type { FlagsFile } from '../flags/flags-file.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetRequest, NodeMetadata } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
 import { FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
+import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
+import { Owned } from '../owned.js'
 import type { WorkloadLocation } from '../workloads/request-server.js'
-import type { DwcpNode, NodeOptions } from './node-options.js'
+import type { NodeOptions } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import { Scheduler } from './scheduler.js'
 
 /** The parts of a node that deal with its fleet. */
-export interface FleetParts {
+export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
   readonly publisher: Publisher
   readonly scheduler: Scheduler
-  /** Whether a workload starts here, runs here or is arriving. */
-  isPresent(workload: WorkloadId): boolean
   /** Finds a workload on the other nodes. */
-  locate(workload: WorkloadId): Promise<WorkloadLocation | undefined>
+  readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
   join(formerContacts: readonly NodeId[]): Promise<void>
 }
 
 const JOIN_WAIT_MS = 3_000
-/** The default of the WebAssembly driver. */
-const MAX_MODULE_BYTES = 64 << 20
 
 export function openFleet(
   context: NodeContext,
   runtime: Runtime,
-  { node, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly node: () => DwcpNode },
+  { flags, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly flags: FlagsFile },
 ): FleetParts {
-  const { clock, group, logger, network, options, own } = context
+  const { changes, clock, closing, domains, group, kinds, logger, network, options, room, survivors } = context
+  const owned = new Owned()
+  const { own } = owned
   const { greetings, peers, transport } = network
-  const { durable, migrator, ownership, table } = runtime
+  const { migrator, ownership, table } = runtime
   const { reputation } = sources
   const viewParts = {
     ...sources,
     network,
+    domains,
     clock,
     ownMetadata: () => metadataOf(context),
     ownRecords: () => recordsOf(workloadsHere(context, runtime), network),
   }
   const view = own(new FleetView(viewParts))
   const publisher = own(new Publisher({ ...viewParts, view, logger }))
+  changes.follow((change) => {
+    const workload = change.kind === 'workload' ? change.workload : ''
+    // Other nodes keep such a name in use while this one is gone, so they must hear at once when it comes or goes.
+    if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
+    else publisher.publish()
+  })
   greetings.follow(() => {
     publisher.publishSoon()
     view.wake()
@@ -62,22 +71,23 @@ export function openFleet(
     if (options.trust !== undefined && domain !== 'trusted') throw denied('is not in the trusted domain')
     group?.requireMember(nodeId)
   }
-  const maxModuleBytes = options.wasm?.maxModuleBytes ?? MAX_MODULE_BYTES
+  const maxModuleBytes = kinds.require().maxImageBytes ?? 0
   const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, answer: (...call) => scheduler.answer(...call) }))
-  const epochHere = (workload: WorkloadId): number | undefined =>
-    (table.find(workload) ?? durable.current?.owned(workload))
-      ? ownership.known(workload)?.epoch
-      : migrator.arrival(workload) === undefined
-        ? undefined
-        : 0
+  const directory = join(options.dataDirectory, 'images')
+  const launches = own(new Launches({ transport, kinds, directory, authorize: (from) => authorize(from, 'run'), closing, clock }))
+  const epochHere = (workload: WorkloadId): number | undefined => {
+    if (table.has(workload)) return ownership.known(workload)?.epoch ?? 0
+    return migrator.arrival(workload) === undefined ? undefined : 0
+  }
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
-  const scheduler: Scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, names, reputation, node })
+  room.keepWhile((workload) => names.isStarting(workload))
+  const scheduler: Scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation, flags })
 
   return {
     view,
     publisher,
     scheduler,
-    isPresent: (workload) => names.isStarting(workload) || epochHere(workload) !== undefined,
+    [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)
       return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
@@ -96,13 +106,14 @@ export function fleetNameOf({ cluster, group, trust }: NodeOptions): string {
   return certified ?? cluster ?? group?.cluster ?? 'dwcp'
 }
 
-export function metadataOf({ group, options, room }: NodeContext): NodeMetadata {
+export function metadataOf({ group, kinds, options, room }: NodeContext): NodeMetadata {
   const { capacity, labels, isDraining } = room
-  return { capacity, free: room.free(), labels, isDraining, isInGroup: group !== undefined, hasJoined: (options.join ?? []).length > 0 }
+  const hasJoined = (options.join ?? []).length > 0
+  return { capacity, free: room.free(), labels, kinds: kinds.names, isDraining, isInGroup: group !== undefined, hasJoined }
 }
 
 function workloadsHere(
-  { room }: NodeContext,
+  { room, survivors }: NodeContext,
   { migrator, ownership, progress, sources, table }: Runtime,
 ): readonly Omit<FleetWorkload, 'node'>[] {
   return table.names().map((id) => {
@@ -111,7 +122,9 @@ function workloadsHere(
     const { round = 0, ackedBytes = 0 } = (workload && progress.get(workload)) ?? {}
     const migration = to === undefined || phase === undefined ? undefined : { to, phase, round, ackedBytes }
     const from = workload && sources.get(workload)
-    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand: room.needsOf(id).demand, ...withoutUndefined({ migration, from }) }
+    const { demand, kind } = room.needsOf(id)
+    const outlivesNode = survivors.outlivesNode(id) || undefined
+    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode }) }
   })
 }
 

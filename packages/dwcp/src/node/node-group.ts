@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } from '@dwcp/acp'
-import { sleep } from '@dwcp/base'
+import { sleep, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type CredentialSource,
@@ -11,9 +11,11 @@ import {
   type MessageTransport,
   type NodeId,
   type TlsCredentials,
+  type WorkloadId,
 } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
+import { endLostWorkloads } from '../workloads/group-recovery.js'
 
 /**
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
@@ -54,6 +56,8 @@ interface GroupPlace {
   readonly dataDirectory: string
   readonly tls: TlsCredentials | CredentialSource | undefined
   readonly transport: MessageTransport
+  /** The workloads that have outlived an earlier process of this node. */
+  readonly survivors: readonly WorkloadId[]
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -65,7 +69,7 @@ const AUTHORITIES_MAX = 8
 export async function openNodeGroup({ ownership: ownershipOptions, ...options }: NodeGroupOptions, place: GroupPlace): Promise<NodeGroup> {
   // The package is loaded only by nodes that are in a group.
   const { joinGroup, openKv, openWal, ownershipOf } = await import('@dwcp/acp')
-  const { dataDirectory, tls, ...environment } = place
+  const { dataDirectory, tls, survivors: _, ...environment } = place
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
     const group = await joinGroup({ ...options, operators: options.operators ?? authoritiesOf(tls), ...environment, storage })
@@ -127,13 +131,14 @@ function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {
 
 async function reportRestart(
   ownership: GroupOwnership,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  { clock, logger, survivors, transport }: GroupPlace,
   signal: AbortSignal,
 ): Promise<void> {
   // Repeats until a majority can be reached.
   for (;;) {
     try {
-      await ownership.endFormerRun({ signal })
+      if (survivors.length === 0) await ownership.endFormerRun({ signal })
+      else await unlessAborted(signal, endLostWorkloads(transport.self, ownership, survivors))
       return
     } catch (error) {
       if (signal.aborted || !isDwcpError(error)) throw error

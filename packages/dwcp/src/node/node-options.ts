@@ -5,6 +5,7 @@ import type {
   Address,
   Clock,
   CredentialSource,
+  HostedWorkload,
   LinkForecast,
   Logger,
   NetworkMode,
@@ -14,9 +15,12 @@ import type {
   TrafficClass,
   WorkloadId,
 } from '@dwcp/interface'
-import type { MigrateOptions, MigrationLimits, WasmDriverOptions, WasmWorkload } from '@dwcp/migration'
+import type { MigrateOptions, MigrationLimits } from '@dwcp/migration'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
+import type { KindOptions } from '../kinds/kinds.js'
+import type { Program } from '../kinds/programs.js'
+import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -24,7 +28,7 @@ import type { DrainOptions, DrainReport } from './drain-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 
 /** The options of a node: its name, its data directory, its address, its peers and its security. */
-export interface NodeOptions {
+export interface NodeOptions extends KindOptions {
   /** This node's lasting name, the same after each restart. */
   readonly id: NodeId
   /** The directory for the journal, durable workloads and baselines. Each node needs its own. It is created if it is missing. */
@@ -100,7 +104,6 @@ export interface NodeOptions {
    * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */
   readonly group?: NodeGroupOptions
-  readonly wasm?: WasmDriverOptions
   readonly limits?: Partial<MigrationLimits>
   readonly clock?: Clock
   readonly logger?: Logger
@@ -131,6 +134,11 @@ export interface RunOptions {
   readonly demand?: Partial<NodeResources>
   /** The labels that its node must have, wherever it moves. */
   readonly nodeLabels?: Readonly<Record<string, string>>
+  /**
+   * With `trusted`, the workload and its copies never go to a node outside the trusted domain. With `any`, a drain may take it there.
+   * @defaultValue `any` with `auto`; otherwise it leaves the trusted domain only by `migrate`
+   */
+  readonly domain?: 'trusted' | 'any'
   /** Ends the wait. If another node has the module by then, the workload may start all the same. */
   readonly signal?: AbortSignal
 }
@@ -142,8 +150,11 @@ export interface StartedWorkload extends WorkloadStatus {
   readonly isNew?: boolean
 }
 
-/** A workload that is on a node. */
-export interface NodeWorkload extends WasmWorkload {
+/** A program that is on a node. */
+export interface NodeWorkload extends Program, Movable {}
+
+/** What a node adds to each of its workloads. */
+export interface Movable {
   /** The same as `migrate` of its node. */
   migrate(to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
 }
@@ -163,12 +174,14 @@ export interface DwcpNode extends AsyncDisposable {
   /** The group's key-value store. Resolves when this member has caught up, for which it needs a majority. @throws `ERR_CORE_NO_GROUP` */
   readonly kv: Promise<Kv>
   /**
-   * Runs a WebAssembly program that follows docs/reference/wasm-abi.md, under a name that no other workload has.
-   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`, `ERR_CORE_NO_ROOM`; with `on` also `ERR_CORE_UNKNOWN_NODE`,
+   * Runs a program, given as the bytes of its module, or a workload of another kind, under a name that no other workload has.
+   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_CORE_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`, `ERR_CORE_NO_ROOM`; with `on` also `ERR_CORE_UNKNOWN_NODE`,
    * `ERR_CORE_DENIED` and `ERR_CORE_NO_ANSWER`; with `durable` also `ERR_CORE_OTHER_PROGRAM` and `ERR_CORE_NO_GROUP`.
    */
-  run(module: Uint8Array, options?: RunOptions): Promise<StartedWorkload>
-  /** The workload of that name, while it is on this node. */
+  run(what: Runnable, options?: RunOptions): Promise<StartedWorkload>
+  /** The workload of that name, while it is on this node and if it is of that kind. */
+  workload(id: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
+  /** The program of that name, while it is on this node. */
   workload(id: WorkloadId): NodeWorkload | undefined
   /**
    * Moves a workload that runs here. `to` is a peer's name or address, or `auto` for the best other node of the fleet.
@@ -200,6 +213,9 @@ export interface DwcpNode extends AsyncDisposable {
   forecast(peer: NodeId, options: { readonly horizonMs: number; readonly class?: TrafficClass }): LinkForecast
   flags(): FlagsStatus
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<NodeChange>
-  /** Closes the node. Durable workloads go on at its next start, or on a keeper. The others end, unless `drain` has moved them. */
+  /**
+   * Closes the node. Durable workloads go on at its next start, or on a keeper. Machines, and whatever else outlives its node, run on and
+   * are adopted at its next start. The others end, unless `drain` has moved them.
+   */
   close(): Promise<void>
 }

@@ -1,13 +1,11 @@
 import type { State } from '@dwcp/ass'
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
-import type { Broadcast } from '../broadcast.js'
-import type { DurableWorkloads } from '../durable/durable-workloads.js'
+import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import type { FlagsFile } from '../flags/flags-file.js'
+import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
-import type { Owned } from '../owned.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
-import type { DwcpNode, NodeChange, NodeWorkload } from './node-options.js'
+import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 interface NodeParts {
@@ -15,41 +13,47 @@ interface NodeParts {
   readonly fleet: FleetParts
   readonly state: State
   readonly flags: FlagsFile
-  readonly changes: Broadcast<NodeChange>
-  readonly owned: Owned
+  readonly close: () => Promise<void>
 }
 
 /** Puts the public face on the parts of a node. */
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
-  const { group, network, room } = context
+  const { changes, closing, group, kinds, network, room } = context
   const { id } = context.options
-  const { changes, flags, owned, state } = parts
+  const { close, flags, state } = parts
   const { publisher, scheduler, view } = parts.fleet
   const { durable, migrator, table } = parts.runtime
   const requireGroup = (): NodeGroup => {
     if (group !== undefined) return group
     throw new DwcpError('ERR_CORE_NO_GROUP', `node ${id} is a member of no group: start it with "group"`)
   }
-  const requireDurable = (workload: WorkloadId): DurableWorkloads => {
+  const requireDurable = (workload: WorkloadId, capability: 'durable' | 'upgrade'): void => {
     const details = { workload }
-    if (!durable.current?.owned(workload)) {
+    if (!table.isDurable(workload)) {
       scheduler.localWorkload(workload)
+      kinds.requireCapability(room.needsOf(workload).kind, capability)
       throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable: end it, and run it with "durable"`, { details })
     }
-    if (migrator.phase(workload) === undefined) return durable.current
+    if (migrator.phase(workload) === undefined) return
     throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is migrating; wait until that has ended`, { retryable: true, details })
   }
   const setDraining = (isDraining: boolean): void => {
     room.isDraining = isDraining
-    if (!isDraining) durable.current?.keepers?.stopDraining()
+    if (!isDraining) durable.stopDraining()
     publisher.publish()
   }
-  const closing = new AbortController()
-  let closed: Promise<void> | undefined
-  const close = (): Promise<void> => {
-    closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${id} is closing`))
-    closed ??= owned.close()
-    return closed
+  /** Lets a call fail with `ERR_CORE_CLOSED` if the node is closed already. */
+  const whileOpen = async <T>(call: () => Promise<T>): Promise<T> => {
+    closing.throwIfAborted()
+    return call()
+  }
+  const migrate: DwcpNode['migrate'] = (workload, to, options = {}) => whileOpen(() => scheduler.migrate(workload, to, options))
+  function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
+  function workloadOf(workload: WorkloadId): NodeWorkload | undefined
+  function workloadOf(workload: WorkloadId, kind = PROGRAM_KIND): (HostedWorkload & Movable) | undefined {
+    const found = (room.needsOf(workload).kind ?? PROGRAM_KIND) === kind ? table.find(workload) : undefined
+    const movable: Movable = { migrate: (to, options) => migrate(workload, to, options) }
+    return found && Object.assign(found, movable)
   }
 
   return {
@@ -63,7 +67,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       workloads: () => view.workloads(),
       links: () => view.links(),
       changes: (options) => view.changes.listen(options),
-      migrate: (workload, to, options = {}) => scheduler.migrateAnywhere(workload, to, options),
+      migrate: (workload, to, options = {}) => whileOpen(() => scheduler.migrateAnywhere(workload, to, options)),
       setDraining,
     },
     state,
@@ -76,24 +80,25 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     get kv() {
       return requireGroup().kv
     },
-    run: (module, options = {}) => scheduler.run(module, options),
-    workload(workload) {
-      const found = table.find(workload)
-      const migrate: NodeWorkload['migrate'] = (to, options = {}) => scheduler.migrate(workload, to, options)
-      return found && Object.assign(found, { migrate })
-    },
-    migrate: (workload, to, options = {}) => scheduler.migrate(workload, to, options),
+    run: (what, options = {}) => whileOpen(() => scheduler.run(what, options)),
+    workload: workloadOf,
+    migrate,
     async end(workload, reason = 'ended by its operator') {
-      if (durable.current?.owned(workload)) return requireDurable(workload).end(workload, reason)
-      scheduler.localWorkload(workload)
+      closing.throwIfAborted()
+      if (table.isDurable(workload)) requireDurable(workload, 'durable')
+      else scheduler.localWorkload(workload)
       await table.end(workload, reason)
     },
     async revive(workload) {
-      await requireDurable(workload).revive(workload)
+      closing.throwIfAborted()
+      requireDurable(workload, 'durable')
+      await table.revive(workload)
       return table.status(workload)
     },
     async upgrade(workload, module) {
-      await requireDurable(workload).upgrade(workload, module)
+      closing.throwIfAborted()
+      requireDurable(workload, 'upgrade')
+      await table.upgrade(workload, module)
       return table.status(workload)
     },
     async drain(options = {}) {
@@ -104,7 +109,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       setDraining(true)
       try {
         const { Drain } = await import('./drain.js')
-        return await new Drain({ ...context, ...parts.runtime, scheduler, closing: closing.signal }, options).run()
+        return await new Drain({ ...context, ...parts.runtime, scheduler }, options).run()
       } catch (error) {
         setDraining(wasDraining)
         throw error

@@ -1,35 +1,53 @@
 import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
 import { type BaselineStore, createCodec, openDiskStore } from '@dwcp/hde'
-import type { Clock, LinkId, Logger, NodeId, OwnershipLedger, StateCodec, WorkloadId } from '@dwcp/interface'
+import {
+  type Clock,
+  DwcpError,
+  type HostedWorkload,
+  type LinkId,
+  type Logger,
+  type NodeId,
+  type OwnershipLedger,
+  type StateCodec,
+  type Workload,
+  type WorkloadId,
+} from '@dwcp/interface'
 import {
   createJournalOwnership,
   createMigrator,
-  createWasmDriver,
   type Journal,
+  type MigrationPhase,
   type MigrationProgress,
   type Migrator,
-  type WasmDriver,
 } from '@dwcp/migration'
+import { type Broadcast, createBroadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Room } from '../fleet/room.js'
+import type { Kinds } from '../kinds/kinds.js'
 import type { Network } from '../links/network.js'
-import { membersOf } from '../membership/group-members.js'
-import type { Own } from '../owned.js'
+import type { PeerDomains } from '../links/peer-domains.js'
+import { type Own, Owned } from '../owned.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
-import { openPausedCopies } from '../workloads/paused-copies.js'
-import { openRequestServer, type WorkloadLocation } from '../workloads/request-server.js'
 import { WorkloadTable } from '../workloads/workload-table.js'
+import { settleFormerRun } from './former-run.js'
 import type { NodeGroup } from './node-group.js'
-import type { NodeOptions } from './node-options.js'
+import type { NodeChange, NodeOptions } from './node-options.js'
+import type { Survivors } from './survivors.js'
 
 /** What all parts of a node are started with. */
 export interface NodeContext {
   readonly options: NodeOptions
   readonly network: Network
   readonly group: NodeGroup | undefined
+  readonly domains: PeerDomains
+  readonly kinds: Kinds
   readonly room: Room
+  readonly survivors: Survivors
+  readonly changes: Broadcast<NodeChange>
+  /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
+  readonly closing: AbortSignal
   readonly isV1: (component: FlaggedComponent) => boolean
   readonly own: Own
   readonly clock: Clock
@@ -37,26 +55,20 @@ export interface NodeContext {
 }
 
 /** The parts of a node that run and move its workloads. */
-export interface Runtime {
+export interface Runtime extends AsyncDisposable {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
   readonly durable: LazyDurable
-  readonly driver: WasmDriver
   readonly migrator: Migrator
+  /** Each phase of each migration to another node, and its end, which has no phase. */
+  readonly phases: Broadcast<{ readonly workload: WorkloadId; readonly phase: MigrationPhase | undefined }>
+  /** Resolves when the survivors are settled about which no other node has to be asked. */
+  readonly adopted: Promise<unknown>
   readonly crashRecovery: CrashRecovery | undefined
   /** The node from which each workload has come. */
   readonly sources: WeakMap<object, NodeId>
   /** How far the migration of each workload has come. */
   readonly progress: WeakMap<object, MigrationProgress>
-}
-
-interface RuntimeHooks {
-  readonly onChange: (workload: WorkloadId) => void
-  /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
-  readonly isOutdated: (workload: WorkloadId, owner: NodeId) => boolean
-  readonly keeperCandidates: (workload: WorkloadId) => readonly NodeId[]
-  readonly isReachable: (node: NodeId) => boolean
-  readonly search: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
 }
 
 const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
@@ -66,106 +78,83 @@ const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
  */
 const CLASSIFY_TIMEOUT_MS = 200
 
-/** Opens the runtime. It answers clients and accepts migrations from now on. */
-export async function openRuntime(
-  context: NodeContext,
-  journal: Journal,
-  { onChange, isOutdated, isReachable, keeperCandidates, search }: RuntimeHooks,
-): Promise<Runtime> {
-  const { clock, group, logger, network, options, own, room } = context
+/** Opens the runtime. It accepts migrations from now on. */
+export async function openRuntime(context: NodeContext, journal: Journal, isReachable: (node: NodeId) => boolean): Promise<Runtime> {
+  const { changes, clock, closing, group, kinds, logger, network, options, own, room, survivors } = context
   const { advisor, links, peers, transport } = network
-  const { id, dataDirectory, wasm } = options
+  const { id, dataDirectory } = options
+  const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
   const ownership = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, clock, logger }))
+  const common = { self: id, journal, ownership, closing, clock, logger, onChange }
   const table: WorkloadTable = new WorkloadTable({
-    self: id,
-    ownership,
+    ...common,
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
-    describeDurable: (grant) =>
-      durable.current?.owned(grant.workload) &&
-      durable.current.loaded.describe({ ...grant, ...durable.current.keepers?.status(grant.workload) }),
-    onChange,
-    clock,
-    logger,
+    kind: (workload) => room.needsOf(workload).kind,
   })
-  const common = { self: id, journal, ownership, clock, logger, onChange }
-  const durable: LazyDurable = own(
-    new LazyDurable({
-      ...common,
-      dataDirectory,
-      wasm,
-      group,
-      groupNames: options.group,
-      transport,
-      table,
-      room,
-      isReachable,
-      candidates: keeperCandidates,
-    }),
+  const durable = own(
+    new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room, isReachable }),
   )
   await durable.openIfStored()
-  const crashRecovery = group ? undefined : own(await recoverFromCrash(common))
-  const codec = await openCodec(context)
-  const driver = own(createWasmDriver({ logger, ...wasm }))
+  const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   const sources = new WeakMap<object, NodeId>()
+  const phases: Runtime['phases'] = createBroadcast()
+  phases.follow(({ workload, phase }) => table.follow(workload, phase))
   const migrator = createMigrator({
     transport,
-    codec,
+    codec: await openCodec(context),
     ownership,
-    drivers: [driver],
+    drivers: kinds.drivers,
     durableTarget: async (source) => (await durable.open()).target(source),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
-      if (grant.keepers === undefined) table.add(workload, grant)
       room.arrived(workload.id)
+      if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
-    onPhase: (workload, phase) => {
-      durable.current?.loaded.releaseIfLost(workload)
-      if (phase === undefined) table.settle(workload)
-      else onChange(workload)
-      if (phase === undefined) durable.current?.review(workload)
-      // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
-      if (phase === undefined || phase === 'done') requestServer.notifyMoved(workload)
-    },
-    admit: async (workload, from) => {
-      await group?.admit(from)
-      room.admit(workload, from)
-      links.use(from)
-    },
+    onPhase: (workload, phase) => phases.send({ workload, phase }),
+    admit: (workload, from, { manifest, isPrefetch }) => admit(context, { workload, from, kind: manifest.kind, isPrefetch }),
     advisor,
     linkNamed: (peer) => links.classified(peer, CLASSIFY_TIMEOUT_MS),
     clock,
     logger,
     ...withoutUndefined({ limits: options.limits }),
   })
-  const requestServer = own(
-    openRequestServer({
-      transport,
-      find: (workload) => table.find(workload) ?? durable.unreadable(workload),
-      location: (workload) => {
-        const there = table.location(workload)
-        return there && isOutdated(workload, there.owner) ? undefined : there
-      },
-      search,
-      incoming: (workload) => migrator.arrival(workload),
-      migratingTo: (workload) => migrator.destination(workload),
-      address: (node) => peers.lookup(node)[0],
-      standbys: (workload) => {
-        if (durable.current?.owned(workload) === undefined) return undefined
-        const connected = peers.nodes().filter((peer) => network.isConnected(peer))
-        return [...(ownership.known(workload)?.keepers ?? []), ...(group ? membersOf(group.group) : []), ...connected]
-      },
-      ownership,
-      isAgreed: group !== undefined,
-    }),
-  )
-  const pausedCopies = own(openPausedCopies(transport, (workload) => migrator.phase(workload) !== undefined))
-  // Migrations are settled first when the node closes. Then the workloads end that are still here.
-  own({ [Symbol.asyncDispose]: () => table.close() })
-  own(durable)
-  own(migrator)
-  crashRecovery?.settle(pausedCopies)
-  return { ownership, table, durable, driver, migrator, crashRecovery, sources, progress: new WeakMap() }
+  room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
+  const parts = { ownership, table, durable, migrator, phases, crashRecovery, sources, progress: new WeakMap() }
+  const adopted = settleFormerRun(context, parts, journal)
+  changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
+
+  // Migrations are settled first. Then the workloads end that are still here.
+  const closer = new Owned()
+  closer.own({ [Symbol.asyncDispose]: () => survivors.saveLast().then(() => table.close()) })
+  closer.own(durable)
+  closer.own(migrator)
+  return { ...parts, adopted, [Symbol.asyncDispose]: () => closer.close() }
+}
+
+async function admit(
+  { domains, group, kinds, network, room, survivors }: NodeContext,
+  {
+    workload,
+    from,
+    kind,
+    isPrefetch,
+  }: { readonly workload: WorkloadId; readonly from: NodeId; readonly kind: string; readonly isPrefetch: boolean },
+): Promise<void> {
+  if (kinds.find(kind)?.capabilities.trustedOnly && (await domains.whyNotTrusted(from)) !== undefined) {
+    const message = `${network.transport.self} takes workloads of the kind ${kind} only from the trusted domain, and ${from} is not in it`
+    throw new DwcpError('ERR_CORE_DENIED', message)
+  }
+  await group?.admit(from)
+  if (!isPrefetch) room.admit(workload, from, kind)
+  if (survivors.outlivesNode(workload)) await survivors.save()
+  network.links.use(from)
+}
+
+function asHosted(workload: Workload): HostedWorkload {
+  const isHosted = (each: Workload): each is HostedWorkload => 'finished' in each && 'close' in each && 'stats' in each
+  if (isHosted(workload)) return workload
+  throw new TypeError(`the driver of ${workload.id} has started a workload without finished, close or stats`)
 }
 
 async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<StateCodec> {

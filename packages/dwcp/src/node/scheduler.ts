@@ -1,25 +1,28 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { Placer } from '@dwcp/itp'
-import type { MigrateOptions, MigrationReport, WasmWorkload } from '@dwcp/migration'
+import type { MigrateOptions, MigrationReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
+import type { FlagsFile } from '../flags/flags-file.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { Epoch, type FleetRequest, type Needs, type ProgramAnswer, ReportSchema, type RunRequest } from '../fleet/fleet-messages.js'
 import type { FleetMigrateOptions, FleetMigrationReport, NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
+import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
-import { checkLabels, checkResources, NO_NEEDS, noRoom } from '../fleet/room.js'
+import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
+import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { setBounded } from '../links/bounded-map.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
-import { chooseNode, whyUnfit } from './choose-node.js'
-import type { DwcpNode, RunOptions, StartedWorkload } from './node-options.js'
+import { chooseKeepers, chooseNode, whyUnfit } from './choose-node.js'
+import type { RunOptions, StartedWorkload } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 export interface SchedulerParts extends NodeContext, Runtime {
@@ -28,7 +31,8 @@ export interface SchedulerParts extends NodeContext, Runtime {
   readonly calls: FleetCalls
   readonly names: WorkloadNames
   readonly reputation: Reputation
-  readonly node: () => DwcpNode
+  readonly launches: Launches
+  readonly flags: FlagsFile
 }
 
 /** Without any demand, `auto` would never see a node fill up. */
@@ -52,37 +56,61 @@ export class Scheduler {
     this.#self = parts.options.id
   }
 
-  async run(module: Uint8Array, { id, on, seed, demand, nodeLabels, durable = false, signal }: RunOptions): Promise<StartedWorkload> {
-    const { view } = this.#parts
+  async run(what: Runnable, options: RunOptions): Promise<StartedWorkload> {
+    const { kinds, view } = this.#parts
+    const { kind, image, fields, id: defaultId } = parseSpec(what)
+    const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal } = options
     signal?.throwIfAborted()
-    const workload = id ?? `w-${randomUUID()}`
     const isAuto = this.#isAuto(on)
+    const { domain = isAuto ? 'any' : undefined } = options
     const needs = {
       demand: checkResources(demand, isAuto && demand === undefined ? AUTO_DEMAND : NO_NEEDS.demand, 'demand'),
       nodeLabels: checkLabels(nodeLabels, 'nodeLabels'),
+      ...withoutUndefined({ domain }),
     }
-    const request: RunRequest = { kind: 'run', workload, needs, module, ...withoutUndefined({ seed }) }
+    const given: Launch = {
+      workload: id ?? `w-${randomUUID()}`,
+      needs: withKind(needs, kind),
+      fields: { ...fields, ...withoutUndefined({ seed }) },
+      ...withoutUndefined({ image }),
+    }
+    if (durable !== false) kinds.requireCapability(kind, 'durable')
+    // Another node may have what this one lacks.
+    const launch = await this.#inspect(given).catch((error: unknown) => ((on ?? this.#self) === this.#self ? Promise.reject(error) : given))
     // Nodes that know each other only as peers could always use the same names, and programs rely on that.
     const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
-    const start = async (what: RunRequest): Promise<StartedWorkload> => {
-      await this.#settleDoubt(workload, signal)
-      return on === undefined ? this.#runHere(what, asksFleet, signal) : this.#runOn(on, what, signal)
+    const start = async (each: Launch): Promise<StartedWorkload> => {
+      await this.#settleDoubt(each.workload, signal)
+      if (on !== undefined) return this.#runOn(on, each, signal)
+      await this.#requireDomain(each, this.#self)
+      return this.#runHere(each, asksFleet, signal)
     }
-    if (durable === false) return start(request)
+    if (durable === false) return start(launch)
     if (id === undefined) throw new RangeError('a durable workload needs an id, by which it is found after a restart')
     const { runDurable } = await import('./durable-run.js')
-    return runDurable(this.#parts, { request, options: durable === true ? {} : withoutUndefined({ ...durable }), asksFleet, signal, start })
+    return runDurable(this.#parts, { launch, options: durable === true ? {} : withoutUndefined({ ...durable }), asksFleet, signal, start })
   }
 
-  async #runOn(on: NodeId, request: RunRequest, signal: AbortSignal | undefined): Promise<StartedWorkload> {
+  /** Starts a workload for another node. @returns its epoch */
+  async runFor(from: NodeId, request: RunRequest, signal: AbortSignal | undefined): Promise<number> {
+    const { launches, publisher, room } = this.#parts
+    room.takeExpected(request.workload, from)
+    const { epoch } = await launches.receive(request, async (launch) => this.#runHere(await this.#inspectOrRefuse(launch), true, signal))
+    publisher.publish()
+    return epoch
+  }
+
+  async #runOn(on: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<StartedWorkload> {
     const { view } = this.#parts
-    const { workload } = request
-    const runOn = (node: NodeId): Promise<WorkloadStatus> =>
-      node === this.#self ? this.#runHere(request, true, signal) : this.#runThere(node, request, signal)
-    if (this.#isAuto(on)) return this.#onBestNode(request, new Map(), runOn)
+    const { workload } = launch
+    const runOn = async (node: NodeId): Promise<WorkloadStatus> => {
+      await this.#requireDomain(launch, node)
+      return node === this.#self ? this.#runHere(await this.#inspectOrRefuse(launch), true, signal) : this.#runThere(node, launch, signal)
+    }
+    if (this.#isAuto(on)) return this.#onBestNode(launch, new Map(), runOn)
     const member = view.nodes().find((node) => node.id === on)
     if (member === undefined) throw this.#unknownNode(on)
-    const why = whyUnfit(member)
+    const why = whyUnfit(member) ?? whyUnable(member.kinds, launch.needs)
     if (why !== undefined) throw noRoom(workload, { [on]: why })
     if (!member.isSelf) this.#parts.group?.requireMember(on)
     return runOn(on)
@@ -100,20 +128,26 @@ export class Scheduler {
     return this.#migrateTo(here, await network.resolve(address, options.signal), options)
   }
 
-  /** Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then. */
+  /**
+   * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
+   * With `staysTrusted`, it is treated as if it demanded the trusted domain.
+   */
   async moveAway(
     workload: WorkloadId,
     options: MigrateOptions,
-    failed: ReadonlyMap<NodeId, string> = new Map(),
+    { failed = new Map(), staysTrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly staysTrusted?: boolean } = {},
   ): Promise<NodeMigrationReport> {
-    const { ownership, room, view } = this.#parts
+    const { domains, ownership, room, view } = this.#parts
     const here = this.localWorkload(workload)
-    const { demand, nodeLabels } = room.needsOf(workload)
-    const needs = { nodeLabels, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
+    const { demand, ...rest } = room.needsOf(workload)
+    const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
+    const moveTo = async (node: NodeId): Promise<MigrationReport> => {
+      const why = staysTrusted ? await domains.whyNotTrusted(node) : undefined
+      if (why !== undefined) throw noRoom(workload, { [node]: why })
+      return this.#migrateTo(here, node, options, true)
+    }
     const moveExcept = (refused: readonly (readonly [NodeId, string])[]): Promise<NodeMigrationReport> =>
-      this.#onBestNode({ workload, needs }, new Map([...refused, ...failed, [this.#self, 'it runs the workload now']]), (node) =>
-        this.#migrateTo(here, node, options, true),
-      )
+      this.#onBestNode({ workload, needs }, new Map([...refused, ...failed, [this.#self, 'it runs the workload now']]), moveTo)
     const keepers = ownership.known(workload)?.keepers ?? []
     const others = keepers.length > 1 ? view.nodes().filter(({ id }) => !keepers.includes(id)) : []
     const report = await moveExcept(others.map(({ id }) => [id, 'it keeps no copy'])).catch((error: unknown) => {
@@ -126,17 +160,15 @@ export class Scheduler {
 
   /** The other members that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
-    const { group, ownership, room, view } = this.#parts
+    const { domains, group, ownership, room, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)
-    const labels = Object.entries(room.needsOf(workload).nodeLabels)
-    const kept = ownership.allKnown().flatMap(({ ended, keepers = [] }) => (ended === undefined ? keepers : []))
-    return view
-      .nodes()
-      .filter((node) => members.includes(node.id) && !node.isSelf && !node.isDraining && whyUnfit(node) === undefined)
-      .filter((node) => labels.every(([name, value]) => node.labels[name] === value))
-      .map(({ id }) => ({ id, copies: kept.filter((keeper) => keeper === id).length }))
-      .sort((one, other) => one.copies - other.copies)
-      .map(({ id }) => id)
+    const needs = room.needsOf(workload)
+    const isAllowed = (node: NodeId): boolean => members.includes(node) && (needs.domain !== 'trusted' || domains.isTrusted(node))
+    return chooseKeepers(
+      view.nodes().filter(({ id }) => isAllowed(id)),
+      needs,
+      ownership.allKnown(),
+    )
   }
 
   async migrateAnywhere(workload: WorkloadId, to: NodeId, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
@@ -157,7 +189,7 @@ export class Scheduler {
 
   /** Carries out the request of a node that has the right to it. */
   async answer(from: NodeId, request: FleetRequest, signal: AbortSignal | undefined): Promise<unknown> {
-    const { names, publisher, room, view } = this.#parts
+    const { names, room, view } = this.#parts
     const { workload } = request
     switch (request.kind) {
       case 'find':
@@ -166,12 +198,8 @@ export class Scheduler {
         return this.#programOf(workload)
       case 'expect':
         return room.expect(workload, from, request.needs)
-      case 'run': {
-        room.takeExpected(workload, from)
-        const { epoch } = await this.#runHere({ ...request, module: new Uint8Array(request.module) }, true, signal)
-        publisher.publish()
-        return epoch
-      }
+      case 'run':
+        return this.runFor(from, request, signal)
       case 'migrate': {
         const { to, downtimeMs, exceedDowntime } = request
         // Only names are accepted, so that no other node can make this one dial an address of its choice.
@@ -182,11 +210,10 @@ export class Scheduler {
   }
 
   /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
-  localWorkload(workload: WorkloadId): WasmWorkload {
-    const { durable, table, view } = this.#parts
-    const found = table.find(workload)
+  localWorkload(workload: WorkloadId): HostedWorkload {
+    const { table, view } = this.#parts
+    const found = table.findLoaded(workload)
     if (found !== undefined) return found
-    if (durable.current?.owned(workload)) return durable.current.loaded.require(workload)
     const there = table.location(workload)?.owner ?? view.holders(workload)[0]?.node
     const hint = there === undefined ? `it runs ${table.names().join(', ') || 'none'}` : `it is on ${there}`
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload} on node ${this.#self}: ${hint}`, {
@@ -195,12 +222,29 @@ export class Scheduler {
   }
 
   #programOf(workload: WorkloadId): ProgramAnswer | undefined {
-    const { durable, table } = this.#parts
-    const grant = durable.current?.owned(workload)
-    if (grant === undefined) return table.find(workload) && { epoch: table.status(workload).epoch, isDurable: false }
-    const program = durable.current?.program(workload)
-    // A workload that is being created has no program yet.
-    return grant.active ? { epoch: grant.epoch, isDurable: true, ...withoutUndefined({ program }) } : undefined
+    const { ownership, table } = this.#parts
+    const grant = table.has(workload) ? ownership.known(workload) : undefined
+    const isDurable = table.isDurable(workload)
+    // A durable workload that is being created has no program yet.
+    if (grant === undefined || (isDurable && !grant.active)) return undefined
+    return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? table.program(workload) : undefined }) }
+  }
+
+  /** Raises the demand to the memory that the driver names. @throws why this node cannot run the workload */
+  async #inspect(launch: Launch): Promise<Launch> {
+    const { fields, needs, workload } = launch
+    const { memoryBytes = 0 } = (await this.#parts.kinds.require(needs.kind).inspect?.({ ...fields, id: workload })) ?? {}
+    return { ...launch, needs: { ...needs, demand: { ...needs.demand, memoryBytes: Math.max(memoryBytes, needs.demand.memoryBytes) } } }
+  }
+
+  #inspectOrRefuse(launch: Launch): Promise<Launch> {
+    return this.#inspect(launch).catch((error: unknown) => Promise.reject(noRoom(launch.workload, { [this.#self]: messageOf(error) })))
+  }
+
+  /** @throws `ERR_CORE_NO_ROOM` if the workload demands the trusted domain, and `node` is not in it. */
+  async #requireDomain({ needs, workload }: Pick<Launch, 'needs' | 'workload'>, node: NodeId): Promise<void> {
+    const why = needs.domain === 'trusted' ? await this.#parts.domains.whyNotTrusted(node) : undefined
+    if (why !== undefined) throw noRoom(workload, { [node]: why })
   }
 
   #isAuto(target: NodeId | Address | undefined): boolean {
@@ -220,8 +264,15 @@ export class Scheduler {
     refused: Map<NodeId, string>,
     attempt: (node: NodeId) => Promise<T>,
   ): Promise<T & { readonly placement: PlacementChoice }> {
-    const { group, node, view } = this.#parts
-    this.#placer ??= import('./node-placer.js').then(({ createNodePlacer }) => createNodePlacer(node()))
+    const { flags, group, network, view } = this.#parts
+    this.#placer ??= import('./node-placer.js').then(({ createNodePlacer }) =>
+      createNodePlacer({
+        id: this.#self,
+        flags: () => flags.status,
+        links: (peer) => network.links.status(peer),
+        forecast: (peer, options) => network.advisor.forecast(peer, options),
+      }),
+    )
     const placer = await this.#placer
     const ruledOut = (id: NodeId): string | undefined => {
       if (group !== undefined) return membersOf(group.group).includes(id) ? undefined : 'it is not in the group'
@@ -233,45 +284,45 @@ export class Scheduler {
       try {
         return { ...(await attempt(placement.node)), placement }
       } catch (error) {
-        if (!isDwcpError(error) || !REFUSALS.includes(error.details['peerCode'] ?? error.code)) throw error
-        refused.set(placement.node, error.message)
+        if (!isDwcpError(error) || !isRefusal(error)) throw error
+        refused.set(placement.node, reasonIn(error, placement.node))
       }
     }
   }
 
-  async #runHere(
-    { workload, module, needs, seed, durable: keeping }: RunRequest,
-    asksFleet: boolean,
-    signal: AbortSignal | undefined,
-  ): Promise<WorkloadStatus> {
-    const { crashRecovery, driver, durable, group, migrator, names, ownership, room, table } = this.#parts
+  async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
+    const { closing, crashRecovery, durable, group, kinds, migrator, names, ownership, room, survivors, table } = this.#parts
+    const { workload, needs } = launch
+    if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
+    closing.throwIfAborted()
+    await table.endIfFinished(workload)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
-    if (table.find(workload) || durable.current?.owned(workload) || migrator.arrival(workload))
-      throw nameTaken(workload, `it is on ${this.#self}; end it there`)
+    if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
     // In a group, the log decides who has a name.
-    return names.claim(workload, asksFleet && group === undefined, async () => {
+    return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
       signal?.throwIfAborted()
       room.reserve(workload, needs)
-      const program = { id: workload, module, ...withoutUndefined({ seed }) }
-      if (keeping === undefined) await table.begin(await driver.run(program))
-      else await (await durable.open()).begin(program, keeping)
+      if (survivors.outlivesNode(workload)) await survivors.save()
+      if (launch.durable === undefined) await table.begin(() => kinds.require(needs.kind).run(specOf(launch)))
+      else await durable.begin(specOf(launch), launch.durable)
       return table.status(workload)
     })
   }
 
-  async #runThere(node: NodeId, request: RunRequest, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
-    const { calls, network } = this.#parts
-    const { workload, needs } = request
+  async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
+    const { calls, launches, network, view } = this.#parts
+    const { workload, needs } = launch
     await this.#expect(node, workload, needs, signal)
-    try {
-      const epoch = v.parse(Epoch, await calls.call(node, request, signal))
-      await this.#awaitNews(workload, node)
-      return { id: workload, state: 'running', epoch, owner: node, ...withoutUndefined({ address: network.peers.lookup(node)[0] }) }
-    } catch (error) {
-      if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
-      throw error
-    }
+    const call = (request: RunRequest): Promise<unknown> =>
+      calls.call(node, request, signal).catch((error: unknown) => {
+        if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
+        throw error
+      })
+    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: view.metadata(node)?.kinds === undefined, signal }, call))
+    await this.#awaitNews(workload, node)
+    const address = network.peers.lookup(node)[0]
+    return { id: workload, state: 'running', epoch, owner: node, ...withoutUndefined({ address, kind: needs.kind }) }
   }
 
   async #settleDoubt(workload: WorkloadId, signal: AbortSignal | undefined): Promise<void> {
@@ -292,20 +343,28 @@ export class Scheduler {
     })
   }
 
-  async #migrateTo(workload: WasmWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
-    const { group, migrator, network, progress, publisher, reputation, room, view } = this.#parts
+  async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
+    const { closing, group, migrator, network, progress, publisher, reputation, room, view } = this.#parts
     group?.requireMember(target)
     if (reputation.isExcluded(target)) throw noRoom(workload.id, { [target]: 'it is excluded' })
     network.links.use(target)
     const needs = room.needsOf(workload.id)
+    await this.#requireDomain({ workload: workload.id, needs }, target)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
       const { fleet, greetings } = network
       const isKnown = (): boolean => target === this.#self || view.isMember(target) || greetings.fleets.has(target)
       if (!isKnown()) greetings.dial(target)
       await view.until(isKnown, GREETING_WAIT_MS)
+      if (needs.domain === 'trusted' && target !== this.#self) {
+        // Only its record tells whether the node would keep the demand.
+        await view.until(() => view.isMember(target), GREETING_WAIT_MS)
+        const why = whyUnable(view.metadata(target)?.kinds, needs)
+        if (why !== undefined) throw noRoom(workload.id, { [target]: why })
+      }
       if (view.isMember(target) || greetings.fleets.get(target) === fleet) await this.#expect(target, workload.id, needs, options.signal)
     }
+    closing.throwIfAborted()
     return migrator.migrate(workload, target, {
       ...options,
       onProgress: (now) => {
@@ -320,4 +379,18 @@ export class Scheduler {
     const { view } = this.#parts
     await view.until(() => !view.isMember(node) || view.holders(workload).some((holder) => holder.node === node), NEWS_WAIT_MS)
   }
+}
+
+function isRefusal({ code, details }: DwcpError): boolean {
+  // A target that cannot run a workload says so while it prepares.
+  return (
+    REFUSALS.includes(details['peerCode'] ?? code) ||
+    (code === 'ERR_MIGRATION_REFUSED' && details['peerCode'] === 'ERR_MIGRATION_UNSUPPORTED')
+  )
+}
+
+/** The reason of a refusal, without the words with which {@link noRoom} has introduced it. */
+const reasonIn = ({ message }: DwcpError, node: NodeId): string => {
+  const start = message.indexOf(` (${node}: `)
+  return message.startsWith('there is no place for ') && start >= 0 ? message.slice(start + node.length + 4, -1) : message
 }

@@ -1,29 +1,34 @@
+import { setMaxListeners } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { disposable, withoutUndefined } from '@dwcp/base'
-import { silentLogger, systemClock } from '@dwcp/interface'
+import { DwcpError, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
-import { type FlagsStatus, watchFlags } from '../flags/flags-file.js'
+import { watchFlags } from '../flags/flags-file.js'
 import { startGossip } from '../fleet/gossip.js'
 import { Room } from '../fleet/room.js'
+import { openKinds } from '../kinds/kinds.js'
 import { openAddressBook } from '../links/address-book.js'
 import { openNetwork } from '../links/network.js'
+import { PeerDomains } from '../links/peer-domains.js'
 import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
 import { keepMembership } from '../membership/sync-membership.js'
-import { Owned } from '../owned.js'
+import { type Own, Owned } from '../owned.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
-import { type FleetParts, fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
+import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
+import { serveRequests } from './node-requests.js'
 import { openRuntime } from './runtime.js'
+import { Survivors } from './survivors.js'
 
 /** How many of the nodes that it knew a restarted node dials, to find its fleet again. */
 const FORMER_CONTACTS = 8
@@ -45,38 +50,42 @@ const FORMER_CONTACTS = 8
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
   const owned = new Owned()
+  const closing = new AbortController()
+  setMaxListeners(0, closing.signal)
+  let closed: Promise<void> | undefined
+  const close = (): Promise<void> => {
+    closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${options.id} is closed`))
+    closed ??= owned.close()
+    return closed
+  }
   try {
-    return await openParts(options, owned)
+    return await openParts(options, { own: owned.own, closing: closing.signal, close })
   } catch (error) {
-    await owned.close()
+    await close()
     throw error
   }
 }
 
-async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> {
+/** Opens each part after those that it needs. They close in the reverse order. */
+async function openParts(
+  options: NodeOptions,
+  { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: () => Promise<void> },
+): Promise<DwcpNode> {
   const { clock = systemClock, logger = silentLogger, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
-  const { own } = owned
-  /** Empty until all parts are open. The first ones answer their peers before that. */
-  const late: { fleet?: FleetParts } = {}
   const name = fleetNameOf(options)
-  const room = new Room({ self: id, capacity, labels, clock, isPresent: (workload) => late.fleet?.isPresent(workload) ?? false })
   const changes = createBroadcast<NodeChange>()
   own(disposable(() => changes.close()))
-  const report = (change: NodeChange): void => {
-    changes.send(change)
-    late.fleet?.publisher.publishSoon()
-  }
 
   await mkdir(dataDirectory, { recursive: true })
   await requireOwnershipRecords(dataDirectory, options.group)
   // The journal is opened in a group too, since it locks the directory against other processes.
   const ownershipDirectory = join(dataDirectory, 'ownership')
   const journal = own(await openJournal(ownershipDirectory))
-  const flagsChanged = (status: FlagsStatus): void => {
-    if (late.fleet !== undefined) network.links.applyModes()
-    report({ kind: 'flags', status })
-  }
-  const flags = own(await watchFlags(options.flags, flagsChanged, logger))
+  const kinds = await openKinds(options, logger, own)
+  const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
+  const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
+  await survivors.find()
+  const flags = own(await watchFlags(options.flags, (status) => changes.send({ kind: 'flags', status }), logger))
   const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)
 
   const addresses = own(await openAddressBook(ownershipDirectory, logger))
@@ -85,19 +94,22 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
     security: { ...withoutUndefined({ tls, trust, plaintext }), ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}) },
     addresses,
     isV1,
-    onLinkChange: (peer) => report({ kind: 'link', peer }),
+    onLinkChange: (peer) => changes.send({ kind: 'link', peer }),
     own,
     clock,
     logger,
   })
   const { peers, transport } = network
+  changes.follow(({ kind }) => kind === 'flags' && network.links.applyModes())
+  const domains = own(new PeerDomains(network, options, clock))
   if (options.membership !== undefined) own(await keepMembership({ directory: options.membership, transport, clock, logger }))
-  const group = options.group && own(await openNodeGroup(options.group, { dataDirectory, tls, transport, clock, logger }))
+  const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
+  const group = options.group && own(await openNodeGroup(options.group, place))
   const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
-  const context = { options, network, group, room, isV1, own, clock, logger }
+  const context = { options, network, domains, group, kinds, room, survivors, changes, closing, isV1, own, clock, logger }
   const reputation = createReputation({ clock })
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
@@ -115,19 +127,15 @@ async function openParts(options: NodeOptions, owned: Owned): Promise<DwcpNode> 
     }),
   )
 
-  const runtime = await openRuntime(context, journal, {
-    onChange: (workload) => report({ kind: 'workload', workload }),
-    isOutdated: (workload, owner) =>
-      late.fleet !== undefined && !late.fleet.view.isAlive(owner) && late.fleet.view.holders(workload).some(({ node }) => node !== owner),
-    keeperCandidates: (workload) => late.fleet?.scheduler.keeperCandidates(workload) ?? [],
-    isReachable: (peer) => network.isConnected(peer) && (membership.member(peer)?.state ?? 'alive') === 'alive',
-    search: async (workload) => late.fleet?.locate(workload),
-  })
-  const fleet = openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), node: () => node })
-  late.fleet = fleet
-  runtime.durable.start()
-  const node: DwcpNode = createNode(context, { runtime, fleet, state: shared.state, flags, changes, owned })
+  const isReachable = (peer: NodeId): boolean => network.isConnected(peer) && (membership.member(peer)?.state ?? 'alive') === 'alive'
+  const runtime = own(await openRuntime(context, journal, isReachable))
+  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags }))
+  serveRequests(context, runtime, fleet)
+  // These two close before the request server, so that clients are answered until the last migration is settled.
+  own(runtime)
+  own(fleet)
+  runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)
-  await fleet.join(formerContacts)
-  return node
+  await Promise.all([fleet.join(formerContacts), runtime.adopted])
+  return createNode(context, { runtime, fleet, state: shared.state, flags, close })
 }

@@ -5,8 +5,8 @@ import { RETRY_MS } from '../limits.js'
 import type { PausedCopies } from './paused-copies.js'
 
 export interface CrashRecovery extends Disposable {
-  /** Asks peers in the background for what only they know, until they answer. */
-  settle(copies: PausedCopies): void
+  /** Asks peers in the background for what only they know, until they answer. `isAdopted` says whether a survivor runs on here. */
+  settle(copies: PausedCopies, isAdopted: (workload: WorkloadId) => Promise<boolean>): void
   /** Resolves when nothing is open for that name any more, or when peers have been asked for a while. */
   nameSettled(workload: WorkloadId): Promise<void>
 }
@@ -21,17 +21,18 @@ export const LOST = 'lost: the process that ran it ended'
  * all that the process owned is recorded as ended, so that nobody is told otherwise. Two things are known only to a peer: whether it
  * took over a workload that was offered to it, and whether it still keeps the copy of one that it gave to this node, and that has not
  * begun to run. Until the peer answers, the first is `settling` and the second `waiting`. In no case does either run here again.
- * Durable workloads are left alone.
+ * Durable workloads are left alone, and `survivors` until it is decided that they do not run on here.
  */
 export async function recoverFromCrash(parts: {
   readonly self: NodeId
   readonly journal: Journal
   readonly ownership: OwnershipLedger
+  readonly survivors: readonly WorkloadId[]
   readonly clock: Clock
   readonly logger: Logger
   readonly onChange: (workload: WorkloadId) => void
 }): Promise<CrashRecovery> {
-  const { self, journal, ownership, clock, logger, onChange } = parts
+  const { self, journal, ownership, survivors, clock, logger, onChange } = parts
   const closing = new AbortController()
   /** Ends a workload, unless it has come back since with a later epoch. */
   const endIfHeld = async ({ workload, lineage, epoch }: OwnershipRecord): Promise<void> => {
@@ -63,14 +64,15 @@ export async function recoverFromCrash(parts: {
   const settling = new Map<WorkloadId, Promise<void>>()
   for (const record of journal.records()) {
     if (ownership.known(record.workload)?.keepers !== undefined) continue
-    if (record.state === 'offered' || previousOwner(record) !== undefined) open.push(record)
+    if (record.state === 'offered' || previousOwner(record) !== undefined || survivors.includes(record.workload)) open.push(record)
     else await endIfHeld(record)
   }
   return {
-    settle(copies) {
+    settle(copies, isAdopted) {
       for (const record of open) {
         const { workload } = record
-        const settled = settle(record, copies)
+        const settled = isAdopted(workload)
+          .then((runs) => (runs ? undefined : settle(record, copies)))
           .catch((error: unknown) => {
             if (!closing.signal.aborted)
               logger.error(

@@ -4,14 +4,15 @@ import {
   type Clock,
   DwcpError,
   type Grant,
+  type HostedEnd,
+  type HostedWorkload,
   isDwcpError,
   type Logger,
   type NodeId,
   type OwnershipLedger,
-  type Workload,
   type WorkloadId,
 } from '@dwcp/interface'
-import type { MigrationPhase, WasmWorkload } from '@dwcp/migration'
+import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { DurableStatus } from './durable-types.js'
 import type { WorkloadLocation } from './request-server.js'
@@ -21,7 +22,8 @@ import type { WorkloadLocation } from './request-server.js'
  * - `running`: it runs here.
  * - `leaving`: it is here, and a migration is in progress.
  * - `settling`: it was offered to another node that does not say whether it took over, or it was lost with an earlier process and the
- *   group does not know yet. It runs nowhere until that is settled.
+ *   group does not know yet. It runs nowhere until that is settled. A workload that has outlived an earlier process is also settling
+ *   until its owner is known, and is left as it was meanwhile.
  * - `moved`: it is on `owner`. A member of a group also knows workloads that were never here.
  * - `ended`: it has finished, was closed, has failed or was lost with its process. `reason` says which.
  * - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can. A
@@ -38,14 +40,39 @@ export interface WorkloadStatus {
   readonly address?: Address
   readonly reason?: string
   readonly phase?: MigrationPhase
+  /** The kind of a workload that is here. Absent for a WebAssembly program. */
+  readonly kind?: string
   /** Present for a durable workload that this node owns. */
   readonly durable?: DurableStatus
 }
 
+/** The durable workloads of this node, which the table answers for. It never stops them, and records no end of theirs. */
+export interface DurableSide {
+  /** The grant of a durable workload that this node owns, whether it is loaded or not. */
+  owned(id: WorkloadId): Grant | undefined
+  busy(id: WorkloadId): Promise<void> | undefined
+  program(id: WorkloadId): string | undefined
+  review(id: WorkloadId): void
+  end(id: WorkloadId, reason: string): Promise<void>
+  revive(id: WorkloadId): Promise<void>
+  upgrade(id: WorkloadId, module: Uint8Array): Promise<void>
+  readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined } | undefined
+  readonly loaded: {
+    readonly failures: ReadonlyMap<WorkloadId, unknown>
+    require(id: WorkloadId): HostedWorkload
+    describe(grant: Grant): Pick<WorkloadStatus, 'durable' | 'reason'>
+    releaseIfLost(id: WorkloadId): void
+  }
+}
+
 interface Entry {
-  readonly workload: WasmWorkload
+  readonly workload: HostedWorkload
   /** Ends the watch over the right to run it. */
   watch: AbortController
+  /** Ends a workload that has finished. */
+  expiry?: Disposable
+  /** Whether closing has cut its migration short, which may have left it paused. */
+  isCut?: boolean
 }
 
 interface TableParts {
@@ -54,8 +81,9 @@ interface TableParts {
   readonly address: (node: NodeId) => Address | undefined
   /** The phase of a workload's migration to another node. */
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
-  /** Describes a workload of this node if it is durable. */
-  readonly describeDurable: (grant: Grant) => Pick<WorkloadStatus, 'durable' | 'reason'> | undefined
+  readonly kind: (workload: WorkloadId) => string | undefined
+  /** Aborted when the node begins to close. */
+  readonly closing: AbortSignal
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger
@@ -63,86 +91,129 @@ interface TableParts {
 
 /** How long a closing node waits until its group knows which workloads have ended with it. Otherwise the node's next process reports it. */
 const CLOSE_TIMEOUT_MS = 2_000
+/** How long a workload that has finished keeps its state, for clients that have missed its last answer. */
+const FINISHED_MS = 60_000
+const FINISHED = 'finished'
 
 /** The workloads that run here, and what ownership knows of the others. */
 export class WorkloadTable {
   readonly #parts: TableParts
   readonly #local = new Map<WorkloadId, Entry>()
-  /** These are only listed here. The table never stops or ends them. */
-  readonly #durable = new Map<WorkloadId, WasmWorkload>()
-  readonly #freeing = new Set<Promise<void>>()
-  readonly #closing = new AbortController()
-  #isClosed = false
+  readonly #loaded = new Map<WorkloadId, HostedWorkload>()
+  readonly #finished = new WeakSet<HostedWorkload>()
+  /** Why workloads have ended whose migration had to be settled before that could be recorded. */
+  readonly #unrecorded = new Map<WorkloadId, string>()
+  /** The starts and stops that are under way. */
+  readonly #working = new Set<Promise<unknown>>()
+  readonly #closed = new AbortController()
+  #durable: DurableSide | undefined
 
   constructor(parts: TableParts) {
     this.#parts = parts
   }
 
-  /** Starts a new workload here. If that fails, its name is free again. */
-  async begin(workload: WasmWorkload): Promise<void> {
-    const { ownership } = this.#parts
-    let isCreated = false
-    try {
-      const created = await ownership.create(workload.id)
-      isCreated = true
-      const grant = await ownership.activate(created)
-      await workload.start(grant)
-      // Closing has not seen this workload, whose thread would keep the process alive.
-      if (this.#isClosed) throw new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} was closed while ${workload.id} started`)
-      this.add(workload, grant)
-    } catch (error) {
-      await workload.close()
-      // This is not awaited, since it may take long to reach a group.
-      if (isCreated) void this.#recordEndInBackground(workload.id, `could not begin: ${messageOf(error)}`)
-      throw error
-    }
+  answerFor(durable: DurableSide): void {
+    this.#durable = durable
   }
 
-  add(workload: Workload, grant: Grant): void {
-    if (!isWasmWorkload(workload)) throw new TypeError(`${workload.id} is not a workload of a driver that this node has`)
-    const entry = { workload, watch: new AbortController() }
+  /** Starts the new workload that `make` makes. If that fails, its name is free again. */
+  begin(make: () => Promise<HostedWorkload>): Promise<void> {
+    return this.#track(this.#begin(make))
+  }
+
+  /** Lists a workload that runs here. One that has outlived an earlier process has no grant until `follow` learns its owner. */
+  add(workload: HostedWorkload, grant?: Grant): void {
+    const entry: Entry = { workload, watch: new AbortController() }
     this.#local.set(workload.id, entry)
-    this.#watchGrant(entry, grant)
-    void workload.finished.then(async (end) => {
-      if (this.#local.get(workload.id) !== entry) return
-      if (end.kind === 'finished') return
-      this.#remove(entry)
-      if (end.kind === 'failed') await this.#recordEndInBackground(workload.id, `failed: ${end.error.message}`)
+    if (grant !== undefined) this.#watchGrant(entry, grant)
+    void workload.finished.then((end) => this.#onEnd(entry, end))
+    this.#parts.onChange(workload.id)
+  }
+
+  addDurable(workload: HostedWorkload): void {
+    this.#loaded.set(workload.id, workload)
+    void workload.finished.then(({ kind }) => {
+      if (kind !== 'finished') return
+      this.#finished.add(workload)
       this.#parts.onChange(workload.id)
     })
     this.#parts.onChange(workload.id)
   }
 
-  addDurable(workload: WasmWorkload): void {
-    this.#durable.set(workload.id, workload)
-    this.#parts.onChange(workload.id)
-  }
-
   removeDurable(id: WorkloadId): void {
-    this.#durable.delete(id)
+    this.#loaded.delete(id)
     this.#parts.onChange(id)
   }
 
-  find(id: WorkloadId): WasmWorkload | undefined {
-    return this.#local.get(id)?.workload ?? this.#durable.get(id)
+  /** The workload, if it is in this node's memory. */
+  find(id: WorkloadId): HostedWorkload | undefined {
+    return this.#local.get(id)?.workload ?? this.#loaded.get(id)
   }
 
-  /** Call this when a migration of `id` is over. Ownership knows its result. */
-  settle(id: WorkloadId): void {
+  /** As `find`. @throws why a durable workload of this node is not loaded */
+  findLoaded(id: WorkloadId): HostedWorkload | undefined {
+    return this.find(id) ?? (this.isDurable(id) ? this.#durable?.loaded.require(id) : undefined)
+  }
+
+  /** Whether the workload is here, loaded or not. */
+  has(id: WorkloadId): boolean {
+    return this.find(id) !== undefined || this.isDurable(id)
+  }
+
+  /** Whether it is a durable workload that this node owns. */
+  isDurable(id: WorkloadId): boolean {
+    return this.#durable?.owned(id) !== undefined
+  }
+
+  /** Resolves when a durable workload is no longer being started, recovered, received or ended. Undefined if it is not. */
+  busy(id: WorkloadId): Promise<void> | undefined {
+    return this.#durable?.busy(id)
+  }
+
+  /** The digest of a durable workload's module, if this node has a readable copy. */
+  program(id: WorkloadId): string | undefined {
+    return this.#durable?.program(id)
+  }
+
+  /** Returns what answers the requests to a workload that is here, if only with the reason why it cannot. */
+  answering(id: WorkloadId): Required<Pick<HostedWorkload, 'request'>> | undefined {
+    const workload = this.find(id)
+    if (workload !== undefined && takesRequests(workload)) return workload
+    if (workload !== undefined) {
+      const message = `${id} takes no requests, since it is of the kind ${this.#parts.kind(id)}`
+      return { request: () => Promise.reject(new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id } })) }
+    }
+    // No keeper will take over a workload whose only copy cannot be loaded.
+    const error = this.#durable?.loaded.failures.get(id)
+    return error !== undefined && this.#durable?.owned(id)?.keepers?.length === 1 ? { request: () => Promise.reject(error) } : undefined
+  }
+
+  /** Call this at each phase of a migration, and without one when it is over. Ownership then knows its result. */
+  follow(id: WorkloadId, phase: MigrationPhase | undefined): void {
+    this.#durable?.loaded.releaseIfLost(id)
+    if (phase === undefined) this.#settle(id)
+    this.#parts.onChange(id)
+    if (phase === undefined) this.#durable?.review(id)
+  }
+
+  async revive(id: WorkloadId): Promise<void> {
+    await this.#durable?.revive(id)
+  }
+
+  async upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
+    await this.#durable?.upgrade(id, module)
+  }
+
+  /** Ends a workload that has finished and is not durable, so that its name is free. */
+  async endIfFinished(id: WorkloadId): Promise<void> {
     const entry = this.#local.get(id)
-    if (this.#durable.has(id)) this.#parts.onChange(id)
-    if (entry === undefined) return
-    const grant = this.#parts.ownership.known(id)
-    if (grant !== undefined && this.#isOwn(grant)) this.#watchGrant(entry, grant)
-    // A paused copy may be left if this node closes before the target has said that the workload runs there.
-    else void this.#free(entry)
-    this.#parts.onChange(id)
+    if (entry !== undefined && this.#finished.has(entry.workload) && this.#parts.phase(id) === undefined) await this.end(id, FINISHED)
   }
 
   /** Ends a workload. It is stopped first, since another one may take its name as soon as its end is known. */
   async end(id: WorkloadId, reason: string): Promise<void> {
     const entry = this.#local.get(id)
-    if (entry === undefined) return
+    if (entry === undefined) return this.isDurable(id) ? this.#durable?.end(id, reason) : undefined
     await this.#free(entry)
     await this.#recordEnd(id, reason)
     this.#parts.onChange(id)
@@ -156,7 +227,7 @@ export class WorkloadTable {
   }
 
   names(): readonly WorkloadId[] {
-    return [...this.#local.keys(), ...this.#durable.keys()]
+    return [...this.#local.keys(), ...this.#loaded.keys()]
   }
 
   status(id: WorkloadId): WorkloadStatus {
@@ -169,15 +240,91 @@ export class WorkloadTable {
     return this.#parts.ownership.allKnown().map((grant) => this.#describe(grant))
   }
 
+  /** Ends the workloads, except those that outlive the node. Call this when no migration is left. */
   async close(): Promise<void> {
-    this.#isClosed = true
+    await Promise.allSettled(this.#working)
     const here = [...this.#local.values()]
-    for (const entry of here) void this.#free(entry)
-    await Promise.all(this.#freeing)
-    const written = Promise.all(here.map(({ workload }) => this.#recordEndInBackground(workload.id, 'ended with its node')))
+    const ending = here.filter(({ workload }) => workload.detach === undefined)
+    const stopped = await Promise.allSettled(here.map((entry) => (ending.includes(entry) ? this.#free(entry) : this.#detach(entry))))
+    const reasonOf = (workload: HostedWorkload): string => (this.#finished.has(workload) ? FINISHED : 'ended with its node')
+    await this.#unlessLate(Promise.all(ending.map(({ workload }) => this.#recordEndInBackground(workload.id, reasonOf(workload)))))
+    this.#closed.abort(new Error('the node is closed'))
+    for (const each of stopped) if (each.status === 'rejected') throw each.reason
+  }
+
+  async #begin(make: () => Promise<HostedWorkload>): Promise<void> {
+    const { closing, ownership } = this.#parts
+    closing.throwIfAborted()
+    const workload = await make()
+    let creating: Promise<Grant> | undefined
+    try {
+      closing.throwIfAborted()
+      creating = ownership.create(workload.id)
+      const grant = await unlessAborted(closing, ownership.activate(await unlessAborted(closing, creating)))
+      await workload.start(grant)
+      closing.throwIfAborted()
+      this.add(workload, grant)
+    } catch (error) {
+      await workload.close()
+      const recordEnd = (): Promise<void> => this.#recordEndInBackground(workload.id, `could not begin: ${messageOf(error)}`)
+      const recorded = Promise.resolve(creating?.then(recordEnd, () => undefined))
+      // Otherwise this is not awaited, since it may take long to reach a group.
+      if (closing.aborted) await this.#unlessLate(recorded)
+      throw error
+    }
+  }
+
+  async #onEnd(entry: Entry, end: HostedEnd): Promise<void> {
+    const { clock, logger, onChange, ownership } = this.#parts
+    const { id } = entry.workload
+    if (this.#local.get(id) !== entry) return
+    const report = (error: unknown): void => logger.error({ workload: id, error }, 'a workload that has ended could not be freed')
+    if (end.kind === 'finished') {
+      const expire = (): void => {
+        entry.expiry = clock.after(FINISHED_MS, expire)
+        this.endIfFinished(id).catch(report)
+      }
+      this.#finished.add(entry.workload)
+      entry.expiry = clock.after(FINISHED_MS, expire)
+      return onChange(id)
+    }
+    // The end of a copy that has not begun to run here is not the end of the workload, which its source may take back.
+    const { active = false, keepers } = ownership.known(id) ?? {}
+    await this.#free(entry).catch(report)
+    if (end.kind !== 'moved' && active && keepers === undefined) await this.#recordEndInBackground(id, reasonFor(end))
+    onChange(id)
+  }
+
+  #settle(id: WorkloadId): void {
+    const { closing, ownership } = this.#parts
+    const [entry, reason, grant] = [this.#local.get(id), this.#unrecorded.get(id), ownership.known(id)]
+    this.#unrecorded.delete(id)
+    if (reason !== undefined) void this.#recordEndInBackground(id, reason).then(() => this.#parts.onChange(id))
+    if (entry === undefined) return
+    if (closing.aborted && entry.workload.detach !== undefined) {
+      // The copy may be the only one, whatever the record says. The next process settles that.
+      entry.watch.abort()
+      entry.isCut = true
+    } else if (grant !== undefined && this.#isOwn(grant)) this.#watchGrant(entry, grant)
+    // A paused copy may be left if this node closes before the target has said that the workload runs there.
+    else void this.#free(entry)
+  }
+
+  /** Lets go of a workload. If it is certain that it was not given away, it runs on while this node is down. */
+  async #detach(entry: Entry): Promise<void> {
+    const { logger, ownership } = this.#parts
+    const { isCut, workload } = entry
+    this.#remove(entry)
+    const grant = isCut ? await this.#unlessLate(ownership.current(workload.id)) : undefined
+    const report = (error: unknown): void => logger.error({ workload: workload.id, error }, 'a workload stays paused until its node starts')
+    if (grant?.active && this.#isOwn(grant)) await workload.resume().catch(report)
+    await workload.detach?.()
+  }
+
+  /** Resolves to undefined if `work` fails or takes longer than a closing node waits. */
+  async #unlessLate<T>(work: Promise<T>): Promise<T | undefined> {
     using late = new LinkedAbort().abortAfter(this.#parts.clock, CLOSE_TIMEOUT_MS, () => undefined)
-    await unlessAborted(late.signal, written).catch(() => undefined)
-    this.#closing.abort(new Error('the node is closed'))
+    return await unlessAborted(late.signal, work).catch(() => undefined)
   }
 
   #describe(grant: Grant): WorkloadStatus {
@@ -189,11 +336,12 @@ export class WorkloadTable {
       const state = phase === undefined ? 'moved' : 'leaving'
       return { id, state, epoch, owner, ...withoutUndefined({ address: this.#parts.address(owner), phase }) }
     }
-    const kept = this.#parts.describeDurable(grant)
+    const kept = this.#durable?.owned(id) && this.#durable.loaded.describe({ ...grant, ...this.#durable.keepers?.status(id) })
     if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
+    if (phase === undefined && this.#finished.has(workload)) return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED }
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    return { id, state, epoch, owner, ...withoutUndefined({ phase }), ...kept }
+    return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id) }), ...kept }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {
@@ -227,14 +375,20 @@ export class WorkloadTable {
 
   #remove(entry: Entry): void {
     entry.watch.abort()
+    entry.expiry?.[Symbol.dispose]()
     this.#local.delete(entry.workload.id)
   }
 
   #free(entry: Entry): Promise<void> {
     this.#remove(entry)
-    const freed = entry.workload.close().finally(() => this.#freeing.delete(freed))
-    this.#freeing.add(freed)
-    return freed
+    return this.#track(entry.workload.close())
+  }
+
+  #track<T>(work: Promise<T>): Promise<T> {
+    const forget = (): boolean => this.#working.delete(work)
+    this.#working.add(work)
+    work.then(forget, forget)
+    return work
   }
 
   /** Records the end of a workload when nobody waits for the result. */
@@ -249,8 +403,8 @@ export class WorkloadTable {
    * end it.
    */
   async #recordEnd(id: WorkloadId, reason: string): Promise<void> {
-    const { clock, logger, ownership } = this.#parts
-    const { signal } = this.#closing
+    const { clock, logger, ownership, phase } = this.#parts
+    const { signal } = this.#closed
     // Repeats until the group can be reached, or this node closes.
     while (!signal.aborted) {
       const grant = ownership.known(id)
@@ -258,7 +412,7 @@ export class WorkloadTable {
       try {
         return await ownership.end(grant, reason)
       } catch (error) {
-        if (isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return
+        if (isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return void (phase(id) !== undefined && this.#unrecorded.set(id, reason))
         if (!isDwcpError(error) || !error.retryable) throw error
         logger.warn({ workload: id, error }, 'a workload has ended, and its group cannot be told yet; trying again')
       }
@@ -267,6 +421,10 @@ export class WorkloadTable {
   }
 }
 
-function isWasmWorkload(workload: Workload): workload is WasmWorkload {
-  return 'request' in workload && 'finished' in workload
+const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Required<Pick<HostedWorkload, 'request'>> =>
+  workload.request !== undefined
+
+function reasonFor(end: HostedEnd): string {
+  if (end.kind === 'failed') return `failed: ${end.error.message}`
+  return end.kind === 'exited' ? end.reason : end.kind
 }

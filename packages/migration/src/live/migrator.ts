@@ -4,6 +4,7 @@ import {
   type Clock,
   DwcpError,
   type Grant,
+  type HostedWorkload,
   type Logger,
   type MessageTransport,
   type NodeId,
@@ -18,6 +19,7 @@ import {
 import { createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
 import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
+import { InterruptedMigration } from './interrupted-migration.js'
 import { MIGRATION_LIMITS, type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
@@ -70,6 +72,12 @@ export interface Migrator extends AsyncDisposable {
    * @throws `ERR_MIGRATION_*`, `ERR_OWNERSHIP_*`, the transport's and the codec's errors, `signal.reason`.
    */
   migrate(workload: Workload, to: NodeId, options?: MigrateOptions): Promise<MigrationReport>
+  /**
+   * Decides by the ownership record what becomes of a workload that has outlived an earlier process of this node, and resumes, releases
+   * or closes it. Until then its phase is `settling`. One that was given away is kept until its new owner runs it, or is taken back.
+   * @throws `ERR_MIGRATION_CLOSED`, in which case the workload is as it was.
+   */
+  recover(workload: HostedWorkload): Promise<void>
   /** The phase of the outgoing migration of `workload`; undefined if there is none. */
   phase(workload: WorkloadId): MigrationPhase | undefined
   /** The node to which `workload` is migrating; undefined if it is not migrating. */
@@ -95,7 +103,7 @@ export interface Migrator extends AsyncDisposable {
 export function createMigrator(options: MigratorOptions): Migrator {
   const { transport, codec, ownership, drivers, advisor, linkNamed, clock = systemClock, logger = silentLogger } = options
   const { self } = transport
-  const outgoing = new Map<WorkloadId, OutgoingMigration>()
+  const outgoing = new Map<WorkloadId, OutgoingMigration | InterruptedMigration>()
   const turns = new TurnsByTarget()
   const closing = new AbortController()
   // Each migration and each question adds a listener, so that any number of them is right.
@@ -137,6 +145,12 @@ export function createMigrator(options: MigratorOptions): Migrator {
       logger.error({ workload, phase, error }, 'a callback for the phases of migrations threw')
     }
   }
+  const requireIdle = (workload: WorkloadId): void => {
+    if (!outgoing.has(workload)) return
+    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already migrating; wait until that migration has ended`, {
+      details: { workload },
+    })
+  }
   let closed: Promise<void> | undefined
   const closeAll = async (): Promise<void> => {
     const reason = new DwcpError('ERR_MIGRATION_CLOSED', 'this node is closing')
@@ -154,11 +168,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     migrate(workload, to, migrateOptions = {}) {
       const { id } = workload
       if (to === self) throw new RangeError(`${id} is on ${to} already`)
-      if (outgoing.has(id)) {
-        throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${id} is already migrating; wait until that migration has ended`, {
-          details: { workload: id },
-        })
-      }
+      requireIdle(id)
       return new Promise((resolve, reject) => {
         const { signal } = migrateOptions
         /** Rejects the call if the caller aborts while the outcome is unknown. The migration itself goes on. */
@@ -182,6 +192,19 @@ export function createMigrator(options: MigratorOptions): Migrator {
         }
         migration.settled.finally(leave).then(resolve, reject)
       })
+    },
+    async recover(workload) {
+      const { id } = workload
+      requireIdle(id)
+      const migration = new InterruptedMigration(context, workload)
+      outgoing.set(id, migration)
+      report(id, migration.phase)
+      try {
+        await migration.settled
+      } finally {
+        outgoing.delete(id)
+        report(id, undefined)
+      }
     },
     phase: (workload) => outgoing.get(workload)?.phase,
     destination: (workload) => outgoing.get(workload)?.to,

@@ -1,0 +1,207 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { LinkedAbort, messageOf, withoutUndefined, writeAll } from '@dwcp/base'
+import {
+  type Clock,
+  DwcpError,
+  type IncomingObject,
+  isDwcpError,
+  type MessageTransport,
+  type NodeId,
+  type ObjectProgress,
+  type Principal,
+  type WorkloadId,
+  type WorkloadImage,
+  type WorkloadSpec,
+} from '@dwcp/interface'
+import { bytesOf, digestOf, imageOf } from '../kinds/image.js'
+import type { Kinds } from '../kinds/kinds.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
+import type { Needs, RunRequest } from './fleet-messages.js'
+import { noRoom } from './room.js'
+
+/** A workload that is to start. */
+export interface Launch {
+  readonly workload: WorkloadId
+  readonly needs: Needs
+  /** The fields of the spec that belong to the kind. */
+  readonly fields: Readonly<Record<string, unknown>>
+  readonly image?: WorkloadImage
+  readonly durable?: DurableOptions
+}
+
+export const specOf = ({ fields, image, workload }: Launch): WorkloadSpec => ({ ...fields, id: workload, ...withoutUndefined({ image }) })
+
+interface LaunchParts {
+  readonly transport: MessageTransport
+  readonly kinds: Kinds
+  readonly directory: string
+  /** Throws if the peer may not start workloads here. It is called before an image is read. */
+  readonly authorize: (from: Principal) => void
+  readonly closing: AbortSignal
+  readonly clock: Clock
+}
+
+const CHANNEL = 'images'
+/** A module up to this length travels inside its request, which saves two round trips. */
+const INLINE_BYTES = 1 << 20
+const PIECE_BYTES = 1 << 20
+/** A received image serves further starts for this long, as long as it is among the last {@link MAX_IMAGES}. */
+const KEEP_MS = 600_000
+const MAX_IMAGES = 16
+const SILENCE_MS = 30_000
+/** A connection may be cut, and other images may push one out before its request comes again. */
+const MAX_SENDS = 3
+
+/**
+ * Carries launches between nodes. A request names a large image by its digest. If the other node lacks it, it gets the image as a stream,
+ * and keeps it in a file that is named after what has arrived.
+ */
+export class Launches implements AsyncDisposable {
+  readonly #parts: LaunchParts
+  readonly #receiver: Disposable
+  /** The timer that removes each image, by its digest. */
+  readonly #images = new Map<string, Disposable>()
+  /** Settles when the images of an earlier process are removed. */
+  readonly #cleared: Promise<void>
+
+  constructor(parts: LaunchParts) {
+    this.#parts = parts
+    this.#cleared = this.#remove('')
+    this.#receiver = parts.transport.receiveObject(CHANNEL, (from, object) => this.#receive(from, object))
+  }
+
+  /** Sends a launch with `call`. A node that announces no kinds (`isPlain`) knows only the request with a module. */
+  async send(
+    launch: Launch,
+    { to, isPlain, signal }: { readonly to: NodeId; readonly isPlain: boolean; readonly signal: AbortSignal | undefined },
+    call: (request: RunRequest) => Promise<unknown>,
+  ): Promise<unknown> {
+    const { workload, needs, fields, image, durable } = launch
+    const common = { kind: 'run', workload, needs, ...withoutUndefined({ durable }) } as const
+    if (image === undefined) return call({ ...common, fields })
+    if (needs.kind === undefined && (isPlain || image.lengthBytes <= INLINE_BYTES)) {
+      const { seed } = fields
+      return call({ ...common, module: await bytesOf(image), ...(typeof seed === 'number' && { seed }) })
+    }
+    using ending = new LinkedAbort(signal, this.#parts.closing)
+    const request = { ...common, fields, image: { digest: await digestOf(image, ending.signal), lengthBytes: image.lengthBytes } }
+    // Repeats until the node has the image, at most MAX_SENDS times.
+    for (let sends = 0; ; sends++) {
+      try {
+        return await call(request)
+      } catch (error) {
+        if (!isDwcpError(error, 'ERR_CORE_NO_IMAGE') || sends === MAX_SENDS) throw error
+      }
+      await this.#sendImage(to, image, ending.signal).catch((error: unknown) => {
+        ending.signal.throwIfAborted()
+        const isCut = isDwcpError(error) && error.retryable && error.details['peerCode'] === undefined
+        if (isCut && sends < MAX_SENDS - 1) return
+        throw noRoom(workload, { [to]: `its image did not arrive: ${messageOf(error)}` })
+      })
+    }
+  }
+
+  /** Calls `start` with the launch that a request stands for. @throws `ERR_CORE_NO_IMAGE` */
+  async receive<T>(request: RunRequest, start: (launch: Launch) => Promise<T>): Promise<T> {
+    const { workload, needs, module, seed, durable, image, fields = withoutUndefined({ seed }) } = request
+    const launch = { workload, needs, fields, ...withoutUndefined({ durable }) }
+    if (module !== undefined) return start({ ...launch, image: imageOf(new Uint8Array(module)) })
+    if (image === undefined) return start(launch)
+    const { directory, kinds, transport } = this.#parts
+    this.#checkLength(image.lengthBytes, kinds.require(needs.kind).maxImageBytes ?? 0)
+    // The open file stays readable, even if the image is removed meanwhile.
+    const file = this.#images.has(image.digest) ? await open(join(directory, image.digest)).catch(() => undefined) : undefined
+    if (file === undefined) throw new DwcpError('ERR_CORE_NO_IMAGE', `${transport.self} does not have the image of ${workload}`)
+    try {
+      const { size } = await file.stat()
+      if (size !== image.lengthBytes) throw new RangeError(`the image of ${workload} has ${size} bytes, not ${image.lengthBytes}`)
+      return await start({ ...launch, image: { lengthBytes: size, stream: () => piecesOf(file) } })
+    } finally {
+      await file.close()
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#receiver[Symbol.dispose]()
+    for (const timer of this.#images.values()) timer[Symbol.dispose]()
+    await this.#remove('')
+  }
+
+  async #sendImage(to: NodeId, image: WorkloadImage, signal: AbortSignal): Promise<void> {
+    const { clock, transport } = this.#parts
+    using ending = new LinkedAbort(signal)
+    let furthestBytes = -1
+    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
+      if (ackedBytes > furthestBytes) ending.abortAfter(clock, SILENCE_MS, () => new Error(`it took nothing for ${SILENCE_MS} ms`))
+      furthestBytes = Math.max(furthestBytes, ackedBytes)
+    }
+    onProgress({ ackedBytes: 0 })
+    const source = { lengthBytes: image.lengthBytes, stream: image.stream() }
+    await transport.sendObject(to, CHANNEL, source, { class: 'migration', signal: ending.signal, onProgress })
+  }
+
+  async #receive(from: Principal, { lengthBytes = Number.POSITIVE_INFINITY, stream }: IncomingObject): Promise<void> {
+    const { authorize, closing, directory, kinds } = this.#parts
+    authorize(from)
+    this.#checkLength(lengthBytes, Math.max(...kinds.drivers.map(({ maxImageBytes = 0 }) => maxImageBytes)))
+    await this.#cleared
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    const name = `${randomUUID()}.part`
+    const hash = createHash('sha256')
+    const file = await open(join(directory, name), 'wx')
+    try {
+      for await (const piece of stream) {
+        hash.update(piece)
+        await writeAll(file, piece)
+      }
+      const digest = hash.digest('hex')
+      await rename(join(directory, name), join(directory, digest))
+      closing.throwIfAborted()
+      this.#keep(digest)
+    } finally {
+      await file.close()
+      await this.#remove(name)
+    }
+  }
+
+  #checkLength(lengthBytes: number, maxBytes: number): void {
+    if (lengthBytes <= maxBytes) return
+    const message = `${this.#parts.transport.self} takes images of at most ${maxBytes} bytes, and this one has ${lengthBytes}`
+    throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', message)
+  }
+
+  #keep(digest: string): void {
+    const forget = (which: string): void => {
+      this.#images.get(which)?.[Symbol.dispose]()
+      this.#images.delete(which)
+    }
+    const drop = (which: string): void => {
+      forget(which)
+      void this.#remove(which)
+    }
+    forget(digest)
+    this.#images.set(
+      digest,
+      this.#parts.clock.after(KEEP_MS, () => drop(digest)),
+    )
+    const [oldest = ''] = this.#images.keys()
+    if (this.#images.size > MAX_IMAGES) drop(oldest)
+  }
+
+  /** What cannot be removed now is removed at the next start. */
+  #remove(name: string): Promise<void> {
+    return rm(join(this.#parts.directory, name), { recursive: true, force: true }).catch(() => undefined)
+  }
+}
+
+async function* piecesOf(file: FileHandle): AsyncGenerator<Uint8Array, void, undefined> {
+  // Ends with the file.
+  for (let position = 0; ; ) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PIECE_BYTES), 0, PIECE_BYTES, position)
+    if (bytesRead === 0) return
+    position += bytesRead
+    yield buffer.subarray(0, bytesRead)
+  }
+}

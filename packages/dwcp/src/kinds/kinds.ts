@@ -1,0 +1,70 @@
+import { checkArray, checkObject, checkString } from '@dwcp/base'
+import { DwcpError, type HostingDriver, type Logger, type NodeId } from '@dwcp/interface'
+import type { WasmDriverOptions } from '@dwcp/migration'
+import type { Own } from '../owned.js'
+import { createProgramDriver, PROGRAM_KIND } from './programs.js'
+
+/** The options that say which kinds of workloads a node runs. */
+export interface KindOptions {
+  /** The options of the driver of WebAssembly programs, which every node has. */
+  readonly wasm?: WasmDriverOptions
+  /** The drivers of further kinds of workloads (docs/reference/drivers.md). The node does not close them. @defaultValue none */
+  readonly drivers?: readonly HostingDriver[]
+}
+
+/** The names of all kinds must fit into a node's membership record, beside its labels. */
+const MAX_KINDS = 8
+const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
+
+/** The drivers of a node. */
+export class Kinds {
+  readonly drivers: readonly HostingDriver[]
+  readonly names: readonly string[]
+  readonly #self: NodeId
+
+  constructor(self: NodeId, drivers: readonly HostingDriver[]) {
+    this.#self = self
+    this.drivers = drivers
+    this.names = drivers.map(({ kind }) => kind)
+    if (drivers.length > MAX_KINDS) throw new RangeError(`a node runs at most ${MAX_KINDS} kinds of workloads, not ${drivers.length}`)
+    const twice = this.names.find((kind, index) => this.names.indexOf(kind) !== index)
+    if (twice !== undefined) throw new RangeError(`this node would have two drivers of the kind ${twice}`)
+  }
+
+  find(kind: string = PROGRAM_KIND): HostingDriver | undefined {
+    return this.drivers.find((driver) => driver.kind === kind)
+  }
+
+  /** @throws `ERR_CORE_UNSUPPORTED` */
+  require(kind: string = PROGRAM_KIND): HostingDriver {
+    const driver = this.find(kind)
+    if (driver !== undefined) return driver
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', `node ${this.#self} runs no workloads of the kind ${kind}, only ${this.names.join(', ')}`, {
+      details: { kind },
+    })
+  }
+
+  /** @throws `ERR_CORE_UNSUPPORTED` unless workloads of that kind have the capability. */
+  requireCapability(kind: string | undefined, capability: 'durable' | 'upgrade'): void {
+    if (this.find(kind)?.capabilities[capability]) return
+    const what = capability === 'durable' ? 'be durable' : 'be upgraded'
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', `workloads of the kind ${kind} cannot ${what}`, { details: { kind } })
+  }
+}
+
+export async function openKinds(options: KindOptions & { readonly id: NodeId }, logger: Logger, own: Own): Promise<Kinds> {
+  const { id, drivers = [] } = options
+  checkArray('drivers', drivers)
+  for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
+  return new Kinds(id, [own(createProgramDriver(options.wasm, logger)), ...drivers])
+}
+
+function checkDriver(name: string, driver: HostingDriver): void {
+  checkObject(name, driver, 'run', 'target')
+  checkString(`${name}.kind`, driver.kind)
+  checkObject(`${name}.capabilities`, driver.capabilities)
+  if (!KIND_NAME.test(driver.kind))
+    throw new RangeError(`${name}.kind must be 1 to 24 small letters, digits or hyphens, and begin with a letter`)
+  if (driver.capabilities.durable || driver.capabilities.upgrade)
+    throw new RangeError(`${name} claims the capability durable or upgrade, which only WebAssembly programs have`)
+}

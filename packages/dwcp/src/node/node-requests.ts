@@ -1,0 +1,38 @@
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { membersOf } from '../membership/group-members.js'
+import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
+import type { FleetParts } from './node-fleet.js'
+import type { NodeContext, Runtime } from './runtime.js'
+
+/** Answers the clients of this node's workloads from now on. */
+export function serveRequests({ group, network, own }: NodeContext, runtime: Runtime, { locate, view }: FleetParts): RequestServer {
+  const { migrator, ownership, phases, table } = runtime
+  const { peers, transport } = network
+  /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
+  const isOutdated = (workload: WorkloadId, owner: NodeId): boolean =>
+    !view.isAlive(owner) && view.holders(workload).some(({ node }) => node !== owner)
+  const server = own(
+    openRequestServer({
+      transport,
+      find: (workload) => table.answering(workload),
+      location: (workload) => {
+        const there = table.location(workload)
+        return there && isOutdated(workload, there.owner) ? undefined : there
+      },
+      search: locate,
+      incoming: (workload) => migrator.arrival(workload),
+      migratingTo: (workload) => migrator.destination(workload),
+      address: (node) => peers.lookup(node)[0],
+      standbys: (workload) => {
+        if (!table.isDurable(workload)) return undefined
+        const connected = peers.nodes().filter((peer) => network.isConnected(peer))
+        return [...(ownership.known(workload)?.keepers ?? []), ...(group ? membersOf(group.group) : []), ...connected]
+      },
+      ownership,
+      isAgreed: group !== undefined,
+    }),
+  )
+  // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
+  phases.follow(({ workload, phase }) => (phase === undefined || phase === 'done') && server.notifyMoved(workload))
+  return server
+}

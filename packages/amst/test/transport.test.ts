@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { type Address, type LinkSample, type NodeId, type PeerDirectory, silentLogger } from '@dwcp/interface'
+import { type Address, type Clock, type LinkSample, type NodeId, type PeerDirectory, silentLogger, systemClock } from '@dwcp/interface'
 import { tcpInfo } from '@dwcp/native-rdma/socket'
 import { expect, onTestFinished, test } from 'vitest'
 import { type AmstTransport, connect, createTransport, type Session, type TransportOptions } from '../src/index.ts'
 import { until } from './pair.ts'
+import { openProxy } from './proxy.ts'
 
 /** A peer directory whose entries the test sets. */
 function book(): PeerDirectory & { readonly entries: Map<NodeId, Address[]>; tell: (node: NodeId) => void } {
@@ -80,6 +81,37 @@ test('two nodes with one name stop replacing each other, and both ends report th
   const [linked, refused] = twins[0]?.sessionStats('node') ? twins : twins.toReversed()
   await linked?.close()
   await until(() => refused?.sessionStats('node') !== undefined)
+})
+
+test('a node keeps its name against a clone, whose messages are not heard, until it falls silent', async () => {
+  // Time passes ten times as fast for the listener.
+  const clock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 10, callback) }
+  const said: unknown[] = []
+  const logger = { ...silentLogger, warn: ({ error }: Readonly<Record<string, unknown>>): void => void said.push(error) }
+  const [nodeBook, originalBook, cloneBook] = [book(), book(), book()]
+  const node = await open('node', nodeBook, { listen: {}, clock, limits: { keepAliveMs: 50_000, idleTimeoutMs: 200_000 } })
+  const proxy = await openProxy(node.address as Address)
+  onTestFinished(() => proxy.close())
+  nodeBook.entries.set('twin', [{ host: '127.0.0.1', port: 1 }])
+  originalBook.entries.set('node', [proxy.address])
+  cloneBook.entries.set('node', [node.address as Address])
+  const got: number[] = []
+  node.receive('x', (_from, payload) => got.push(payload[0] ?? -1))
+  const original = await open('twin', originalBook, { datagrams: false })
+  original.send('node', 'x', Uint8Array.of(1))
+  await until(() => got.length === 1)
+  const clone = await open('twin', cloneBook, { logger })
+  clone.send('node', 'x', Uint8Array.of(2))
+  await until(() => said.some((error) => String(error).includes('another node called "twin"')))
+  original.send('node', 'x', Uint8Array.of(3))
+  await until(() => got.length === 2)
+  await clone.close()
+
+  proxy.freeze()
+  const restarted = await open('twin', cloneBook)
+  await until(() => restarted.send('node', 'x', Uint8Array.of(4)) && got.length > 2)
+  expect(got.slice(0, 3)).toEqual([1, 3, 4])
+  proxy.cut()
 })
 
 test('every address of a peer is tried, and a change of its addresses ends the pause between attempts', async () => {

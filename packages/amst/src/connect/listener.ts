@@ -42,7 +42,7 @@ export interface ListenHooks {
   /** Each gets the sessions that are opened with it, for which neither `admit` nor `opened` is called. */
   readonly services?: ReadonlyMap<string, (session: Session) => void>
   readonly sharedRate?: RateLimit
-  readonly unhandled?: (peer: Principal) => (channel: string, payload: Uint8Array) => void
+  readonly unhandled?: (peer: Principal, instance: string) => (channel: string, payload: Uint8Array) => void
 }
 
 export class Listener implements Server {
@@ -158,7 +158,7 @@ export class Listener implements Server {
       wireVersion,
       allowance: hello.allowance,
       services: hello.services,
-      unhandled: serve ? undefined : this.#hooks.unhandled?.(peer),
+      unhandled: serve ? undefined : this.#hooks.unhandled?.(peer, instance),
     })
     const key = exportedKey(socket, secret)
     const { clock, logger } = this.#common

@@ -27,11 +27,13 @@ interface Waiter {
 const NO_TAG = new Uint8Array(8)
 
 /**
- * Detects two running processes with the same node name. A restarted node replaces its former process once; two running ones replace each
- * other many times a second. After this many replacements within REPLACED_WITHIN_MS a process is refused.
+ * Detects two running processes with the same name and no address. A restarted one replaces its former process once; two running ones
+ * replace each other many times a second. After this many replacements within REPLACED_WITHIN_MS a process is refused.
  */
 const REPLACED_MAX = 3
 const REPLACED_WITHIN_MS = 10_000
+/** A connected process that has not fallen silent within this time keeps its name. */
+const RIVALRY_MS = 3000
 
 /** Keeps the one session with one peer. Dials when a session is needed and missing, and accepts the peer's own; there are never two. */
 export class PeerConnection {
@@ -110,10 +112,17 @@ export class PeerConnection {
     return amstError('ERR_AMST_REFUSED', 'both nodes dialled at once; the other connection is kept', { retryable: true })
   }
 
+  /** Whether another process of this name is connected. The messages of a rival are dropped. */
+  isRival(instance: string): boolean {
+    return this.#current !== undefined && this.#current.instance !== instance
+  }
+
   adopt(opened: OpenedSession): void {
     const former = this.#current
     const { session } = opened
     if (this.#over.signal.aborted) return session.destroy()
+    // A clone of a node must not push the original out. A client has no address and no state, so its newest process wins.
+    if (former && this.isRival(opened.instance) && this.#environment.addresses().length > 0) return this.#settleRivalry(former, opened)
     this.#current = opened
     if (former && former.instance !== opened.instance) this.#countReplaced(former.instance)
     if (former) this.#retire(former, 'the peer came back with a new session')
@@ -128,6 +137,21 @@ export class PeerConnection {
       this.#current = undefined
       this.#retire(opened, reason?.message ?? 'closed')
       this.#requestSession()
+    })
+  }
+
+  /**
+   * Finds out whether the connected process still lives. If it does not, the rival can dial again. If it does, the rival is refused from
+   * then on. Until then its session stays open, because a peer may have dialled only to learn this node's name.
+   */
+  #settleRivalry(holder: OpenedSession, rival: OpenedSession): void {
+    const { clock } = this.#environment
+    const silence = destroyWhenSilent(holder.session, clock)
+    const verdict = clock.after(RIVALRY_MS, () => rival.session.destroy(this.#refuseNamesake(rival.instance)))
+    void Promise.race([holder.session.closed, rival.session.closed]).then(() => {
+      silence[Symbol.dispose]()
+      verdict[Symbol.dispose]()
+      rival.session.destroy()
     })
   }
 

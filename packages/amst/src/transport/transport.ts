@@ -167,7 +167,12 @@ class SessionTransport implements AmstTransport {
               ? amstError('ERR_AMST_IDENTITY', `"${peer.nodeId}" is the listener's own name`)
               : this.#links.get(peer.nodeId)?.admit(instance, previous),
           opened: (opened) => this.#link(opened.session.peer.nodeId).adopt(opened),
-          unhandled: (peer) => this.#deliver(peer),
+          unhandled: (peer, instance) => {
+            const [link, receive] = [this.#link(peer.nodeId), this.#deliver(peer)]
+            return (channel, payload) => {
+              if (!link.isRival(instance)) receive(channel, payload)
+            }
+          },
         },
       )
     }

@@ -10,7 +10,8 @@ export type RecordContent =
   | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array }
   | { readonly kind: 'announced'; readonly input: RecordedInput }
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
-  | { readonly kind: 'revival' | 'start' | 'empty' }
+  | { readonly kind: 'empty'; readonly sleptMs?: number }
+  | { readonly kind: 'revival' | 'start' }
 
 /** Only earlier versions write `announced` and `empty`. */
 export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7 } as const
@@ -47,6 +48,11 @@ export function confirmationIn(record: Uint8Array): Uint8Array | undefined {
   return (record[0] ?? 0) & CONFIRMS ? record.subarray(1, 1 + CHECK_BYTES) : undefined
 }
 
+/** Says how far the clock has gone on since the last slice. Former versions read it as an empty record. */
+export function sleepRecord(sleptMs: number): Uint8Array {
+  return new ByteWriter().u8(RECORD_KINDS.empty).varint(sleptMs).finish()
+}
+
 export function failureRecord(message: string, shown: Iterable<RequestName>): Uint8Array {
   const record = new ByteWriter().u8(RECORD_KINDS.failure).text16(message.slice(0, MAX_MESSAGE_LENGTH))
   for (const [client, sequence] of shown) record.text16(client).varint(sequence)
@@ -77,7 +83,7 @@ export function decodeRecord(data: Uint8Array): RecordContent {
     case RECORD_KINDS.start:
       return { kind: 'start' }
     case RECORD_KINDS.empty:
-      return { kind: 'empty' }
+      return reader.isAtEnd ? { kind: 'empty' } : { kind: 'empty', sleptMs: reader.varint() }
     default:
       throw reader.error(`this version does not know its kind ${kind}`)
   }

@@ -13,6 +13,7 @@ import {
   failureRecord,
   RECORD_KINDS,
   type RecordedInput,
+  sleepRecord,
   TICKS_PER_MS,
   writeInput,
 } from './record-format.js'
@@ -59,6 +60,9 @@ interface RecorderOptions {
   readonly hash: Hash
   readonly dirty: DirtyPages
   readonly failures: Failures
+  /** How far the program's clock has gone on since its last slice. */
+  sinceMs(): number
+  isRunning(): boolean
   hostState(): HostState
   send(data: Uint8Array, replies: readonly Reply[]): void
 }
@@ -68,6 +72,10 @@ const GATHER_MS = 100
 /** A record is sent when it has this many bytes, and one slice adds at most as many, or one request. */
 const RECORD_BYTES = 255 << 10
 const MAX_ROUNDS = 8
+/** A sleep is recorded whenever it has grown by this share, within these limits. A crash takes about that much from the clock. */
+const SLEEP_SHARE = 0.1
+const LEAST_SLEEP_STEP_MS = 1000
+const MOST_SLEEP_STEP_MS = 60_000
 
 /** The worker's side of a durable workload: it turns slices into records, replays records, and picks the pages of checkpoints. */
 export class Recorder {
@@ -88,6 +96,8 @@ export class Recorder {
   /** Whether the program has done something that no record describes. */
   #isSpoiled = false
   #checkpointPages: Uint32Array = new Uint32Array(0)
+  /** How far the clock has gone on since the last slice, according to the checkpoint and the log. */
+  sleptMs: number
 
   constructor(program: Program, options: RecorderOptions) {
     this.#program = program
@@ -96,6 +106,8 @@ export class Recorder {
     this.#refused = new Map(options.failures.refused)
     program.admitBytes = RECORD_BYTES
     options.dirty.open('checkpoint')
+    this.sleptMs = options.sinceMs()
+    setInterval(() => this.#recordSleep(), LEAST_SLEEP_STEP_MS).unref()
   }
 
   get mayRun(): boolean {
@@ -172,6 +184,7 @@ export class Recorder {
     if (check !== undefined) this.#replaySlices(this.#announced === undefined ? [] : [this.#announced], check)
     this.#announced = record.kind === 'announced' ? record.input : undefined
     if (record.kind === 'revival') this.#failure = null
+    if (record.kind === 'empty') this.sleptMs = Math.max(this.sleptMs, record.sleptMs ?? 0)
     if (record.kind === 'failure') {
       this.#failure = record.message
       this.#refuse([...record.shown, ...this.#program.clientRequests.withdraw().map(nameOf)])
@@ -244,7 +257,17 @@ export class Recorder {
     return this.#program.nowMs + ticks / TICKS_PER_MS
   }
 
+  #recordSleep(): void {
+    const sinceMs = Math.floor(this.#options.sinceMs())
+    const stepMs = Math.min(MOST_SLEEP_STEP_MS, Math.max(LEAST_SLEEP_STEP_MS, SLEEP_SHARE * sinceMs))
+    if (!this.#options.isRunning() || !this.mayRun || sinceMs < this.sleptMs + stepMs) return
+    this.flush()
+    this.sleptMs = sinceMs
+    this.#send(sleepRecord(sinceMs))
+  }
+
   #noteSlice(): void {
+    this.sleptMs = 0
     this.#inputDigest = this.#program.inputDigest
     this.#memoryBytes = this.#program.memory.buffer.byteLength
   }

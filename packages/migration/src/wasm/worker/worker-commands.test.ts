@@ -1,5 +1,5 @@
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadWorkload } from '../driver/bundled-programs.js'
 import { kv } from '../programs/kv.js'
 import { decodeHostState } from './host-state.js'
@@ -20,7 +20,11 @@ const setup: WorkerSetup = {
   dirtyTracking: undefined,
 }
 
-function make(): { readonly worker: WorkerWorkload; readonly answered: Promise<readonly [number, Uint8Array]>; readonly slices: number[] } {
+function make(records: Uint8Array[] = []): {
+  readonly worker: WorkerWorkload
+  readonly answered: Promise<readonly [number, Uint8Array]>
+  readonly slices: number[]
+} {
   let answer: (value: readonly [number, Uint8Array]) => void = () => undefined
   const answered = new Promise<readonly [number, Uint8Array]>((resolve) => {
     answer = resolve
@@ -30,7 +34,7 @@ function make(): { readonly worker: WorkerWorkload; readonly answered: Promise<r
   const worker = new WorkerWorkload(hash, {
     answered: (id, payload) => answer([slices.length > 0 ? id : ANSWERED_BEFORE_INPUT, payload]),
     recorded: ({ slice }) => slices.push(slice),
-    sliced: nothing,
+    sliced: ({ data }) => void records.push(data),
     logged: nothing,
     finished: nothing,
     trapped: nothing,
@@ -73,6 +77,35 @@ test('commands between slices carry a program over, page by page', async () => {
   expect(plain(target.request({ client: 'a', sequence: 1, payload: kv.put('x', Uint8Array.of(5)) }, 5))).toEqual(reply)
   expect(plain(target.stats(undefined, 6))).toMatchObject({ running: false, finished: false, slices: state.slices })
   expect(() => target.restore({ ...state, memoryPages: 0 }, 7)).toThrow(/beyond the memory/)
+})
+
+test('the log has the time that a program sleeps, through several crashes and whatever the time of day does', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const DAY_MS = 86_400_000
+  const records: Uint8Array[] = []
+  const recover = (): WorkerWorkload['handlers'] => {
+    vi.clearAllTimers()
+    const { handlers } = make(records).worker
+    handlers.load({ ...setup, recording: false, limits: wasmLimits({ tickMs: 10 * DAY_MS }) }, 1)
+    handlers.record({ failure: null, refused: [] }, 2)
+    handlers.replay([...records], 3)
+    return handlers
+  }
+  let recoveredMs = 0
+  for (const [sleptMs, lostMs, jumpMs] of [
+    [15_000, 2500, 90 * DAY_MS],
+    [3_600_000, 61_000, -180 * DAY_MS],
+  ] as const) {
+    recover().run(undefined, 4)
+    vi.setSystemTime(Date.now() + jumpMs)
+    vi.advanceTimersByTime(sleptMs)
+    const { nowMs } = plain(recover().stats(undefined, 5))
+    expect(nowMs).toBeLessThanOrEqual(recoveredMs + sleptMs)
+    expect(nowMs).toBeGreaterThan(recoveredMs + sleptMs - lostMs)
+    recoveredMs = nowMs
+  }
+  expect(records.length).toBeLessThan(120)
 })
 
 test('a command before there is a program is refused', () => {

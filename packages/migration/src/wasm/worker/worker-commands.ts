@@ -153,6 +153,8 @@ export class WorkerWorkload {
         hash: this.#hash,
         dirty: this.#require(this.#dirty),
         failures,
+        sinceMs: () => this.#require(this.#loop).sinceMs,
+        isRunning: () => this.#require(this.#loop).running,
         hostState: () => this.#hostState(),
         send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
       })
@@ -202,7 +204,7 @@ export class WorkerWorkload {
     this.#isReplaying = true
     const result = replay(this.#require(this.#recorder))
     this.#isReplaying = false
-    this.#loop = this.#newLoop(this.#require(this.#program), 1, 0)
+    this.#loop = this.#newLoop(this.#require(this.#program), 1, this.#require(this.#recorder).sleptMs)
     return result
   }
 

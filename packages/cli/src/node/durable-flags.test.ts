@@ -1,0 +1,9 @@
+import { Command } from 'commander'
+import { expect, test } from 'vitest'
+import { addDurableFlags, readDurable } from './durable-flags.ts'
+
+test('the flags of a durable workload become its options', () => {
+  const words = ['--durable', '--replicas', '2', '--wait-for-copies', '--take-over', '1.5s']
+  const flags = addDurableFlags(new Command()).parse(words, { from: 'user' }).opts()
+  expect(readDurable(flags)).toEqual({ replicas: 2, whenFewer: 'wait', takeOverMs: 1500 })
+})

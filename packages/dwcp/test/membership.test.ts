@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
-import type { ByteSource, PeerTrust } from '@dwcp/interface'
+import { type ByteSource, type PeerTrust, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   type DwcpNode,
   enroll,
+  formatAddress,
   loadWorkload,
   type NodeOptions,
   openIdentity,
@@ -85,6 +86,21 @@ test('who was let in by a token, and signed for only later, is known to the othe
   expect(members(a)).toEqual(['op', 'a'])
   await enroll(op.home, request)
   await vi.waitFor(() => expect(members(a)).toEqual(['op', 'a', 'b']), POLL)
+})
+
+test('a revocation that finds the disk full takes effect when there is room', async () => {
+  const [op, a] = await createCluster(7 * DAY_MS, 'a', 'b')
+  if (!op || !a) throw new RangeError('two')
+  const first = await node(op)
+  const errors: string[] = []
+  await revokeMember(op.home, 'b')
+  const accept = vi.spyOn(Object.getPrototypeOf(a.trust), 'accept')
+  onTestFinished(() => accept.mockRestore())
+  accept.mockRejectedValue(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' }))
+  await node(a, { join: [formatAddress(first.address)], logger: { ...silentLogger, error: (_, text) => void errors.push(text) } })
+  await vi.waitFor(() => expect(errors).toContain('new members and revocations wait until the disk has room'), POLL)
+  accept.mockRestore()
+  await vi.waitFor(() => expect(revoked(a)).toEqual(['b']), POLL)
 })
 
 test('a certificate is renewed by the peer that has the authority, before it ends, and no link goes down', async () => {

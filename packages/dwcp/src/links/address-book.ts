@@ -1,8 +1,9 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isAddressInUse } from '@dwcp/base'
-import type { Address, Logger, NodeId } from '@dwcp/interface'
+import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
+import { untilRoom } from '../until-room.js'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** Remembers where this node and its peers listened last, so that nodes can still reach each other after all were restarted. */
@@ -24,19 +25,17 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
   const path = join(directory, 'addresses.json')
   let text = await readFile(path, 'utf8').catch(() => '')
   const former = parse(text)
-  let isClosed = false
+  const closing = new AbortController()
+  const { signal } = closing
+  const warn = (error: unknown): void => logger.warn({ path, error }, 'the addresses of peers could not be saved')
   let saving: Promise<void> = Promise.resolve()
   const save = async (peers: PeerList, port: number | undefined): Promise<void> => {
     const known = peers.nodes().flatMap((node) => peers.lookup(node).map((address) => [node, formatAddress(address)] as const))
     const next = JSON.stringify({ port, peers: Object.fromEntries(known.slice(-MAX_PEERS)) })
-    if (next === text || isClosed) return
-    try {
-      await writeFile(`${path}.new`, next, { mode: 0o600 })
-      await rename(`${path}.new`, path)
-      text = next
-    } catch (error) {
-      logger.warn({ path, error }, 'the addresses of peers could not be saved')
-    }
+    if (next === text || signal.aborted) return
+    await writeFile(`${path}.new`, next, { mode: 0o600 })
+    await rename(`${path}.new`, path)
+    text = next
   }
   return {
     formerNodes: Object.keys(former.peers),
@@ -58,9 +57,11 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
       const keep = async (): Promise<void> => {
         const changes = peers.changes()[Symbol.asyncIterator]()
         // The loop ends with the node. Nothing waits for it.
-        while (!isClosed) {
+        while (!signal.aborted) {
           const change = changes.next()
-          saving = save(peers, self?.port)
+          saving = untilRoom(() => save(peers, self?.port), { clock: systemClock, signal, onFull: warn }).catch((error: unknown) => {
+            if (!signal.aborted) warn(error)
+          })
           await saving
           await change
         }
@@ -68,7 +69,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
       void keep()
     },
     async [Symbol.asyncDispose]() {
-      isClosed = true
+      closing.abort()
       await saving
     },
   }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { IncomingObject, NodeId } from '@dwcp/interface'
 import type { NodeTrust } from '@dwcp/security'
+import { untilRoom } from '../until-room.js'
 import { type MembershipContext, readText } from './membership-transport.js'
 
 export const STATE_CHANNEL = 'trust-state'
@@ -84,9 +85,12 @@ export class StatementExchange {
     const statements = text === '' ? [] : text.split('\n')
     if (statements.length > MAX_STATEMENTS) throw new RangeError(`${statements.length} statements are more than ${MAX_STATEMENTS}`)
     const before = this.digest
-    const contradicting = await this.#trust.accept(statements)
+    const { clock, logger, signal } = this.#context
+    const onFull = (error: unknown): void => logger.error({ peer, error }, 'new members and revocations wait until the disk has room')
+    // The peer sends the same statements only once.
+    const contradicting = await untilRoom(() => this.#trust.accept(statements), { clock, signal, onFull })
     this.#computed = undefined
-    for (const error of contradicting) this.#context.logger.debug({ peer, error }, 'a statement contradicts what is known')
+    for (const error of contradicting) logger.debug({ peer, error }, 'a statement contradicts what is known')
     if (this.digest !== before) this.#announce(this.#connected)
   }
 

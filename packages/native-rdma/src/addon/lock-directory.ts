@@ -3,7 +3,7 @@ import { link, readFile, rename, rm } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { isSystemError } from '@dwcp/base'
+import { checkString, isSystemError } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { loadAddon } from './addon.js'
 
@@ -31,6 +31,8 @@ const RETRY_PAUSE_MS = 25
  * @public
  */
 export async function lockDirectory(directory: string, code: string): Promise<AsyncDisposable> {
+  checkString('directory', directory)
+  checkString('code', code)
   const path = join(directory, 'lock')
   const self = await processIdentity(process.pid)
   const claim = join(directory, `lock.${self.replaceAll(' ', '_')}.${crypto.randomUUID()}`)
@@ -59,6 +61,7 @@ export async function lockDirectory(directory: string, code: string): Promise<As
  * @public
  */
 export async function lockOwner(directory: string): Promise<number | undefined> {
+  checkString('directory', directory)
   try {
     const text = await readFile(join(directory, 'lock'), 'utf8')
     for (const owner of text === '' ? claimsIn(directory).values() : [text]) if (await isAlive(owner)) return Number(owner.split(' ')[0])

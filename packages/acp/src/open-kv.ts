@@ -1,6 +1,8 @@
+import { checkObject, checkString } from '@dwcp/base'
 import { type ReplicatedLog, systemClock } from '@dwcp/interface'
 import type { EtcdOptions } from './etcd/endpoints.js'
 import { EtcdEngine } from './etcd/etcd-engine.js'
+import { checkOptions, checkRoles } from './kv/check-arguments.js'
 import { Kv, type KvOptions } from './kv/kv.js'
 import { LogEngine } from './kv/log-engine.js'
 
@@ -15,7 +17,13 @@ import { LogEngine } from './kv/log-engine.js'
  * ```
  */
 export async function openKv(place: ReplicatedLog | { readonly etcd: EtcdOptions }, options: KvOptions = {}): Promise<Kv> {
+  checkObject('the log', place)
+  if (!('etcd' in place)) checkObject('the log', place, 'mount')
+  checkOptions(options)
   const { name = 'kv', clock = systemClock, roles = [], signal } = options
+  checkString('name', name)
+  checkObject('clock', clock, 'monotonicMs', 'after')
+  checkRoles('roles', roles)
   const engine = 'etcd' in place ? new EtcdEngine(place.etcd, clock) : new LogEngine(place, name, clock)
   await engine.catchUp(signal)
   return new Kv(engine, clock, roles)

@@ -20,3 +20,5 @@ export const spaceOf = (type: SpaceType, name: string): Space => ({ name: LETTER
 /** The name that the application has given to a space, if the space has this type and no owner. */
 export const nameOf = (type: SpaceType, { name, owner }: Space): string | undefined =>
   owner === undefined && name.startsWith(LETTERS[type]) ? name.slice(1) : undefined
+
+export const isSystemSpace = ({ name, owner }: Space): boolean => owner !== undefined && name.startsWith(LETTERS.system)

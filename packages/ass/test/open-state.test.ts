@@ -60,6 +60,7 @@ test('explains concurrent writes, and settles them by rules that only one node h
 test('a watch begins at the call, keeps the latest change of each key, and ends with the state or its signal', async () => {
   const fleet = testFleet('a', 'b')
   const [a, b] = [await fleet.open('a'), await fleet.open('b')]
+  using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   b.map('m').onChange(() => {
     throw new Error('a mistake of the application')
   })
@@ -147,4 +148,41 @@ test('reports a stored proof at the start, and so does the peer that learns of i
   const b = await fleet.open('b', options)
   await eventually(() => expect(reported).toEqual(['liar', 'liar']))
   expect(b.status().excluded).toEqual(['liar'])
+})
+
+test('a node whose values another one deletes gets its room back without waiting for the next compaction', async () => {
+  const fleet = testFleet('a', 'b')
+  const limits = { maxNodeBytes: 100_000 }
+  const [a, b] = [await fleet.open('a', { limits }), await fleet.open('b', { limits })]
+  const write = (job: number): void => a.map('jobs').set(`job ${job}`, new Uint8Array(9000))
+  for (let job = 0; job < 10; job++) write(job)
+  expect(() => write(10)).toThrow(expect.objectContaining({ code: 'ERR_ASS_FULL', retryable: false }))
+  a.system.ownedMap('fleet').set('still published', new Uint8Array(9000))
+  a.system.ownedMap('fleet').delete('still published')
+  await a.flush()
+  b.map('jobs').delete('job 0')
+  await b.flush()
+  expect(() => write(10)).toThrow(expect.objectContaining({ retryable: true, message: expect.stringContaining('comes back by itself') }))
+  await eventually(() => write(10))
+  for (const key of b.map('jobs').keys()) b.map('jobs').delete(key)
+  await eventually(() => expect(a.status().storedBytes).toBeLessThan(20_000))
+})
+
+test('a listener that is added during a change hears only later ones, and what one throws is not swallowed', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const players = (await testFleet('a').open('a')).map('players')
+  players.onChange(() => {
+    throw new Error('oops')
+  })
+  let calls = 0
+  const listenOnce = (): void => {
+    const listening = players.onChange(() => {
+      listening[Symbol.dispose]()
+      if (++calls < 10) listenOnce()
+    })
+  }
+  listenOnce()
+  players.set('ann', 1)
+  expect(calls).toBe(1)
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.any(String), expect.objectContaining({ detail: expect.stringContaining('oops') }))
 })

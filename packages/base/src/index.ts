@@ -33,6 +33,7 @@ export { asError, codeOf, isAddressInUse, isSystemError, messageOf } from './err
 export { isRecord } from './is-record.js'
 export { parseJsonText } from './json-text.js'
 export { LatestQueue } from './latest-queue.js'
+export { Listeners, reportThrown } from './listeners.js'
 export { nearestWord } from './nearest-word.js'
 export { Notifier } from './notifier.js'
 export { packageFolder } from './package-folder.js'

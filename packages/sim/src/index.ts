@@ -1,3 +1,4 @@
+export { NO_COUNT, NO_DELAY, NO_OBJECT, NO_STRING, unrefused } from './arguments.js'
 export { SIM_ERROR_CODES, type SimErrorCode } from './errors.js'
 export { type ExploreOptions, type ExploreReport, explore, type Scenario } from './explore.js'
 export type { FaultIntensity, FaultOptions } from './fault-schedule.js'

@@ -1,6 +1,6 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
-import { sleepUntilAborted } from '@dwcp/base'
+import { checkArray, checkObject, checkPositive, checkString, sleepUntilAborted, TIMER_MS_MAX } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { KvError } from '../kv/kv-error.js'
 import { integerIn, type Message, messageIn, parseMessage, textIn } from './message.js'
@@ -40,7 +40,13 @@ export class Endpoints {
   #at = 0
   #token: string | undefined
 
-  constructor({ endpoints, tls, user, timeoutMs = TIMEOUT_MS }: EtcdOptions, clock: Clock) {
+  constructor(options: EtcdOptions, clock: Clock) {
+    checkObject('etcd', options)
+    const { endpoints, prefix = '', tls, user, timeoutMs = TIMEOUT_MS } = options
+    checkArray('etcd.endpoints', endpoints)
+    checkString('etcd.prefix', prefix)
+    checkPositive('etcd.timeoutMs', timeoutMs, { max: TIMER_MS_MAX })
+    if (user !== undefined) for (const part of ['name', 'password'] as const) checkString(`etcd.user.${part}`, user?.[part])
     if (endpoints.length === 0) throw new RangeError('etcd.endpoints is empty: name one member at least')
     this.#urls = endpoints.map((endpoint) => new URL(endpoint))
     // This overrides NODE_TLS_REJECT_UNAUTHORIZED=0 in the environment, with which any server would be accepted.

@@ -4,8 +4,8 @@ import { KvReader, KvWriter, malformed } from './kv-codec.js'
 import { KvError } from './kv-error.js'
 import type { Selection } from './selection.js'
 
-const FIELDS = ['value', 'version', 'createRevision', 'revision'] as const
-const COMPARISONS = ['=', '!=', '<', '>'] as const
+export const FIELDS = ['value', 'version', 'createRevision', 'revision'] as const
+export const COMPARISONS = ['=', '!=', '<', '>'] as const
 const FIRST_COMMANDS = ['transaction', 'grant', 'renew', 'revoke', 'compact', 'configure', 'restore', 'tick'] as const
 const COMMANDS = [...FIRST_COMMANDS, 'part'] as const
 

@@ -1,7 +1,10 @@
+import { checkArray, checkBoolean, checkBytes, checkInteger, checkIterable, checkObject, checkOneOf, checkString } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { KV_DEFAULTS, type KvSettings } from './access.js'
 import { BackupCheck } from './backup.js'
-import type { Condition, Operation } from './command.js'
+import { bytesOf, checkedKey, checkedSelection, checkOptions, checkRoles, checkSettings } from './check-arguments.js'
+import type { Command, Condition, Operation } from './command.js'
+import { COMPARISONS, FIELDS } from './command-codec.js'
 import type { Engine, KvStatus } from './engine.js'
 import { Lease, type LeaseOptions } from './lease.js'
 import { firstInLine, type Lock, type LockOptions, queueUp } from './lock.js'
@@ -70,6 +73,7 @@ export class Kv implements AsyncDisposable {
 
   /** The same store with other roles, for requests of a principal that this process has authenticated. */
   as(roles: readonly string[]): Kv {
+    checkRoles('roles', roles)
     return new Kv(this.#engine, this.#clock, roles)
   }
 
@@ -80,16 +84,16 @@ export class Kv implements AsyncDisposable {
 
   /** Reads keys in order. If `isMore` is set, continue from behind the last key, with the returned `revision`. */
   async range(selection: Selection, options: RangeOptions = {}): Promise<OperationResult & { readonly revision: number }> {
+    checkOptions(options)
     const { revision = 0, limit = MOST, keysOnly = false } = options
-    const range = { kind: 'range', selection, limit, isKeysOnly: keysOnly } as const
+    const range = rangeOf(selection, limit, keysOnly)
     const reply = await this.#engine.read({ revision, range, roles: this.#roles }, options)
     return { ...resultOf(reply), revision: revision === 0 ? reply.revision : revision }
   }
 
   /** Writes a key. The reply's `revision` is that of this write. */
   put(key: string, value: Uint8Array | string, options: Signalled & { readonly lease?: { readonly id: number } } = {}): Promise<Reply> {
-    const { lease, signal } = options
-    return this.txn([{ put: key, value, ...(lease === undefined ? {} : { lease }) }], signal === undefined ? {} : { signal })
+    return this.#submit(options, () => ({ kind: 'transaction', conditions: [], steps: [putOf(key, value, options.lease)], otherwise: [] }))
   }
 
   /** Deletes keys. @returns how many there were. */
@@ -102,14 +106,18 @@ export class Kv implements AsyncDisposable {
     steps: readonly TransactionStep[],
     options: Signalled & { readonly if?: readonly Condition[]; readonly else?: readonly TransactionStep[] } = {},
   ): Promise<Reply> {
-    const { if: conditions = [], else: otherwise = [], signal } = options
-    const command = {
-      kind: 'transaction',
-      conditions: conditions.map(inBytes),
-      steps: steps.map(operationOf),
-      otherwise: otherwise.map(operationOf),
-    } as const
-    return this.#engine.submit(command, this.#roles, signal)
+    return this.#submit(options, () => {
+      const { if: conditions = [], else: otherwise = [] } = options
+      checkArray('steps', steps)
+      checkArray('if', conditions)
+      checkArray('else', otherwise)
+      return {
+        kind: 'transaction',
+        conditions: conditions.map(inBytes),
+        steps: steps.map(operationOf),
+        otherwise: otherwise.map(operationOf),
+      }
+    })
   }
 
   lease(options: LeaseOptions): Promise<Lease> {
@@ -127,8 +135,10 @@ export class Kv implements AsyncDisposable {
   }
 
   /** The entry with the leader's value. Its `createRevision` is the leader's fencing token. */
-  leader(name: string, options: Signalled = {}): Promise<KvEntry | undefined> {
-    return firstInLine(this, 'election', name, options.signal)
+  async leader(name: string, options: Signalled = {}): Promise<KvEntry | undefined> {
+    checkString('name', name)
+    checkOptions(options)
+    return await firstInLine(this, 'election', name, options.signal)
   }
 
   /**
@@ -140,28 +150,33 @@ export class Kv implements AsyncDisposable {
    * @param options - By default, `from` is the revision after this member's latest.
    */
   watch(selection: Selection | { readonly key: string }, options: Signalled & { readonly from?: number } = {}): AsyncIterable<KvChanges> {
-    const keys = typeof selection === 'object' && 'key' in selection ? selection.key : selection
-    return this.#engine.watch(keys, options.from, this.#roles, options.signal)
+    checkOptions(options)
+    const keys = typeof selection === 'object' && selection !== null && 'key' in selection ? selection.key : selection
+    return this.#engine.watch(checkedSelection(keys), options.from, this.#roles, options.signal)
   }
 
   /** Deletes the history before this revision. */
   async compact(revision: number, options: Signalled = {}): Promise<void> {
-    await this.#engine.submit({ kind: 'compact', revision }, this.#roles, options.signal)
+    checkInteger('revision', revision, { min: 0 })
+    await this.#submit(options, () => ({ kind: 'compact', revision }))
   }
 
   /** Changes the given settings and keeps the others. */
   async configure(settings: Partial<KvSettings>, options: Signalled = {}): Promise<void> {
+    checkSettings(settings)
     const { settings: before } = await this.status(options)
     const all = { ...KV_DEFAULTS, ...before, ...settings }
     await this.#engine.submit({ kind: 'configure', settings: all }, this.#roles, options.signal)
   }
 
-  status(options: Signalled = {}): Promise<KvStatus> {
-    return this.#engine.status(options.signal)
+  async status(options: Signalled = {}): Promise<KvStatus> {
+    checkOptions(options)
+    return await this.#engine.status(options.signal)
   }
 
   /** All keys, leases and settings at one revision, in pieces of 64 KiB plus at most one value. */
   backup(options: Signalled & { readonly revision?: number } = {}): AsyncIterable<Uint8Array> {
+    checkOptions(options)
     return this.#engine.backup(options.revision, this.#roles, options.signal)
   }
 
@@ -171,6 +186,8 @@ export class Kv implements AsyncDisposable {
    * @throws `ERR_KV_MALFORMED` if the backup is damaged. Then nothing has changed.
    */
   async restore(backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, options: Signalled = {}): Promise<void> {
+    checkIterable('backup', backup)
+    checkOptions(options)
     const id = crypto.randomUUID()
     const check = new BackupCheck()
     let part = 0
@@ -180,6 +197,7 @@ export class Kv implements AsyncDisposable {
     }
     try {
       for await (const bytes of backup) {
+        checkBytes('each piece of a backup', bytes)
         check.push(bytes)
         for (let at = 0; at < bytes.length; at += PIECE_BYTES) await send(bytes.subarray(at, at + PIECE_BYTES), false)
       }
@@ -202,6 +220,16 @@ export class Kv implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  /** Rejects for a wrong argument. It is not `async`, which would cost each write two more turns. */
+  #submit(options: Signalled, commandOf: () => Command): Promise<Reply> {
+    try {
+      checkOptions(options)
+      return this.#engine.submit(commandOf(), this.#roles, options.signal)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
 }
 
 function resultOf({ results }: Reply): OperationResult {
@@ -211,13 +239,27 @@ function resultOf({ results }: Reply): OperationResult {
 }
 
 function operationOf(step: TransactionStep): Operation {
-  // If the lease is invalid, for example a bare number, writing it fails. Otherwise the key would never expire.
-  if ('put' in step) return { kind: 'put', key: step.put, value: bytesOf(step.value), lease: step.lease ? step.lease.id : 0 }
-  if ('delete' in step) return { kind: 'delete', selection: step.delete }
-  return { kind: 'range', selection: step.range, limit: step.limit ?? MOST, isKeysOnly: step.keysOnly ?? false }
+  checkObject('each step', step)
+  if ('put' in step) return putOf(step.put, step.value, step.lease)
+  if ('delete' in step) return { kind: 'delete', selection: checkedSelection(step.delete) }
+  return rangeOf(step.range, step.limit ?? MOST, step.keysOnly ?? false)
 }
 
-const inBytes = (condition: Condition): Condition<Uint8Array> =>
-  condition.field === 'value' ? { ...condition, to: bytesOf(condition.to) } : condition
+function putOf(key: string, value: Uint8Array | string, lease: { readonly id: number } | undefined): Operation {
+  // If the lease is invalid, for example a bare number, writing it fails. Otherwise the key would never expire.
+  return { kind: 'put', key: checkedKey(key), value: bytesOf(value), lease: lease ? lease.id : 0 }
+}
 
-const bytesOf = (value: Uint8Array | string): Uint8Array => (typeof value === 'string' ? new TextEncoder().encode(value) : value)
+function rangeOf(selection: Selection, limit: number, isKeysOnly: boolean): Extract<Operation, { readonly kind: 'range' }> {
+  checkInteger('limit', limit, { min: 0 })
+  checkBoolean('keysOnly', isKeysOnly)
+  return { kind: 'range', selection: checkedSelection(selection), limit, isKeysOnly }
+}
+
+function inBytes(condition: Condition): Condition<Uint8Array> {
+  checkObject('each condition', condition)
+  checkedKey(condition.key)
+  checkOneOf('field', condition.field, FIELDS)
+  checkOneOf('is', condition.is, COMPARISONS)
+  return condition.field === 'value' ? { ...condition, to: bytesOf(condition.to) } : condition
+}

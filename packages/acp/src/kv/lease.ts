@@ -1,4 +1,6 @@
-import { type Clock, isDwcpError } from '@dwcp/interface'
+import { checkFunction, checkInteger, reportThrown } from '@dwcp/base'
+import { type Clock, isDwcpError, silentLogger } from '@dwcp/interface'
+import { checkOptions } from './check-arguments.js'
 import type { Engine } from './engine.js'
 import { KvError } from './kv-error.js'
 
@@ -36,6 +38,9 @@ export class Lease implements AsyncDisposable {
   }
 
   static async grant(engine: Engine, clock: Clock, roles: readonly string[], options: LeaseOptions): Promise<Lease> {
+    checkOptions(options)
+    checkInteger('ttlMs', options.ttlMs, { min: 0 })
+    if (options.onRenewed !== undefined) checkFunction('onRenewed', options.onRenewed)
     const sentMs = clock.monotonicMs()
     const { lease } = await engine.submit({ kind: 'grant', ttlMs: options.ttlMs }, roles, options.signal)
     const granted = new Lease(lease, options, engine, roles, clock)
@@ -54,6 +59,7 @@ export class Lease implements AsyncDisposable {
 
   /** Ends the lease now, and deletes its keys. It does nothing if the lease has ended. */
   async revoke(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkOptions(options)
     this.#stop()
     try {
       await this.#engine.submit({ kind: 'revoke', lease: this.id }, this.#roles, options.signal)
@@ -72,8 +78,12 @@ export class Lease implements AsyncDisposable {
     this.#deadline?.[Symbol.dispose]()
     const holdsMs = Math.max(this.ttlMs * HOLD_RATIO - agoMs, 0)
     this.#deadline = this.#clock.after(holdsMs, () => this.#lose('was not renewed in time'))
-    this.#onRenewed?.(holdsMs)
     this.#renewIn(Math.max(this.ttlMs / RENEWALS - agoMs, 0))
+    try {
+      this.#onRenewed?.(holdsMs)
+    } catch (error) {
+      reportThrown(silentLogger, { error }, `onRenewed of lease ${this.id} has thrown`)
+    }
   }
 
   #renewIn(delayMs: number): void {

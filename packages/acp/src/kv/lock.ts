@@ -1,4 +1,6 @@
+import { checkString } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import { bytesOf, checkOptions } from './check-arguments.js'
 import type { Lease, LeaseOptions } from './lease.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
 import type { Selection } from './selection.js'
@@ -66,11 +68,14 @@ export class Lock implements AsyncDisposable {
 
 /** Each caller writes a key, and has the lock once no older key is left. It watches only the one before, so a release wakes one. */
 export async function queueUp(kv: LockStore, kind: Kind, name: string, value: Uint8Array | string, options: LockOptions): Promise<Lock> {
-  const { signal } = options
-  const lease = await kv.lease({ ttlMs: TTL_MS, ...options })
+  checkString('name', name)
+  checkOptions(options)
+  const { signal, ttlMs = TTL_MS } = options
+  const bytes = bytesOf(value)
+  const lease = await kv.lease({ ...options, ttlMs })
   const either = signal === undefined ? lease.signal : AbortSignal.any([signal, lease.signal])
   try {
-    const { revision } = await kv.put(`${prefixOf(kind, name)}${lease.id}`, value, { lease, signal: either })
+    const { revision } = await kv.put(`${prefixOf(kind, name)}${lease.id}`, bytes, { lease, signal: either })
     await turn(kv, prefixOf(kind, name), revision, either)
     return new Lock(name, revision, lease)
   } catch (error) {

@@ -1,6 +1,19 @@
 import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { disposable, KeyedSerialQueue, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
+import {
+  checkBytes,
+  checkFunction,
+  checkObject,
+  checkPositive,
+  checkString,
+  KeyedSerialQueue,
+  Listeners,
+  messageOf,
+  reportThrown,
+  SerialQueue,
+  TIMER_MS_MAX,
+  withoutUndefined,
+} from '@dwcp/base'
 import { type Clock, type Logger, type MemberState, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { Budgets } from '../swim/budgets.js'
 import type { SwimOutput } from '../swim/context.js'
@@ -35,6 +48,15 @@ const SIGNATURE_CHECK_TICKS = 5 * TICKS_PER_INTERVAL
  * @throws RangeError for a name or a part of the profile that is too long, or a tuning that is not positive.
  */
 export function startMembership(transport: MessageTransport, options: MembershipOptions): Membership {
+  checkObject('transport', transport, 'send', 'receive', 'peers')
+  checkObject('options', options)
+  const { clock = systemClock, logger = silentLogger, onProblem, signer, tuning = {} } = options
+  checkString('fleet', options.fleet)
+  checkObject('tuning', tuning)
+  checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
+  checkObject('logger', logger, 'warn', 'error')
+  if (signer !== undefined) checkObject('signer', signer, 'sign', 'verify')
+  if (onProblem !== undefined) checkFunction('onProblem', onProblem)
   return new SwimMembership(transport, options)
 }
 
@@ -48,7 +70,7 @@ class SwimMembership implements Membership {
   readonly #signing = new SerialQueue()
   readonly #verifying = new KeyedSerialQueue<NodeId>()
   readonly #members = new Map<NodeId, Member>()
-  readonly #listeners = new Set<(member: Member) => void>()
+  readonly #listeners = new Listeners<[Member]>((error) => this.#reportThrown(error))
   readonly #connected = new Set<NodeId>()
   readonly #reports = new Budgets(1, PROBLEM_PAUSE_MS)
   readonly #closed = new AbortController()
@@ -61,7 +83,8 @@ class SwimMembership implements Membership {
 
   constructor(transport: MessageTransport, options: MembershipOptions) {
     const tuning = { ...SWIM_DEFAULTS, ...withoutUndefined(options.tuning ?? {}) }
-    for (const [name, value] of Object.entries(tuning)) if (!(value > 0)) throw new RangeError(`${name} must be positive, not ${value}`)
+    for (const [name, value] of Object.entries(tuning))
+      checkPositive(name, value, { max: name === 'probeIntervalMs' ? TIMER_MS_MAX : Infinity })
     checkLength("the fleet's name", options.fleet, BYTES_MAX.name)
     checkLength("the node's name", transport.self, BYTES_MAX.name)
     this.#profile = changedProfile({ address: '', region: '', metadata: NO_BYTES }, options)
@@ -87,11 +110,12 @@ class SwimMembership implements Membership {
   }
 
   onChange(listener: (member: Member) => void): Disposable {
-    this.#listeners.add(listener)
-    return disposable(() => this.#listeners.delete(listener))
+    checkFunction('listener', listener)
+    return this.#listeners.add(listener)
   }
 
   join(peer: NodeId): void {
+    checkString('peer', peer)
     this.#step(() => this.#swim.join(peer))
   }
 
@@ -103,6 +127,7 @@ class SwimMembership implements Membership {
   }
 
   exclude(id: NodeId): void {
+    checkString('id', id)
     this.#step(() => this.#swim.exclude(id))
   }
 
@@ -213,7 +238,7 @@ class SwimMembership implements Membership {
     else if (isDeepStrictEqual(member, this.#members.get(id))) return
     else this.#members.set(id, member)
     this.#list = undefined
-    for (const listener of this.#listeners) this.#guarded(() => listener(member))
+    this.#listeners.emit(member)
   }
 
   #report(kind: MembershipProblem['kind'], peer: NodeId, message: string): void {
@@ -227,8 +252,12 @@ class SwimMembership implements Membership {
     try {
       call()
     } catch (error) {
-      this.#logger.error({ error: messageOf(error) }, 'a listener or the transport threw during gossip')
+      this.#reportThrown(error)
     }
+  }
+
+  #reportThrown(error: unknown): void {
+    reportThrown(this.#logger, { error }, 'a listener or the transport threw during gossip')
   }
 
   #inBackground(work: Promise<void>): void {
@@ -237,7 +266,11 @@ class SwimMembership implements Membership {
 }
 
 function changedProfile(former: MemberProfile, change: Partial<MemberProfile>): MemberProfile {
+  checkObject('the profile', change)
   const { address = former.address, region = former.region, metadata = former.metadata } = change
+  checkString('address', address)
+  checkString('region', region)
+  checkBytes('metadata', metadata)
   checkLength('the address', address, BYTES_MAX.address)
   checkLength('the region', region, BYTES_MAX.region)
   checkLength('the metadata', metadata, BYTES_MAX.metadata)

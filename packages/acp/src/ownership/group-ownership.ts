@@ -1,4 +1,15 @@
-import { disposable, KeyedSerialQueue, Notifier, onAbort, unlessAborted } from '@dwcp/base'
+import {
+  checkObject,
+  checkOneOf,
+  checkPositive,
+  checkString,
+  disposable,
+  KeyedSerialQueue,
+  Notifier,
+  onAbort,
+  TIMER_MS_MAX,
+  unlessAborted,
+} from '@dwcp/base'
 import {
   type Clock,
   type DurableOwnership,
@@ -99,7 +110,16 @@ const FAILURE_TIMEOUT_MS = 10_000
  * ```
  */
 export function ownershipOf(place: ReplicatedLog | Kv, self: NodeId, options: GroupOwnershipOptions = {}): GroupOwnership {
+  checkObject('the log', place)
+  checkObject('the log', place, 'mount' in place ? 'mount' : 'txn')
+  checkString('self', self)
+  checkObject('options', options)
   const { clock = systemClock, name = 'ownership', timeoutMs = TIMEOUT_MS } = options
+  checkString('name', name)
+  checkObject('clock', clock, 'monotonicMs', 'after')
+  for (const option of ['timeoutMs', 'failureTimeoutMs', 'silenceMs'] as const)
+    if (options[option] !== undefined) checkPositive(option, options[option], { max: TIMER_MS_MAX })
+  checkOneOf('onPartition', options.onPartition ?? options.whenCutOff ?? 'go on', ['go on', 'stop'])
   if (!('mount' in place)) {
     const keys = new OwnershipKeys(name)
     const records = new KvRecords(place, keys, clock)
@@ -231,6 +251,7 @@ class AgreedOwnership implements GroupOwnership {
   }
 
   async declareNodeDead(node: NodeId, { signal }: { readonly signal?: AbortSignal } = {}): Promise<number> {
+    checkString('node', node)
     if (node === this.#self) throw new RangeError(`"${node}" is this node, which is not dead`)
     return this.#endWorkloadsOf(node, `"${node}" was declared dead by "${this.#self}"`, signal)
   }

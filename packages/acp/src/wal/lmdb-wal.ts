@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ByteWriter } from '@dwcp/base'
+import { ByteWriter, checkString } from '@dwcp/base'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import type * as Lmdb from 'lmdb'
 import type { Index } from '../raft/quorum.js'
@@ -38,6 +38,7 @@ const OPTIONAL_PACKAGE = 'lmdb'
  * @throws `ERR_ACP_WAL_LOCKED`, `ERR_MODULE_NOT_FOUND` without the package, and errors of LMDB and the file system
  */
 export async function openLmdbWal(directory: string): Promise<Wal> {
+  checkString('directory', directory)
   const { open }: typeof Lmdb = await import(/* webpackIgnore: true */ /* @vite-ignore */ OPTIONAL_PACKAGE)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const lock = await lockDirectory(directory, LOCKED)

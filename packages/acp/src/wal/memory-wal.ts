@@ -1,3 +1,4 @@
+import { checkObject } from '@dwcp/base'
 import { checkOrder, type LogEntry, type LogId, type LogSnapshot, nameOf, type Wal, type WalLog, walError } from './wal.js'
 
 /** The content of a write-ahead log in memory, see {@link createMemoryWal}. */
@@ -17,6 +18,7 @@ export interface MemoryLog {
  * @param disk - The content of an earlier log, to continue from it.
  */
 export function createMemoryWal(disk: MemoryWalDisk = new Map()): Wal {
+  checkObject('disk', disk, 'get', 'set')
   const logs = new Map<string, WalLog>()
   let isClosed = false
   const checkOpen = (): void => {

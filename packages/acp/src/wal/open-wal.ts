@@ -1,5 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { checkBoolean, checkNumber, checkObject, checkString } from '@dwcp/base'
 import { openSyncWriter } from '@dwcp/native-rdma/file'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { type Disk, DiskThread } from './disk.js'
@@ -33,10 +34,11 @@ const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
  * @throws `ERR_ACP_WAL_LOCKED`, and errors of the file system
  */
 export async function openWal(directory: string, options: WalOptions = {}): Promise<Wal> {
+  checkString('directory', directory)
+  checkObject('options', options)
   const { segmentBytes = SEGMENT_BYTES, shortRecords = false, disk } = options
-  if (!(segmentBytes >= LEAST_SEGMENT_BYTES && segmentBytes <= MOST_SEGMENT_BYTES)) {
-    throw new RangeError(`segmentBytes is ${segmentBytes}: give ${LEAST_SEGMENT_BYTES} to ${MOST_SEGMENT_BYTES}`)
-  }
+  checkBoolean('shortRecords', shortRecords)
+  checkNumber('segmentBytes', segmentBytes, { min: LEAST_SEGMENT_BYTES, max: MOST_SEGMENT_BYTES })
   const created = await mkdir(directory, { recursive: true, mode: 0o700 })
   const lock = await lockDirectory(directory, LOCKED)
   // A second thread writes states and new segments, so that commits do not wait for megabytes of them.

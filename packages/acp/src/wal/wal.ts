@@ -1,3 +1,4 @@
+import { checkInteger, checkString } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { Term } from '../raft/entry.js'
 import type { Index } from '../raft/quorum.js'
@@ -9,7 +10,12 @@ export interface LogId {
   readonly epoch: number
 }
 
-export const nameOf = ({ cluster, group, epoch }: LogId): string => JSON.stringify([cluster, group, epoch])
+export function nameOf({ cluster, group, epoch }: LogId): string {
+  checkString('cluster', cluster)
+  checkString('group', group)
+  checkInteger('epoch', epoch, { min: 0 })
+  return JSON.stringify([cluster, group, epoch])
+}
 
 /** One entry as it is stored. */
 export interface LogEntry {

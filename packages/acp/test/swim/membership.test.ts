@@ -57,6 +57,7 @@ function setUp() {
 it.each([{}, { signer: undefined }])('finds everybody from one name, and spreads changes and notices (%o)', async (options) => {
   const { start } = setUp()
   const [b, , c] = [start('b', options), start('a', options), start('c', { ...options, address: 'c:1', region: 'eu' })]
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   b.onChange(() => {
     throw new Error('a faulty listener')
   })
@@ -64,6 +65,7 @@ it.each([{}, { signer: undefined }])('finds everybody from one name, and spreads
   b.onChange((member) => changes.push(member))
   await eventually(() => expect(statesAt(b)).toEqual({ a: 'alive', c: 'alive' }))
   expect(b.members()).toBe(b.members())
+  expect(warn).toHaveBeenCalled()
   const metadata = new Uint8Array(1024).fill(7)
   c.update({ metadata })
   await eventually(() =>
@@ -144,5 +146,24 @@ it.each([
 it('refuses options past their limits', () => {
   const { start } = setUp()
   expect(() => start('a').update({ metadata: new Uint8Array(1025) })).toThrow('the metadata has 1025 bytes, and may have 1024')
-  expect(() => start('b', { tuning: { probeIntervalMs: 0 } })).toThrow('probeIntervalMs must be positive')
+  expect(() => start('b', { tuning: { probeIntervalMs: 0 } })).toThrow('probeIntervalMs must be above 0')
+})
+
+it.each([-1e10, 1e10])('takes a member back whose clock has moved by %i ms across a restart', async (offsetMs) => {
+  const network = createMemoryNetwork()
+  const start = (id: string, address: string) => {
+    const transport = network.transport(id)
+    const membership = startMembership(transport, { fleet: 'f', address, tuning: { probeIntervalMs: 40 } })
+    onTestFinished(() => membership.close())
+    membership.join('a')
+    return { membership, transport }
+  }
+  const [{ membership: a }, first] = [start('a', ''), start('b', 'old')]
+  await eventually(() => expect(statesAt(a)).toEqual({ b: 'alive' }))
+  await first.membership.close()
+  await eventually(() => expect(statesAt(a)).toEqual({ b: 'gone' }))
+  await first.transport.close()
+  using _clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + offsetMs)
+  start('b', 'new')
+  await eventually(() => expect(a.member('b')).toMatchObject({ state: 'alive', address: 'new' }))
 })

@@ -1,4 +1,4 @@
-import { codeOf, messageOf, onAbort, PendingMap, registerOnce } from '@dwcp/base'
+import { codeOf, messageOf, onAbort, PendingMap, registerOnce, reportThrown } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { EMPTY, FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'
 import { decodeFailure, decodeLabelled, encodeFailure, encodeLabelled } from '../protocol/frame-bodies.js'
@@ -129,7 +129,7 @@ export class Requests {
     try {
       await handler(payload)
     } catch (error) {
-      this.#environment.logger.error({ channel, error: messageOf(error) }, 'the handler of a notification threw')
+      reportThrown(this.#environment.logger, { channel, error }, 'the handler of a notification threw')
     }
   }
 

@@ -53,10 +53,20 @@ const MAX_UNINDEXED_CELLS = 32
 /** The cells of one key. A few share one linked list, since a Map would add half to their memory. Many get a list per field. */
 export class Entry {
   size = 0
+  /** Whether any value is live. The table keeps this up to date. */
+  isPresent = false
   #lists: Map<string | null, Cell> | Cell | undefined
 
   fields(): (string | null)[] {
     return this.#lists instanceof Map ? [...this.#lists.keys()] : [...new Set(listFrom(this.#lists).map(({ field }) => field))]
+  }
+
+  /** Looks for a live value, first in the field that has just changed. */
+  hasLiveValue(changed: string | null): boolean {
+    if (this.size === 1 && this.#lists instanceof Cell) return hasValue(this.#lists)
+    if (liveCells(this, changed).length > 0) return true
+    for (const field of this.#lists instanceof Map ? this.#lists.keys() : this.fields()) if (liveCells(this, field).length > 0) return true
+    return false
   }
 
   cells(field: string | null): Cell[] {
@@ -122,8 +132,9 @@ export function liveCells(entry: Entry, field: string | null): Cell[] {
   return cells.filter((cell) => hasValue(cell) && !cells.some((other) => supersedes(other, cell)))
 }
 
-export function isPresent(entry: Entry): boolean {
-  return entry.fields().some((field) => liveCells(entry, field).length > 0)
+/** Returns the latest stamp that a write to `field` has to supersede. */
+export function latestStampOf(entry: Entry, field: string | null): number {
+  return entry.size === 0 ? 0 : overlapping(entry, field).reduce((latest, { stamp }) => Math.max(latest, stamp), 0)
 }
 
 /** A new write also names dots that others have superseded already. Otherwise those would come back if the others were excluded. */

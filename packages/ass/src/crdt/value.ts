@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { type ByteReader, ByteWriter } from '@dwcp/base'
-import { readerOf, readList, wellFormed } from './reading.js'
+import { checkSize, readerOf, readList, wellFormed } from './reading.js'
 
 /** What the state can hold: everything that JSON can, and bytes. @public */
 export type Value = null | boolean | number | string | Uint8Array | readonly Value[] | Fields
@@ -11,6 +11,8 @@ export interface Fields {
 }
 
 const MAX_DEPTH = 32
+/** No value of this size is accepted. Stopping here keeps a list that holds one list many times over from filling the memory. */
+const MAX_ENCODED_BYTES = 2 ** 24
 const [NULL, FALSE, TRUE, INTEGER, FLOAT, TEXT, BYTES, LIST, OBJECT] = [0, 1, 2, 3, 4, 5, 6, 7, 8] as const
 
 export function isFields(value: unknown): value is Fields {
@@ -34,6 +36,7 @@ export function decodeValue(bytes: Uint8Array, start = 0, end: number = bytes.le
 
 function write(writer: ByteWriter, value: unknown, depth: number): ByteWriter {
   if (depth > MAX_DEPTH) throw new TypeError(`a value contains itself, or is nested more than ${MAX_DEPTH} levels deep`)
+  checkSize('the start of a value', writer.length, MAX_ENCODED_BYTES)
   if (value === null) return writer.u8(NULL)
   if (typeof value === 'boolean') return writer.u8(value ? TRUE : FALSE)
   if (typeof value === 'string') return writer.u8(TEXT).text(wellFormed(value))

@@ -1,9 +1,9 @@
-import { isDwcpError } from '@dwcp/interface'
+import { isDwcpError, type NodeId } from '@dwcp/interface'
 import { decodeIntroduction, endorsementOf, type Introduction, RECORD } from '../batch/author.js'
 import { type Batch, decodeBatch, idOf, isSigned, MAX_RECORD_BYTES } from '../batch/batch.js'
 import { decodeBody } from '../batch/body.js'
 import { encodeProof, verifyProof } from '../batch/proof.js'
-import { timeMsOf } from '../crdt/hybrid-clock.js'
+import { MAX_LEAD_MS } from '../crdt/hybrid-clock.js'
 import { decodeValue } from '../crdt/value.js'
 import { hasValue } from '../crdt/write.js'
 import type { Chain } from './chain.js'
@@ -54,8 +54,16 @@ export class Intake {
       const batch = decodeBatch(bytes)
       const chain = this.#set.chains.get(batch.author)
       if (chain === undefined || batch.sequence <= chain.floor || chain.batches.has(batch.sequence) || !chain.supports(batch)) return
+      this.#leadMsOf(batch, chain.introduction.node)
       this.#set.add(chain, batch, idOf(batch), decodeBody(batch, chain.introduction.node))
     }
+  }
+
+  /** Also reports a batch that is too far ahead. */
+  #leadMsOf({ stamp }: Batch, node: NodeId): number {
+    const leadMs = this.#set.clock.leadMsOf(stamp)
+    if (leadMs > Math.min(MAX_LEAD_MS, this.#limits.maxDriftMs)) this.#options.onAhead?.(node, leadMs)
+    return leadMs
   }
 
   #objection(introduction: Introduction, isEndorsed: boolean): Receipt | undefined {
@@ -102,7 +110,7 @@ export class Intake {
     const { node, since } = chain.introduction
     const { maxDriftMs, maxNodeBytes } = this.#limits
     if (batch.stamp < since) return refused('a batch is older than its author')
-    const aheadMs = timeMsOf(batch.stamp) - Math.floor(this.#options.now())
+    const aheadMs = this.#leadMsOf(batch, node)
     if (aheadMs > maxDriftMs) return deferred(`the clock of node ${node} is ${aheadMs} ms ahead, and the limit is ${maxDriftMs}`)
     const body = decodeBody(batch, node)
     if (this.#set.costBytesOf(node) + batchCostBytes(body) > HELD_PER_QUOTA * maxNodeBytes + MAX_RECORD_BYTES) {

@@ -19,7 +19,9 @@ export class LocalAuthor {
 
   constructor(set: RecordSet, { fleet, node, needsEndorsement }: ReplicaOptions) {
     this.#set = set
-    this.#key = createAuthorKey(fleet, node, set.clock.next())
+    // Only a later author can replace the former ones, also if their clock was ahead.
+    const former = set.chainsOf(node).find(({ batches }) => batches.size > 0)
+    this.#key = createAuthorKey(fleet, node, set.clock.next(former?.introduction.since))
     this.#introduction = needsEndorsement ? undefined : this.#key.claim
   }
 
@@ -49,7 +51,7 @@ export class LocalAuthor {
   #sign(body: Body, opensCheckpoint: boolean): HeldRecord {
     const { author, node } = this.claim
     const chain = this.#set.chains.get(author) ?? this.#set.introduce(this.#introduction ?? this.claim)
-    const stamp = this.#set.clock.next()
+    const stamp = this.#set.clock.next(Math.max(this.claim.since, body.writes.at(-1)?.stamp ?? 0))
     this.#sequence += 1
     const header = {
       author,
@@ -68,14 +70,15 @@ export class LocalAuthor {
 
 /** The fields of one update share a stamp, and stay in one batch so that nobody sees half of it. */
 function split(writes: readonly Write[], trailerBytes: number): Write[][] {
-  const updates = new Map<number, Write[]>()
+  const updates: Write[][] = []
   for (const write of writes) {
-    if (!updates.has(write.stamp)) updates.set(write.stamp, [])
-    updates.get(write.stamp)?.push(write)
+    const update = updates.at(-1)
+    if (update?.[0]?.stamp === write.stamp && update[0].key === write.key) update.push(write)
+    else updates.push([write])
   }
   const parts: Write[][] = [[]]
   let partBytes = 0
-  for (const update of updates.values()) {
+  for (const update of updates) {
     const updateBytes = update.reduce((sum, write) => sum + costBytesOf(write, write), 0)
     if (partBytes > 0 && partBytes + updateBytes > USUAL_BATCH_BYTES) {
       parts.push([])

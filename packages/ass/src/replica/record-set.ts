@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { Listeners } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { Introduction } from '../batch/author.js'
 import type { Batch } from '../batch/batch.js'
@@ -8,7 +9,6 @@ import type { HybridClock } from '../crdt/hybrid-clock.js'
 import type { Table } from '../crdt/table.js'
 import { type Address, costBytesOf, type Space } from '../crdt/write.js'
 import { Chain, type HeldBatch, writesOf } from './chain.js'
-import { Listeners } from './listeners.js'
 import type { HeldRecord } from './replica-types.js'
 
 const BATCH_OVERHEAD_BYTES = 512

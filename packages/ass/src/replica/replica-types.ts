@@ -2,7 +2,7 @@ import type { NodeId, SignedItem } from '@dwcp/interface'
 
 /** The limits of a replica. All nodes of a fleet need the same `maxNodeBytes`. @public */
 export interface ReplicaLimits {
-  /** A batch that is further ahead of this node's clock has to wait. 500 suits a datacenter. @defaultValue 10,000 */
+  /** A batch that is further ahead of this node's clock has to wait, with all later writes of its node. @defaultValue 100 years */
   readonly maxDriftMs: number
   /** A batch that is further ahead of its chain is not worth keeping until the others come. @defaultValue 1,024 */
   readonly maxGapBatches: number
@@ -12,7 +12,15 @@ export interface ReplicaLimits {
   readonly maxNodeBytes: number
 }
 
-export const REPLICA_DEFAULTS: ReplicaLimits = { maxDriftMs: 10_000, maxGapBatches: 1024, maxValueBytes: 2 ** 20, maxNodeBytes: 2 ** 26 }
+/** Any clock that is merely wrong stays within this, and a liar cannot use up the stamps. */
+const CENTURY_MS = 100 * 365 * 86_400_000
+
+export const REPLICA_DEFAULTS: ReplicaLimits = {
+  maxDriftMs: CENTURY_MS,
+  maxGapBatches: 1024,
+  maxValueBytes: 2 ** 20,
+  maxNodeBytes: 2 ** 26,
+}
 
 export interface ReplicaOptions {
   readonly node: NodeId
@@ -22,6 +30,10 @@ export interface ReplicaOptions {
   /** Whether each author needs its node's signature. Without it, any peer can write in any node's name. @defaultValue false */
   readonly needsEndorsement?: boolean | undefined
   readonly limits?: Partial<ReplicaLimits> | undefined
+  /** Called for each stored or received batch that is more than 10 s or `maxDriftMs` ahead of this node's clock. */
+  readonly onAhead?: ((node: NodeId, leadMs: number) => void) | undefined
+  /** Called before a write throws `ERR_ASS_FULL`, with whether a checkpoint after a cut would make room for it. */
+  readonly onFull?: ((isTemporary: boolean) => void) | undefined
 }
 
 /** A batch or a proof. Replicas that hold records with the same ids have the same state. */

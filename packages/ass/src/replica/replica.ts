@@ -1,14 +1,15 @@
 import { randomBytes } from 'node:crypto'
-import { withoutUndefined } from '@dwcp/base'
+import { checkBytes, checkFunction, checkNumber, checkObject, checkString, withoutUndefined, wrongType } from '@dwcp/base'
 import { DwcpError, type NodeId, type SignedItem } from '@dwcp/interface'
 import { endorsementOf } from '../batch/author.js'
-import { contextFor, isPresent, type Source } from '../crdt/entry.js'
+import { contextFor, type Entry, latestStampOf, type Source } from '../crdt/entry.js'
 import { HybridClock } from '../crdt/hybrid-clock.js'
 import { checkName, checkSize } from '../crdt/reading.js'
 import { conflictsOf, type Rules, resolve, sumOf, type Version, versionsOf } from '../crdt/resolve.js'
 import { Table } from '../crdt/table.js'
 import { encodeValue, isFields, type Value } from '../crdt/value.js'
 import { costBytesOf, hasValue, type Space, type Write } from '../crdt/write.js'
+import { isSystemSpace } from '../spaces.js'
 import { type Cut, isCheckpointOverdue, isOvertaken, planCheckpoint, planCut } from './checkpoint.js'
 import { Intake } from './intake.js'
 import { LocalAuthor, MAX_BODY_BYTES } from './local-author.js'
@@ -16,7 +17,7 @@ import { RecordSet } from './record-set.js'
 import { type HeldRecord, REPLICA_DEFAULTS, type Receipt, type ReplicaLimits, type ReplicaOptions } from './replica-types.js'
 
 const NO_VALUE = new Uint8Array(0)
-/** Deletion marks may exceed the quota by this factor, so that a full node can still delete. */
+/** Deletion marks may exceed the quota by this factor, so that a full node can still delete. So may the node's own entries. */
 const MARKS_PER_QUOTA = 1.25
 
 /**
@@ -38,6 +39,7 @@ export class Replica {
   #isRestoring = false
 
   constructor(options: ReplicaOptions) {
+    checkOptions(options)
     this.node = options.node
     this.#options = options
     this.#limits = { ...REPLICA_DEFAULTS, ...withoutUndefined(options.limits ?? {}) }
@@ -73,34 +75,41 @@ export class Replica {
   }
 
   increment(space: Space, key: string, by: number): void {
-    if (!Number.isFinite(by)) throw new TypeError(`a counter changes by a finite number, not by ${by}`)
+    if (!Number.isFinite(by)) throw wrongType('the change of a counter', 'a finite number', by)
+    if (Math.abs(by) > Number.MAX_SAFE_INTEGER && !Number.isFinite(this.count(space, key) + by))
+      throw new TypeError(`a change by ${by} would make the counter infinite`)
     this.#share ??= randomBytes(9).toString('base64url')
     this.#write(space, key, [[this.#share, encodeValue(sumOf(this.#table.entry(space, key), [this.#share]) + by)]])
   }
 
   get(space: Space, key: string, rules?: Rules): Value | undefined {
-    return resolve(this.#table.entry(space, key), rules)
+    return resolve(this.#entry(space, key), rules)
   }
 
   has(space: Space, key: string): boolean {
-    return isPresent(this.#table.entry(space, key))
+    return this.#entry(space, key).isPresent
   }
 
   count(space: Space, key: string): number {
-    return sumOf(this.#table.entry(space, key))
+    return sumOf(this.#entry(space, key))
   }
 
   versions(space: Space, key: string): Version[] {
-    return versionsOf(this.#table.entry(space, key))
+    return versionsOf(this.#entry(space, key))
   }
 
   conflicts(space: Space, key: string): Version[] {
-    return conflictsOf(this.#table.entry(space, key))
+    return conflictsOf(this.#entry(space, key))
   }
 
   /** Returns the keys that have a value, sorted. */
   keys(space: Space): string[] {
-    return this.#table.keys(space)
+    return this.#table.keys(space).sort()
+  }
+
+  /** Counts the keys that have a value, in constant time. */
+  size(space: Space): number {
+    return this.#table.size(space)
   }
 
   spaces(): Space[] {
@@ -113,21 +122,25 @@ export class Replica {
 
   /** Reports local and remote writes once their whole batch is applied. The value may be the same as before. */
   onChange(listener: (space: Space, key: string, author: NodeId) => void): Disposable {
+    checkFunction('listener', listener)
     return this.#set.changed.add(listener)
   }
 
   /** Reports what has to be appended to the log, in order. */
   onStored(listener: (bytes: Uint8Array) => void): Disposable {
+    checkFunction('listener', listener)
     return this.#set.stored.add((bytes) => {
       if (!this.#isRestoring) listener(bytes)
     })
   }
 
   onRecord(listener: (record: HeldRecord, isHeld: boolean) => void): Disposable {
+    checkFunction('listener', listener)
     return this.#set.held.add(listener)
   }
 
   onExcluded(listener: (node: NodeId, proof: Uint8Array) => void): Disposable {
+    checkFunction('listener', listener)
     return this.#set.excluded.add(listener)
   }
 
@@ -147,6 +160,7 @@ export class Replica {
 
   /** Takes a record from the node's own disk, without a copy and without checking its signature. @throws `ERR_ASS_MALFORMED` */
   restore(bytes: Uint8Array): void {
+    checkBytes('bytes', bytes)
     this.#isRestoring = true
     try {
       this.#intake.restore(bytes)
@@ -166,11 +180,17 @@ export class Replica {
 
   /** Takes a copy of any bytes from a peer. `isEndorsed` says that the caller has verified the item of an `unendorsed` receipt. */
   receive(bytes: Uint8Array, isEndorsed = false): Receipt {
+    checkBytes('bytes', bytes)
     return this.#intake.receive(bytes, isEndorsed)
   }
 
   get hasPending(): boolean {
     return this.#pending.size > 0
+  }
+
+  /** The share of this node's quota that is taken by deleted and overwritten values, and by deletion marks. */
+  get deadRatio(): number {
+    return this.#table.ownDeadBytes / this.#limits.maxNodeBytes
   }
 
   /** Returns the message that the node has to sign in `ENDORSEMENT_DOMAIN` before anything can be sealed, if there is one. */
@@ -179,6 +199,7 @@ export class Replica {
   }
 
   endorse(signature: Uint8Array): void {
+    checkBytes('signature', signature)
     this.#local.endorse(signature)
   }
 
@@ -220,6 +241,11 @@ export class Replica {
     return this.#author
   }
 
+  #entry(space: Space, key: string): Entry {
+    checkString('key', key)
+    return this.#table.entry(space, key)
+  }
+
   #takePending(): Write[] {
     const writes = [...this.#pending.values()]
     this.#pending.clear()
@@ -230,13 +256,13 @@ export class Replica {
     this.#checkAccess(space, key)
     if (values.length === 0) return
     const entry = this.#table.entry(space, key)
-    const stamp = this.#set.clock.next()
+    const stamp = this.#set.clock.next(values.reduce((latest, [field]) => Math.max(latest, latestStampOf(entry, field)), 0))
     const writes = values.map(([field, bytes]): Write => {
       if (field !== null) checkName(field)
       checkSize('a value', bytes.length, this.#limits.maxValueBytes)
       return { space, key, field, stamp, context: contextFor(entry, field, this.node), bytes, start: 0, end: bytes.length }
     })
-    this.#checkRoom(writes)
+    this.#checkRoom(writes, isSystemSpace(space) || !writes.some(hasValue))
     for (const write of writes) {
       const source: Source = { node: this.node, bytes: write.bytes, author: '', sequence: 0 }
       this.#pending.delete(this.#table.cell(write, this.node)?.source)
@@ -259,7 +285,7 @@ export class Replica {
     }
   }
 
-  #checkRoom(writes: readonly Write[]): void {
+  #checkRoom(writes: readonly Write[], mayExceed: boolean): void {
     let [addedBytes, freedBytes] = [0, 0]
     for (const write of writes) {
       const old = this.#table.cell(write, this.node)
@@ -268,12 +294,25 @@ export class Replica {
     }
     checkSize('an update', addedBytes, MAX_BODY_BYTES)
     const limitBytes = this.#limits.maxNodeBytes
-    const roomBytes = limitBytes * (writes.some(hasValue) ? 1 : MARKS_PER_QUOTA) - this.#table.ownCostBytes
+    const roomBytes = limitBytes * (mayExceed ? MARKS_PER_QUOTA : 1) - this.#table.ownCostBytes
     if (addedBytes - freedBytes <= Math.max(0, roomBytes)) return
-    throw new DwcpError(
-      'ERR_ASS_FULL',
-      `node ${this.node} has used its ${limitBytes} bytes of the state: delete entries, or raise maxNodeBytes on every node`,
-      { details: { limitBytes } },
-    )
+    const retryable = addedBytes - freedBytes <= roomBytes + this.#table.ownDeadBytes
+    const remedy = retryable
+      ? 'the room of deleted values comes back by itself once the other nodes have the deletions, so try again in a few seconds'
+      : 'delete entries that this node has written, or write on another node'
+    this.#options.onFull?.(retryable)
+    throw new DwcpError('ERR_ASS_FULL', `node ${this.node} has used its ${limitBytes} bytes of the state: ${remedy}`, {
+      retryable,
+      details: { limitBytes },
+    })
   }
+}
+
+function checkOptions(options: ReplicaOptions): void {
+  checkObject('options', options, 'now')
+  checkString('node', options.node)
+  checkString('fleet', options.fleet)
+  const { limits = {} } = options
+  checkObject('limits', limits)
+  for (const [name, value] of Object.entries(withoutUndefined(limits))) checkNumber(`limits.${name}`, value, { min: 0, max: Infinity })
 }

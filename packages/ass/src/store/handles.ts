@@ -1,4 +1,5 @@
 import { isUint8Array } from 'node:util/types'
+import { checkString } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { Space } from '../crdt/write.js'
 import type { ChangeLog } from '../documents/document-types.js'
@@ -11,18 +12,15 @@ const ONLY_KEY = ''
 export function ownedMap<T>(store: Store, { name }: Space): OwnedMap<T> {
   const { replica } = store
   const own = { name, owner: store.options.self }
-  const get = (owner: NodeId, key: string): T => declared(replica.get({ name, owner }, key))
+  const get = (owner: NodeId, key: string): T => declared(replica.get({ name, owner: checkedOwner(owner) }, key))
   return {
     ...store.watchable(own, (key, owner) => ({ owner, key, value: get(owner, key) })),
     get,
     set: (key, value) => store.writable.set(own, key, value),
     delete: (key) => store.writable.delete(own, key),
     entries: (only) =>
-      (only === undefined ? replica.owners(name).toSorted() : [only]).flatMap((owner) =>
-        replica
-          .keys({ name, owner })
-
-          .map((key) => ({ owner, key, value: get(owner, key) })),
+      (only === undefined ? replica.owners(name).toSorted() : [checkedOwner(only)]).flatMap((owner) =>
+        replica.keys({ name, owner }).map((key) => ({ owner, key, value: get(owner, key) })),
       ),
   }
 }
@@ -37,7 +35,7 @@ export function sharedSet(store: Store, space: Space): SharedSet {
     has,
     values,
     get size() {
-      return store.replica.keys(space).length
+      return store.replica.size(space)
     },
     [Symbol.iterator]: () => values().values(),
   }
@@ -49,7 +47,7 @@ export function sharedCounter(store: Store, space: Space): SharedCounter {
     ...store.watchable(space, get),
     get,
     increment: (by = 1) => store.writable.increment(space, ONLY_KEY, by),
-    decrement: (by = 1) => store.writable.increment(space, ONLY_KEY, 0 - by),
+    decrement: (by = 1) => store.writable.increment(space, ONLY_KEY, typeof by === 'number' ? 0 - by : by),
   }
 }
 
@@ -72,4 +70,9 @@ export function changeLog(store: Store, space: Space): ChangeLog {
     list: () => changes.entries().flatMap(({ owner, value }) => (isUint8Array(value) ? { author: owner, bytes: value } : [])),
     onChange: (listener) => changes.onChange(listener),
   }
+}
+
+function checkedOwner(owner: NodeId): NodeId {
+  checkString('owner', owner)
+  return owner
 }

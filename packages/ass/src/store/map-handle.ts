@@ -1,3 +1,4 @@
+import { wrongType } from '@dwcp/base'
 import { isFields } from '../crdt/value.js'
 import { spaceOf } from '../spaces.js'
 import type { Maps, MapWrite } from './maps.js'
@@ -11,7 +12,7 @@ import type {
   Watchable,
   WrittenValue,
 } from './state-types.js'
-import { declared, type Store } from './store.js'
+import { declared, type Store, signalOf } from './store.js'
 
 type CallOptions = StrongOptions | EventualOptions | undefined
 
@@ -55,23 +56,18 @@ export class MapHandle<T> implements SharedMap<T> {
   }
 
   keys(): string[] {
-    return this.#presentKeys().sort()
+    return this.#maps.keys(this.#name)
   }
 
   entries(options: StrongOptions): Promise<[string, T][]>
   entries(options?: EventualOptions): [string, T][]
   entries(options?: CallOptions): unknown {
-    const list = (read: 'get' | 'getConfirmed'): unknown[] =>
-      this.#maps
-        .writtenKeys(this.#name)
-        .sort()
-        .map((key) => [key, this.#maps[read](this.#name, key)])
-        .filter(([, value]) => value !== undefined)
+    const list = (read: 'get' | 'getConfirmed'): unknown[] => this.#maps.entries(this.#name, read)
     return isStrong(options) ? this.#maps.readBarrier(this.#name, undefined, options.signal).then(() => list('getConfirmed')) : list('get')
   }
 
   get size(): number {
-    return this.#presentKeys().length
+    return this.#maps.size(this.#name)
   }
 
   conflicts(key: string): WrittenValue<T>[] {
@@ -82,8 +78,8 @@ export class MapHandle<T> implements SharedMap<T> {
     return this.#maps.consistency(this.#name)
   }
 
-  setConsistency(consistency: Consistency, { signal }: WaitOptions = {}): Promise<void> {
-    return this.#maps.switchTo(this.#name, checked(consistency), signal)
+  setConsistency(consistency: Consistency, options?: WaitOptions): Promise<void> {
+    return this.#maps.switchTo(this.#name, checked(consistency), signalOf(options))
   }
 
   watch(options?: WaitOptions): AsyncIterable<MapChange<T>> {
@@ -98,19 +94,19 @@ export class MapHandle<T> implements SharedMap<T> {
     return this.entries().values()
   }
 
-  #presentKeys(): string[] {
-    return this.#maps.writtenKeys(this.#name).filter((key) => this.has(key))
-  }
-
   #write(key: string, write: MapWrite, options: CallOptions): unknown {
     return isStrong(options) ? this.#maps.writeStrongly(this.#name, key, write, options.signal) : this.#maps.write(this.#name, key, write)
   }
 }
 
-const isStrong = (options: CallOptions): options is StrongOptions => checked(options?.consistency ?? 'eventual') === 'strong'
+/** The bare word "strong" in place of the options must not pass for "eventual" either. */
+function isStrong(options: CallOptions): options is StrongOptions {
+  if (typeof options === 'string') throw wrongType('options', 'an object', options)
+  return checked(options?.consistency ?? 'eventual') === 'strong'
+}
 
 /** A misspelt "strong" must not pass for "eventual". */
 function checked(consistency: unknown): Consistency {
   if (consistency === 'eventual' || consistency === 'strong') return consistency
-  throw new TypeError(`consistency is "eventual" or "strong", not ${JSON.stringify(consistency)}`)
+  throw wrongType('consistency', '"eventual" or "strong"', consistency)
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { LinkedAbort } from '@dwcp/base'
+import { checkString, LinkedAbort } from '@dwcp/base'
 import type { NodeId, Roster } from '@dwcp/interface'
 import { checkName } from '../crdt/reading.js'
 import type { Rules } from '../crdt/resolve.js'
@@ -66,12 +66,36 @@ export class Maps {
   names(): string[] {
     const stored = this.#store.replica.spaces().flatMap((space) => nameOf('map', space) ?? nameOf('strong', space) ?? [])
     const names = new Set([...stored, ...(this.member?.maps() ?? [])])
-    return [...names].filter((map) => map !== SWITCHES && this.writtenKeys(map).some((key) => this.has(map, key))).sort()
+    return [...names].filter((map) => map !== SWITCHES && this.size(map) > 0).sort()
   }
 
-  /** The keys that have a value, and some that are deleted. */
-  writtenKeys(map: string): string[] {
-    return [...new Set([...this.#store.replica.keys(spaceOf('map', map)), ...this.#copies.keys(map), ...(this.member?.keys(map) ?? [])])]
+  /** The keys that have a value, and some that are deleted, sorted. */
+  #writtenKeys(map: string): string[] {
+    const [space, { replica }] = [spaceOf('map', map), this.#store]
+    const others = [...this.#strongKeys(map)].filter((key) => !replica.has(space, key))
+    return others.length === 0 ? replica.keys(space) : replica.keys(space).concat(others).sort()
+  }
+
+  keys(map: string): string[] {
+    const strong = this.#strongKeys(map)
+    return this.#writtenKeys(map).filter((key) => !strong.has(key) || this.has(map, key))
+  }
+
+  /** Takes time only for the keys that were written through the log. */
+  size(map: string): number {
+    const [space, { replica }] = [spaceOf('map', map), this.#store]
+    let size = replica.size(space)
+    for (const key of this.#strongKeys(map)) size += Number(this.has(map, key)) - Number(replica.has(space, key))
+    return size
+  }
+
+  /** Reads many keys at once, since the rules and the strong keys then have to be looked up only once. */
+  entries(map: string, read: 'get' | 'getConfirmed'): [string, unknown][] {
+    const [space, { replica }] = [spaceOf('map', map), this.#store]
+    const [strong, rules] = [this.#strongKeys(map), rulesOf(replica, map)]
+    return this.#writtenKeys(map)
+      .map((key): [string, unknown] => [key, strong.has(key) ? this[read](map, key) : replica.get(space, key, rules)])
+      .filter(([, value]) => value !== undefined)
   }
 
   has(map: string, key: string): boolean {
@@ -132,6 +156,7 @@ export class Maps {
 
   /** Resolves when `getConfirmed` is up to date for the key, or without one for the whole map. */
   async readBarrier(map: string, key: string | undefined, signal: AbortSignal | undefined): Promise<void> {
+    if (key !== undefined) checkString('key', key)
     const member = this.#requireMember('a strong read')
     await this.#store.wait(signal, NO_MAJORITY, (waiting) => member.readBarrier(waiting))
     if (key !== undefined && this.#isDecidedByLog(map, key)) return
@@ -158,6 +183,10 @@ export class Maps {
     using announcing = new LinkedAbort(signal).abortAfter(this.#store.options.clock, ANNOUNCE_MS, () => undefined)
     // The switch holds already. Nodes that miss this learn of it by gossip.
     await (await this.#options.sync.load()).flush({ copies: ANNOUNCED_COPIES, signal: announcing.signal }).catch(() => undefined)
+  }
+
+  #strongKeys(map: string): Set<string> {
+    return new Set([...this.#copies.keys(map), ...(this.member?.keys(map) ?? [])])
   }
 
   #lastSwitch(map: string): Precedence {

@@ -1,18 +1,20 @@
 import { setMaxListeners } from 'node:events'
-import { LinkedAbort, unlessAborted } from '@dwcp/base'
-import { silentLogger, systemClock } from '@dwcp/interface'
+import { checkBytes, checkNumber, checkObject, LinkedAbort, reportThrown, unlessAborted, wrongType } from '@dwcp/base'
+import { type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { Documents } from '../documents/documents.js'
 import { stateError } from '../errors.js'
 import { Replica } from '../replica/replica.js'
 import { spaceOf } from '../spaces.js'
 import { RecordLog } from '../storage/record-log.js'
+import { MAX_HEARTBEAT_BYTES } from '../sync/tuning.js'
+import { checkOptions } from './check-options.js'
 import { changeLog, ownedMap, sharedCounter, sharedRegister, sharedSet } from './handles.js'
 import { inherit } from './inherit.js'
 import { LazySync } from './lazy-sync.js'
 import { MapHandle } from './map-handle.js'
 import { Maps } from './maps.js'
 import type { OpenedState, StateOptions } from './state-options.js'
-import { Store } from './store.js'
+import { Store, signalOf } from './store.js'
 
 const TIMEOUT_MS = 30_000
 /** How long `close` waits for the group to confirm writes of strong maps. */
@@ -26,12 +28,42 @@ const NAME_BYTES_MAX = 200
  * @throws `ERR_ASS_STORAGE`
  */
 export async function openState(options: StateOptions): Promise<OpenedState> {
-  const { transport, roster, directory, formerDirectory, group, signer, limits, onExcluded } = options
+  checkOptions(options)
+  const { transport, roster, directory, formerDirectory, group, signer, limits } = options
   const { fleet = 'dwcp', timeoutMs = TIMEOUT_MS, clock = systemClock, logger = silentLogger } = options
   const { self } = transport
+  const guarded =
+    <Arguments extends unknown[]>(name: string, callback: ((...values: Arguments) => void) | undefined) =>
+    (...values: Arguments): void => {
+      try {
+        callback?.(...values)
+      } catch (error) {
+        reportThrown(logger, { fleet, error }, `${name} has thrown`)
+      }
+    }
+  const [onExcluded, onSuspicion] = [guarded('onExcluded', options.onExcluded), guarded('onSuspicion', options.onSuspicion)]
+  const ahead = new Set<NodeId>()
+  const onAhead = (node: NodeId, leadMs: number): void => {
+    if (ahead.has(node)) return
+    ahead.add(node)
+    const lead = `the time of writes of ${node} is ${Math.round(leadMs / 1000)} s ahead of this node's clock`
+    logger.warn({ fleet, peer: node, leadMs }, `${lead}: ${node === self ? 'that clock' : 'one of the two clocks'} is wrong, or was`)
+  }
+  const onFull = (isTemporary: boolean): void => {
+    if (isTemporary) sync.use((loaded) => loaded.makeRoom())
+  }
   const newReplica = (): Replica =>
-    new Replica({ node: self, fleet, now: () => clock.nowMs(), needsEndorsement: signer !== undefined, limits })
+    new Replica({
+      node: self,
+      fleet,
+      now: () => clock.nowMs(),
+      needsEndorsement: signer !== undefined,
+      limits,
+      onAhead,
+      onFull,
+    })
   const replica = newReplica()
+  const documents = new Documents(self, (name) => changeLog(store, spaceOf('document', name)), options.documentLimits)
   const disk = directory === undefined ? undefined : new RecordLog(directory, replica, { fleet, clock, logger })
   await disk?.load()
   if (formerDirectory !== undefined && replica.storedBytes === 0) {
@@ -40,10 +72,10 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
     inherit(former, replica)
   }
   replica.onStored((record) => disk?.append(record))
-  for (const [node, proof] of replica.excluded()) onExcluded?.(node, proof)
-  replica.onExcluded((node, proof) => onExcluded?.(node, proof))
+  for (const [node, proof] of replica.excluded()) onExcluded(node, proof)
+  replica.onExcluded(onExcluded)
 
-  const sync = new LazySync(replica, { ...options, fleet, persist: async () => disk?.persist() })
+  const sync: LazySync = new LazySync(replica, { ...options, fleet, onSuspicion, persist: async () => disk?.persist() })
   replica.onChange((_space, _key, author) => {
     if (author === self) sync.use((loaded) => loaded.written())
   })
@@ -52,9 +84,8 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
   const closing = new AbortController()
   // Each watch and each waiting call listens.
   setMaxListeners(0, closing.signal)
-  const store = new Store(replica, { self, timeoutMs, clock, logger, closing: closing.signal })
+  const store: Store = new Store(replica, { self, timeoutMs, clock, logger, closing: closing.signal })
   const maps = new Maps(store, { sync, roster, group, Member: group && (await import('../strong/group-member.js')).GroupMember })
-  const documents = new Documents(self, (name) => changeLog(store, spaceOf('document', name)), options.documentLimits)
 
   let closed: Promise<void> | undefined
   const close = async (): Promise<void> => {
@@ -71,8 +102,10 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
     }
   }
   return {
-    map(name, { rules } = {}) {
+    map(name, mapOptions = {}) {
       checkName(name)
+      checkObject('options', mapOptions)
+      const { rules } = mapOptions
       if (rules !== undefined) maps.setRules(name, rules)
       return new MapHandle(store, maps, name)
     },
@@ -82,15 +115,24 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
     register: (name) => sharedRegister(store, spaceOf('register', checkName(name))),
     document: (name) => documents.open(checkName(name)),
     maps: () => maps.names(),
-    flush: ({ copies, signal } = {}) =>
-      store.wait(signal, 'too few nodes have confirmed the writes, which this node keeps and goes on sending', async (waiting) => {
-        await maps.member?.flush(waiting)
-        return { copies: await (await sync.load()).flush({ signal: waiting, copies }) }
-      }),
+    flush: async (flushOptions) =>
+      await store.wait(
+        signalOf(flushOptions),
+        'too few nodes have confirmed the writes, which this node keeps and goes on sending',
+        async (waiting) => {
+          await maps.member?.flush(waiting)
+          return { copies: await (await sync.load()).flush({ signal: waiting, copies: flushOptions?.copies }) }
+        },
+      ),
     status: () => ({ storedBytes: replica.storedBytes, excluded: [...replica.excluded().keys()], problem: disk?.problem }),
     system: {
       ownedMap: (name) => ownedMap(store, spaceOf('system', checkName(name))),
-      setHeartbeat: (bytes) => sync.use((loaded) => loaded.setHeartbeat(bytes)),
+      setHeartbeat(bytes) {
+        checkBytes('a heartbeat', bytes)
+        checkNumber('the length of a heartbeat', bytes.length, { max: MAX_HEARTBEAT_BYTES })
+        const copy = new Uint8Array(bytes)
+        sync.use((loaded) => loaded.setHeartbeat(copy))
+      },
       heartbeats: () => sync.loaded?.heartbeats() ?? new Map(),
     },
     close: () => (closed ??= close()),
@@ -99,8 +141,7 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
 }
 
 function checkName(name: string): string {
-  if (typeof name !== 'string' || name === '' || /\p{Surrogate}/u.test(name))
-    throw new TypeError(`a name is a text that is not empty, not ${JSON.stringify(name)}`)
+  if (typeof name !== 'string' || name === '' || /\p{Surrogate}/u.test(name)) throw wrongType('a name', 'a text that is not empty', name)
   const bytes = Buffer.byteLength(name)
   if (bytes > NAME_BYTES_MAX) throw stateError('ERR_ASS_TOO_LARGE', `a name has ${bytes} bytes, and the limit is ${NAME_BYTES_MAX}`)
   return name

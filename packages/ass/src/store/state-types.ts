@@ -53,7 +53,7 @@ export interface Watchable<Change> {
  * A map that every node can read and write. Values are what JSON can hold, and `Uint8Array`; they are copied in and out. Nothing checks
  * that a value from another node is a `T`.
  *
- * Writes throw `TypeError`, `ERR_ASS_TOO_LARGE` and `ERR_ASS_FULL`. Strong calls also reject with `ERR_ASS_NO_GROUP`,
+ * Writes throw `TypeError`, `ERR_ASS_TOO_LARGE` and `ERR_ASS_FULL`, which is `retryable` if room comes by itself. Strong calls also reject with `ERR_ASS_NO_GROUP`,
  * `ERR_ASS_GROUP_OUTDATED` and `ERR_ASS_TIMEOUT`.
  */
 export interface SharedMap<T> extends Watchable<MapChange<T>>, Iterable<[string, T]> {
@@ -71,7 +71,7 @@ export interface SharedMap<T> extends Watchable<MapChange<T>>, Iterable<[string,
   keys(): string[]
   entries(options: StrongOptions): Promise<[string, T][]>
   entries(options?: EventualOptions): [string, T][]
-  /** Counts the keys, which takes time in proportion to their number. */
+  /** Counts the keys. Only those that were written through the group's log take time to count. */
   readonly size: number
   /** The values that were written without knowledge of each other, or none. The next write of the key settles the conflict. */
   conflicts(key: string): WrittenValue<T>[]

@@ -1,9 +1,21 @@
-import { disposable, LatestQueue, LinkedAbort, onAbort, unlessAborted, untilAborted } from '@dwcp/base'
+import {
+  checkFunction,
+  checkObject,
+  checkSignal,
+  disposable,
+  LatestQueue,
+  LinkedAbort,
+  Listeners,
+  onAbort,
+  reportThrown,
+  unlessAborted,
+  untilAborted,
+} from '@dwcp/base'
 import type { Clock, Logger, NodeId } from '@dwcp/interface'
 import type { Space } from '../crdt/write.js'
 import { stateError } from '../errors.js'
 import type { Replica } from '../replica/replica.js'
-import type { Watchable } from './state-types.js'
+import type { WaitOptions, Watchable } from './state-types.js'
 
 export interface StoreOptions {
   readonly self: NodeId
@@ -13,13 +25,13 @@ export interface StoreOptions {
   readonly closing: AbortSignal
 }
 
-type Listener = (key: string, author: NodeId, owner: NodeId | undefined) => void
+type Report = [key: string, author: NodeId, owner: NodeId | undefined]
 
 /** What all handles share: the replica, those who watch it, and the limits on waiting. */
 export class Store {
   readonly replica: Replica
   readonly options: StoreOptions
-  readonly #listeners = new Map<string, Set<Listener>>()
+  readonly #listeners = new Map<string, Listeners<Report>>()
 
   constructor(replica: Replica, options: StoreOptions) {
     this.replica = replica
@@ -34,32 +46,35 @@ export class Store {
   }
 
   report({ name, owner }: Space, key: string, author: NodeId): void {
-    for (const listener of this.#listeners.get(name) ?? []) {
-      try {
-        listener(key, author, owner)
-      } catch (error) {
-        // The caller is applying a batch or an entry of the log, which the application's mistake must not interrupt.
-        this.options.logger.error({ key, error }, 'a listener for changes of the state has thrown')
-      }
-    }
+    this.#listeners.get(name)?.emit(key, author, owner)
   }
 
   /** @param describe - Makes the change that the application sees. */
   watchable<Change>({ name, owner }: Space, describe: (key: string, author: NodeId) => Change): Watchable<Change> {
     const listen = (deliver: (change: Change, id: string) => void): Disposable => {
-      const listener: Listener = (key, author, changedOwner) => {
-        if ((owner === undefined) === (changedOwner === undefined))
+      const listeners = this.#listeners.get(name) ?? new Listeners<Report>()
+      this.#listeners.set(name, listeners)
+      const listening = listeners.add((key, author, changedOwner) => {
+        if ((owner === undefined) !== (changedOwner === undefined)) return
+        try {
           deliver(describe(key, changedOwner ?? author), `${changedOwner}\0${key}`)
-      }
-      const listeners = this.#listeners.get(name) ?? new Set<Listener>()
-      this.#listeners.set(name, listeners.add(listener))
+        } catch (error) {
+          // The caller is applying a batch or an entry of the log, which the application's mistake must not interrupt.
+          reportThrown(this.options.logger, { key, error }, 'a listener for changes of the state has thrown')
+        }
+      })
       return disposable(() => {
-        if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(name)
+        listening[Symbol.dispose]()
+        if (this.#listeners.get(name)?.size === 0) this.#listeners.delete(name)
       })
     }
     return {
-      onChange: (listener) => listen((change) => listener(change)),
-      watch: ({ signal } = {}) => {
+      onChange(listener) {
+        checkFunction('listener', listener)
+        return listen((change) => listener(change))
+      },
+      watch: (options) => {
+        const signal = signalOf(options)
         const ending = new LinkedAbort(signal, this.options.closing)
         const listening = listen((change, id) => queue.push(id, change))
         const queue = new LatestQueue<Change>(() => {
@@ -79,12 +94,20 @@ export class Store {
    */
   async wait<T>(signal: AbortSignal | undefined, lateness: string, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const { clock, closing, timeoutMs } = this.options
+    checkSignal(signal)
     using waiting = new LinkedAbort(signal, closing)
     const late = (): Error => stateError('ERR_ASS_TIMEOUT', `no answer within ${timeoutMs} ms: ${lateness}`, { retryable: true })
     if (signal === undefined) waiting.abortAfter(clock, timeoutMs, late)
     waiting.signal.throwIfAborted()
     return await unlessAborted(waiting.signal, task(waiting.signal))
   }
+}
+
+/** @throws TypeError unless the options are missing, or an object whose signal is missing or one. */
+export function signalOf(options: WaitOptions | undefined): AbortSignal | undefined {
+  if (options !== undefined) checkObject('options', options)
+  checkSignal(options?.signal)
+  return options?.signal
 }
 
 /** Gives a value the type that the application has declared for it. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '@dwcp/interface'
-import { MAX_HEARTBEAT_BYTES } from './messages.js'
 import type { SyncContext } from './sync-context.js'
+import { MAX_HEARTBEAT_BYTES } from './tuning.js'
 
 /** In a larger region the members take turns, so that the cost for a node does not grow. */
 const PEERS_PER_ROUND = 32

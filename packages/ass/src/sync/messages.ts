@@ -14,10 +14,10 @@ import {
   writeList,
   writeQuery,
 } from '../reconcile/queries.js'
+import { MAX_HEARTBEAT_BYTES } from './tuning.js'
 
 /** The most records or ids in one message. */
 export const MAX_LIST = 512
-export const MAX_HEARTBEAT_BYTES = 512
 export const MAX_MESSAGE_BYTES: number = 4 * 2 ** 20
 
 /** A record on its way. The first batch of an author travels with the author's introduction, which is empty otherwise. */

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { Deferred, disposable, LinkedAbort, messageOf, SerialQueue, unlessAborted } from '@dwcp/base'
+import { checkNumber, Deferred, disposable, LinkedAbort, messageOf, SerialQueue, unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -40,6 +40,9 @@ interface WaitOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** Once this share of the quota has become free to reclaim, a compaction does not wait for its turn. */
+const DEAD_RATIO_WORTH_COMPACTING = 1 / 4
+
 /** Runs the core on a real transport, clock and disk, and signs the replica's writes. */
 export class StateSync {
   readonly #replica: Replica
@@ -57,13 +60,18 @@ export class StateSync {
   #queuedSeal: Promise<void> | undefined
   #sealTimer: Disposable | undefined
   #sealedAtMs = -Infinity
+  #compacting: Promise<void> | undefined
+  #needsRoom = false
+  #roomTimer: Disposable | undefined
+  /** What the last compaction could not free, such as marks against a node that is gone. */
+  #keptDeadRatio = 0
   #closing: Promise<void> | undefined
 
   constructor(replica: Replica, options: StateSyncOptions) {
     const { transport, roster, fleet, region = '' } = options
     this.#replica = replica
     this.#options = options
-    this.#tuning = { ...SYNC_DEFAULTS, ...options.tuning }
+    this.#tuning = { ...SYNC_DEFAULTS, ...withoutUndefined(options.tuning ?? {}) }
     this.#clock = options.clock ?? systemClock
     this.#logger = options.logger ?? silentLogger
     setMaxListeners(0, this.#closed.signal)
@@ -71,7 +79,8 @@ export class StateSync {
     this.#channel = new SyncChannel(transport, this.#core)
     // Many members may change at once, and the roster is read only once for them.
     const subscription = roster.onChange(() => queueMicrotask(() => this.#readRoster()))
-    this.#resources.add(this.#core).add(this.#channel).add(subscription)
+    const deletions = replica.onRecord(() => replica.deadRatio - this.#keptDeadRatio > DEAD_RATIO_WORTH_COMPACTING && this.makeRoom())
+    this.#resources.add(this.#core).add(this.#channel).add(subscription).add(deletions)
     this.#readRoster()
     this.#repeat(
       () => this.#tuning.antiEntropyMs,
@@ -88,13 +97,19 @@ export class StateSync {
     this.#sealAfter(Math.max(0, this.#sealedAtMs + this.#tuning.sealMs - this.#clock.monotonicMs()))
   }
 
+  /** Compacts now instead of at the next turn, but no more often than once in `retryMs`. */
+  makeRoom(): void {
+    this.#needsRoom = true
+    if (this.#roomTimer === undefined) this.#makeRoomAfter(0)
+  }
+
   /**
    * Resolves once all earlier writes of this node are on its disk and on those of `copies` other members. If fewer members are not gone,
    * it waits for all of those, so a node that is alone waits only for its disk.
    * @returns how many other members have confirmed.
    */
   async flush({ copies = 2, signal }: WaitOptions & { readonly copies?: number | undefined } = {}): Promise<number> {
-    if (!(copies >= 0)) throw new RangeError(`copies is ${copies}, but must be at least 0`)
+    checkNumber('copies', copies, { min: 0, max: Infinity })
     this.#closed.signal.throwIfAborted()
     await unlessAborted(signal, this.#seal())
     return this.#wait<number>(signal, (done) => this.#core.confirm(copies, done))
@@ -182,7 +197,7 @@ export class StateSync {
   #repeat(intervalMs: () => number, task: () => Promise<void>): void {
     this.#after(intervalMs(), () => {
       void task()
-        .catch((error: unknown) => this.#logger.debug({ error: messageOf(error) }, 'A checkpoint of the state is postponed'))
+        .catch(this.#postponed)
         .then(() => this.#repeat(intervalMs, task))
     })
   }
@@ -251,11 +266,37 @@ export class StateSync {
     return Math.max(this.#tuning.compactMs, this.#options.roster.members().length * this.#tuning.antiEntropyMs)
   }
 
-  async #compact(): Promise<void> {
+  readonly #postponed = (error: unknown): void => this.#logger.debug({ error: messageOf(error) }, 'A checkpoint of the state is postponed')
+
+  #makeRoomAfter(delayMs: number): void {
+    this.#roomTimer = this.#after(delayMs, () => {
+      if (!this.#needsRoom) return void (this.#roomTimer = undefined)
+      this.#needsRoom = false
+      void this.#compact()
+        .catch(this.#postponed)
+        .then(() => this.#makeRoomAfter(this.#tuning.retryMs))
+    })
+  }
+
+  #compact(): Promise<void> {
+    this.#compacting ??= this.#cutAndCompact().finally(() => {
+      this.#compacting = undefined
+    })
+    return this.#compacting
+  }
+
+  async #cutAndCompact(): Promise<void> {
+    const deadRatio = this.#replica.deadRatio
+    this.#keptDeadRatio = deadRatio
     const cut = this.#replica.cut()
     if (cut === undefined) return
     await this.#seal()
     await this.#wait<void>(undefined, (done) => this.#core.stabilize(() => done()))
-    await this.#signing.run(() => this.#publish(true, () => this.#replica.compact(cut)))
+    const compact = (): void => {
+      const before = this.#replica.deadRatio
+      this.#replica.compact(cut)
+      this.#keptDeadRatio = Math.max(0, deadRatio - (before - this.#replica.deadRatio))
+    }
+    await this.#signing.run(() => this.#publish(true, compact))
   }
 }

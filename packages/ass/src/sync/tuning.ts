@@ -29,6 +29,8 @@ export const SYNC_DEFAULTS: SyncTuning = {
   authorBytesPerSecond: 4 * 2 ** 20,
 }
 
+export const MAX_HEARTBEAT_BYTES = 512
+
 /** How many peers a node tells its news. With 3 ln N, gossip nearly always reaches everybody even if half of it is lost. */
 export const viewSize = (members: number): number => Math.min(members, Math.max(8, Math.ceil(3 * Math.log(members))))
 

@@ -117,6 +117,7 @@ it(
         const { replicas } = play(script)
         for (const replica of replicas) {
           expect(idsOf(replica)).toEqual(idsOf(nth(replicas, 0)))
+          expect(replica.size(MAP)).toBe(KEYS.filter((key) => replica.get(MAP, key) !== undefined).length)
           expect(replica.storedBytes).toBe(Buffer.concat(replica.snapshot()).length)
         }
       }),

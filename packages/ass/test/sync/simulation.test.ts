@@ -181,10 +181,10 @@ describe('members that lie', () => {
     expect(fleet.reaches(() => victim.get('k2') === 2, 1000)).toBe(true)
   })
 
-  test('cannot spread a batch from the future, or a message past the limit', () => {
+  test('cannot spread a batch that would use up the stamps, or a message past the limit', () => {
     const fleet = new SimFleet(2)
     const [liar, victim] = fleet.members
-    liar.send(victim, news(parcelsOf(liar.id, 1, () => fleet.now() + 3_600_000)))
+    liar.send(victim, news(parcelsOf(liar.id, 1, () => fleet.now() + 101 * 365 * 86_400_000)))
     fleet.run(1000)
     expect([victim.get('k0'), victim.suspects.size]).toEqual([undefined, 0])
     liar.send(victim, news([{ introduction: new Uint8Array(0), bytes: new Uint8Array(4 * 2 ** 20) }]))

@@ -1,4 +1,4 @@
-import { LinkedAbort } from '@dwcp/base'
+import { LinkedAbort, reportThrown } from '@dwcp/base'
 import { type Digest, DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
 import { Handover } from './handover.js'
 import { type MigrationContext, OUTCOME_TIMEOUT_MS, STATE_CHANNEL } from './migration-context.js'
@@ -246,7 +246,7 @@ export class OutgoingMigration {
       this.#parts.options.onProgress?.({ phase, ...progress })
     } catch (error) {
       // Who owns the workload must not depend on how well its progress can be displayed.
-      this.#context.logger.error({ workload: this.#parts.workload.id, error }, 'a progress callback threw')
+      reportThrown(this.#context.logger, { workload: this.#parts.workload.id, error }, 'a progress callback threw')
     }
   }
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { checkArray, checkNumber, checkObject, checkPositive, checkString, TIMER_MS_MAX } from '@dwcp/base'
 import { type Clock, type Logger, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import type { RaftOptions } from '../../raft/options.js'
 import type { Wal } from '../../wal/wal.js'
@@ -72,7 +73,6 @@ export function settingsOf(options: GroupOptions): GroupSettings {
   const { cluster = 'dwcp', name = 'main', protocol = 'raft', operators = [], snapshotEntries = SNAPSHOT_ENTRIES } = options
   const { successorOf, recoverFromCluster = successorOf, clock = systemClock, logger = silentLogger } = options
   if (!PROTOCOLS.includes(protocol)) throw new RangeError(`protocol is "${protocol}": give ${PROTOCOLS.join(', ')}`)
-  if (!((options.commandsPerSignature ?? 1) >= 1)) throw new RangeError('commandsPerSignature must be 1 or more')
   return {
     ...options,
     cluster,
@@ -86,4 +86,30 @@ export function settingsOf(options: GroupOptions): GroupSettings {
     clock,
     logger,
   }
+}
+
+/** @throws TypeError for anything but a list of strings. A single name would be read as one name for each letter. */
+export function checkNames(what: string, names: readonly string[]): void {
+  checkArray(what, names)
+  for (const name of names) checkString(`each of ${what}`, name)
+}
+
+/** @throws TypeError, RangeError */
+export function checkGroupOptions(options: GroupOptions): void {
+  checkObject('options', options)
+  const { clock, commandsPerSignature = 1, leaseDriftRatio = 0, logger, members, operators = [], storage } = options
+  checkNames('members', members)
+  checkNames('operators', operators)
+  checkObject('transport', options.transport, 'send', 'receive', 'peers')
+  if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
+  if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')
+  if (logger !== undefined) checkObject('logger', logger, 'debug', 'info', 'warn', 'error')
+  checkNumber('commandsPerSignature', commandsPerSignature, { min: 1, max: Infinity })
+  checkNumber('leaseDriftRatio', leaseDriftRatio, { min: 0, max: 1 - Number.EPSILON })
+  for (const name of ['cluster', 'name', 'recoverFromCluster', 'successorOf'] as const)
+    if (options[name] !== undefined) checkString(name, options[name])
+  for (const name of ['electionTimeoutMs', 'heartbeatMs'] as const)
+    if (options[name] !== undefined) checkPositive(name, options[name], { max: TIMER_MS_MAX })
+  for (const name of ['appendBytes', 'appendsInFlight', 'entriesInFlight', 'snapshotEntries'] as const)
+    if (options[name] !== undefined) checkPositive(name, options[name], { max: Infinity })
 }

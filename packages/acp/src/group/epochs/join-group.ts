@@ -3,7 +3,7 @@ import type { Group } from '../group.js'
 import { Introductions } from '../pbft/introductions.js'
 import { MemberRecord } from '../pbft/member-record.js'
 import { checkPbftMembers } from '../pbft/protocol-choice.js'
-import { type GroupOptions, type GroupSettings, settingsOf } from './group-options.js'
+import { checkGroupOptions, type GroupOptions, type GroupSettings, settingsOf } from './group-options.js'
 import { type Epoch, EpochOpener } from './open-epoch.js'
 import { storedEpochs } from './stored-epochs.js'
 import { VirtualLog } from './virtual-log.js'
@@ -18,6 +18,7 @@ const SNAPSHOT_ENTRIES_MAX = 2 ** 40
  * and no other member has it; errors of the storage.
  */
 export async function joinGroup(options: GroupOptions): Promise<Group> {
+  checkGroupOptions(options)
   const settings = settingsOf(options)
   const { cluster, clusterBytes, logger, name, protocol } = settings
   const storage = options.storage === 'memory' ? createMemoryWal() : options.storage

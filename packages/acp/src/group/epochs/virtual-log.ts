@@ -1,4 +1,16 @@
-import { asError, ByteWriter, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import {
+  asError,
+  ByteWriter,
+  checkBytes,
+  checkFunction,
+  checkObject,
+  checkSignal,
+  checkString,
+  Notifier,
+  SerialQueue,
+  sleepUntilAborted,
+  unlessAborted,
+} from '@dwcp/base'
 import { isDwcpError, type LogPartition, type NodeId, type Principal, type StateMachine } from '@dwcp/interface'
 import { wireReader } from '../../wire/wire-reader.js'
 import type { EpochDriver } from '../epoch-driver.js'
@@ -9,7 +21,7 @@ import type { MemberRecord } from '../pbft/member-record.js'
 import { withOwnOperators } from '../pbft/protocol-choice.js'
 import { groupError } from '../state/group-errors.js'
 import { EpochChanges } from './epoch-changes.js'
-import type { GroupSettings } from './group-options.js'
+import { checkNames, type GroupSettings } from './group-options.js'
 import { Invitations } from './invitations.js'
 import type { Epoch, EpochOpener, EpochOrigin } from './open-epoch.js'
 
@@ -223,6 +235,8 @@ export class VirtualLog implements Group {
   }
 
   mount(name: string, machine: StateMachine): LogPartition {
+    checkString('name', name)
+    checkObject('machine', machine, 'apply')
     this.#partitions.set(name, this.#current.group.mount(name, machine))
     this.#machines.set(name, machine)
     const partition = (): LogPartition | undefined => this.#partitions.get(name)
@@ -233,8 +247,10 @@ export class VirtualLog implements Group {
       get commandBytesMax() {
         return partition()?.commandBytesMax ?? Number.POSITIVE_INFINITY
       },
-      propose: (command, options) => this.#retryInNextEpoch((present) => present.propose(command, options), name, options.signal),
-      read: (query, options) => this.#retryInNextEpoch((present) => present.read(query, options), name, options?.signal),
+      propose: (command, options) =>
+        this.#retryInNextEpoch((present) => present.propose(checked(command, options, true), options), name, options?.signal),
+      read: (query, options) =>
+        this.#retryInNextEpoch((present) => present.read(checked(query, options, false), options), name, options?.signal),
     }
   }
 
@@ -253,11 +269,19 @@ export class VirtualLog implements Group {
     }
   }
 
-  reconfigure(changes: MemberChanges, options: ReconfigureOptions = {}): Promise<void> {
-    return this.#changes.reconfigure(changes, options)
+  async reconfigure(changes: MemberChanges, options: ReconfigureOptions = {}): Promise<void> {
+    checkObject('changes', changes)
+    for (const name of ['add', 'addLearners', 'learn', 'remove'] as const) checkNames(name, changes[name] ?? [])
+    checkObject('options', options)
+    checkSignal(options.signal)
+    if (options.sign !== undefined) checkFunction('sign', options.sign)
+    return await this.#changes.reconfigure(changes, options)
   }
 
   async startNextEpoch(members: readonly NodeId[], { reason, signal }: Parameters<Group['startNextEpoch']>[1]): Promise<void> {
+    checkNames('members', members)
+    checkString('reason', reason)
+    checkSignal(signal)
     const before = this.#current
     await before.group.protocol.admin.seal(members, reason, { signal })
     if (members.includes(this.id)) await this.#waitForEpochAfter(before, signal)
@@ -267,8 +291,9 @@ export class VirtualLog implements Group {
     return this.startNextEpoch(members, options)
   }
 
-  transferLeadership(to: NodeId): Promise<void> {
-    return this.#current.group.protocol.admin.transferLeadership(to)
+  async transferLeadership(to: NodeId): Promise<void> {
+    checkString('to', to)
+    return await this.#current.group.protocol.admin.transferLeadership(to)
   }
 
   close(): Promise<void> {
@@ -342,4 +367,15 @@ export class VirtualLog implements Group {
     }
     this.#timer = clock.after(retryMs, () => this.#tick())
   }
+}
+
+function checked(
+  bytes: Uint8Array,
+  options: { readonly id?: unknown; readonly signal?: AbortSignal } | undefined,
+  isCommand: boolean,
+): Uint8Array {
+  checkBytes(isCommand ? 'command' : 'query', bytes)
+  checkSignal(options?.signal)
+  if (isCommand) checkString('id', options?.id)
+  return bytes
 }

@@ -1,5 +1,6 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, hash, type KeyObject, sign } from 'node:crypto'
-import { verifySignature } from '@dwcp/base'
+import { isUint8Array } from 'node:util/types'
+import { checkBytes, checkString, verifySignature } from '@dwcp/base'
 import type { Cryptography, MemberKey } from '../../pbft/signatures.js'
 
 /** Making a key object costs more than a verification. Liars may name any number of keys, so the cache is bounded. */
@@ -45,8 +46,11 @@ export function operatorKeyOf(pem: string): string {
 
 /** Makes the option `sign` of `reconfigure` from an operator's private key in PEM. It signs orders and nothing else. */
 export function operatorSigner(privateKey: string): (order: Uint8Array) => Uint8Array {
+  // A Buffer with the PEM, as `readFile` gives it, is good too.
+  if (!isUint8Array(privateKey)) checkString('privateKey', privateKey)
   const key = createPrivateKey(privateKey)
   return (order) => {
+    checkBytes('order', order)
     // The key may be that of a certificate authority, and the bytes may come from another process.
     if (!Buffer.from(order).toString('latin1').startsWith('\0\x0fdwcp pbft order'))
       throw new RangeError('these bytes are not an order for a PBFT group')

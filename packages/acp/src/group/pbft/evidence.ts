@@ -1,4 +1,4 @@
-import { ByteWriter } from '@dwcp/base'
+import { ByteWriter, checkString } from '@dwcp/base'
 import { keyOf, type PbftConfiguration } from '../../pbft/data/configuration.js'
 import type { Contradiction } from '../../pbft/data/message.js'
 import { type EpochName, Signatures } from '../../pbft/signatures.js'
@@ -20,6 +20,7 @@ export function proofOf({ cluster, epoch, group }: EpochName, configuration: Pbf
  * @throws `ERR_ACP_MALFORMED` if it proves nothing.
  */
 export function checkEvidence(proof: string): Evidence {
+  checkString('proof', proof)
   const from = wireReader(Buffer.from(proof, 'base64'))
   const name = { cluster: from.text16(), group: from.text16(), epoch: from.u32() }
   const configuration = readPbftConfiguration(from)

@@ -1,3 +1,16 @@
+/** Jest runs CommonJS without `import()`, so the parts that are loaded lazily are required there. */
+const requireLazily = {
+  name: 'require-lazily',
+  renderChunk(this: { readonly format: string }, code: string): { code: string } | undefined {
+    if (this.format !== 'cjs') return undefined
+    const loaded = 'Promise.resolve().then(() => require($1)).then((exported) => ({ default: exported, ...exported }))'
+    return { code: code.replaceAll(/\bimport\(("[^"]+")\)/g, loaded) }
+  },
+}
+
+/** Before version 24, Node adds these symbols to its main realm alone, so that the sandbox of Jest lacks them. They are Node's own. */
+const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');"
+
 /** How every package is built: types are written by scripts/dts.mjs. */
 export function library(entry: readonly string[], options: object = {}): object {
   return {
@@ -9,6 +22,8 @@ export function library(entry: readonly string[], options: object = {}): object 
     clean: true,
     target: 'node20',
     treeshake: true,
+    banner: { js: DISPOSE_SYMBOLS },
+    plugins: [requireLazily],
     ...options,
   }
 }

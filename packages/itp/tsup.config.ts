@@ -1,3 +1,4 @@
 import { library } from '../../tsup.shared.ts'
 
-export default library(['src/index.ts', 'src/optimal.ts', 'src/trace.ts', 'src/training/main.ts'])
+// tinyqueue exists only as a module, which the `require` of Jest cannot load.
+export default library(['src/index.ts', 'src/optimal.ts', 'src/trace.ts', 'src/training/main.ts'], { noExternal: ['tinyqueue'] })

@@ -1,10 +1,10 @@
-import { availableParallelism, totalmem } from 'node:os'
 import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { setBounded } from '../links/bounded-map.js'
 import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
 import type { NodeResources } from './fleet-types.js'
+import { hostCapacity } from './host-capacity.js'
 
 export const NO_NEEDS: Needs = { demand: { cpuMilli: 0, memoryBytes: 0 }, nodeLabels: {} }
 /** How long room is kept for a workload that was admitted, and whose state has not begun to arrive. */
@@ -32,8 +32,7 @@ export class Room {
 
   constructor(parts: RoomParts) {
     this.#parts = parts
-    const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
-    this.capacity = checkResources(parts.capacity, { cpuMilli: 1000 * availableParallelism(), memoryBytes }, 'capacity')
+    this.capacity = checkResources(parts.capacity, hostCapacity(), 'capacity')
     this.labels = checkLabels(parts.labels, 'labels')
   }
 

@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { isDwcpError, type LentMemory } from '@dwcp/interface'
 import type { PageFrame, PageImage, PageReader, PageRegion } from '@dwcp/native-rdma/codec'
 import { corrupt } from '../errors.js'
@@ -41,7 +42,7 @@ export class PagesDecoder {
     const pageBytes = this.#layout[region]?.pageBytes ?? 0
     const memory = pages.length === 0 ? undefined : await memoryOf?.(region, ((pages.at(-1) ?? 0) + 1) * pageBytes)
     const bytes = await this.#read({ ...read, pageBytes, payload: reader.rest(), head, check }, memory)
-    const isPlaced = memory !== undefined && !(memory instanceof Uint8Array)
+    const isPlaced = memory !== undefined && !isUint8Array(memory)
     return isPlaced ? { region, pages, bytes: NOTHING, placed: bytes } : { region, pages, bytes }
   }
 

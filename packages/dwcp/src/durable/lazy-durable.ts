@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { DwcpError, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
 import type { KindOptions } from '../kinds/kinds.js'
 import { programOf } from '../kinds/programs.js'
+import { untilRoom } from '../until-room.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { DurableParts } from './durable-parts.js'
 import type { DurableWorkloads } from './durable-workloads.js'
@@ -31,13 +32,15 @@ export class LazyDurable implements AsyncDisposable {
 
   /** Call this when the node can run workloads. */
   start(candidates: (workload: WorkloadId) => readonly NodeId[]): void {
-    const { group, logger } = this.#parts
+    const { clock, group, logger } = this.#parts
     const { signal } = this.#closing
+    const onFull = (error: unknown): void =>
+      logger.warn({ error }, 'this node keeps no copies of durable workloads until its disk has room')
     this.#candidates = candidates
     this.#current?.start()
     group?.ownership
       .durableInUse({ signal })
-      .then(() => this.open())
+      .then(() => untilRoom(() => this.open(), { clock, signal, onFull }))
       .catch((error: unknown) => {
         if (!signal.aborted) logger.error({ error }, 'the store of durable workloads could not be opened; this node keeps no copies')
       })

@@ -183,9 +183,11 @@ export class WorkloadTable {
       const message = `${id} takes no requests, since it is of the kind ${this.#parts.kind(id)}`
       return { request: () => Promise.reject(new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id } })) }
     }
-    // No keeper will take over a workload whose only copy cannot be loaded.
+    // No keeper will take over a workload whose only copy cannot be loaded, or that waits for a keeper.
     const error = this.#durable?.loaded.failures.get(id)
-    return error !== undefined && this.#durable?.owned(id)?.keepers?.length === 1 ? { request: () => Promise.reject(error) } : undefined
+    const copies = error === undefined ? undefined : this.#durable?.owned(id)?.keepers?.length
+    const isStuck = copies === 1 || (copies !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD'))
+    return isStuck ? { request: () => Promise.reject(error) } : undefined
   }
 
   /** Call this at each phase of a migration, and without one when it is over. Ownership then knows its result. */

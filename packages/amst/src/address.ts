@@ -1,10 +1,16 @@
 import { isIP } from 'node:net'
-import { readAddress } from '@dwcp/base'
+import { checkObject, checkString, readAddress } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
+import { checkPort } from './check-options.js'
 
 /** Reads `host:port`. @throws RangeError for anything else, and for port 0, which nobody can connect to. */
 export function parseAddress(address: Address | string): Address {
-  if (typeof address !== 'string') return address
+  if (typeof address !== 'string') {
+    checkObject('address', address)
+    checkString('address.host', address.host)
+    checkPort('address.port', address.port, 1)
+    return address
+  }
   const read = readAddress(address)
   if (!read || read.port === 0) throw new RangeError(`"${address}" is no address: write host:port or [ipv6]:port`)
   return read

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { codeOf, LinkedAbort, onAbort, SerialQueue } from '@dwcp/base'
 import { type Address, DwcpError } from '@dwcp/interface'
 import { parseAddress } from '../address.js'
+import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { chainOf, channelBinding } from '../protocol/credentials.js'
 import { encodeHello } from '../protocol/handshake-messages.js'
@@ -75,7 +76,9 @@ export class EnrollmentHandler {
  * `ERR_AMST_UNREACHABLE`, `ERR_AMST_LIMIT`, `ERR_AMST_HANDSHAKE`, `ERR_AMST_SECURITY_MISMATCH`, a `TimeoutError` after 30 s, and
  * what `request` rejects with.
  */
-export async function requestEnrollment(address: Address | string, { request, signal }: EnrollmentOptions): Promise<string> {
+export async function requestEnrollment(address: Address | string, options: EnrollmentOptions): Promise<string> {
+  checkOptions(options, 'request')
+  const { request, signal } = options
   using limit = new LinkedAbort(signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS))
   const until = limit.signal
   const to = parseAddress(address)

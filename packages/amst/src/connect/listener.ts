@@ -14,6 +14,7 @@ import {
 } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { isLiteral } from '../address.js'
+import { checkOptions } from '../check-options.js'
 import { DatagramSocket } from '../datagram/udp-socket.js'
 import { type AmstError, amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
@@ -217,8 +218,9 @@ function otherAddresses(given: readonly (Address | string)[]): readonly string[]
  *
  * @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, or the system's error if it cannot listen on the port.
  */
-export function listen(options: ListenOptions): Promise<Server> {
-  return openListener(options, {})
+export async function listen(options: ListenOptions): Promise<Server> {
+  checkOptions(options, 'nodeId')
+  return await openListener(options, {})
 }
 
 export async function openListener(options: ListenOptions, hooks: ListenHooks): Promise<Listener> {

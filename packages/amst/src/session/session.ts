@@ -1,5 +1,6 @@
-import { asError, Deferred, Notifier } from '@dwcp/base'
+import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier } from '@dwcp/base'
 import { type Address, checkRate, type ObjectReceipt, type Principal, type TrafficClass } from '@dwcp/interface'
+import { checkMessage, checkOptions } from '../check-options.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'
 import { IncomingObjects } from '../objects/incoming-objects.js'
@@ -82,8 +83,9 @@ export class TcpSession implements Session {
     return this.#state === 'over'
   }
 
-  send(source: SendSource, options: SendOptions = {}): Promise<ObjectReceipt> {
-    if (this.#state !== 'open') return Promise.reject(this.#refusal())
+  async send(source: SendSource, options: SendOptions = {}): Promise<ObjectReceipt> {
+    checkOptions(options)
+    if (this.#state !== 'open') throw this.#refusal()
     this.#objectBegan.notify()
     return this.#outgoing.send(source, options).finally(() => this.#checkIdle())
   }
@@ -94,10 +96,15 @@ export class TcpSession implements Session {
   }
 
   receiveObject(name: string, on: ObjectReceiver): Disposable {
+    checkString('name', name)
+    checkFunction('on', on)
     return this.#incoming.receive(name, on)
   }
 
   request(channel: string, payload: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array> {
+    checkMessage(channel, payload)
+    checkSignal(options.signal)
+    checkNumber('timeoutMs', options.timeoutMs ?? 0, { min: 0, max: Infinity })
     if (this.#state !== 'open') return Promise.reject(this.#refusal())
     const limitBytes = Math.min(this.#environment.limits.messageBytes, this.#environment.allowance.messageBytes)
     if (payload.byteLength > limitBytes) throw messageTooLong(payload, limitBytes)
@@ -107,10 +114,14 @@ export class TcpSession implements Session {
   }
 
   handle(channel: string, handler: ChannelHandler): Disposable {
+    checkString('channel', channel)
+    checkFunction('handler', handler)
     return this.#requests.handle(channel, handler)
   }
 
   notify(channel: string, payload: Uint8Array, options: NotifyOptions = {}): boolean {
+    checkMessage(channel, payload)
+    checkOptions(options)
     const { allowance, limits } = this.#environment
     if (payload.byteLength > limits.messageBytes) throw messageTooLong(payload, limits.messageBytes)
     if (options.datagram) {
@@ -149,6 +160,7 @@ export class TcpSession implements Session {
   }
 
   setRate(bytesPerSecond: number, direction: 'send' | 'receive' = 'send'): void {
+    checkOneOf('direction', direction, ['send', 'receive'])
     if (direction === 'send') return this.#sender.scheduler.own.set(bytesPerSecond)
     checkRate(bytesPerSecond)
     const body = encodeLength(bytesPerSecond > Number.MAX_SAFE_INTEGER ? 0 : Math.round(bytesPerSecond))

@@ -2,6 +2,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { asError, codeOf, onAbort } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/stream'
+import { checkOptions, checkSink } from '../check-options.js'
 import { amstError } from '../errors.js'
 import type { Arrival, ArrivedBlock, SavedObject, SaveOptions } from './incoming-transfer.js'
 import { type JournalRecord, WHOLE } from './journal-file.js'
@@ -11,6 +12,8 @@ import type { TransferJournal } from './transfer-journal.js'
 
 /** Saves an object to a sink and completes it. Only one chunk is held at a time. */
 export async function saveTransfer(arrival: Arrival, sink: Sink, options: SaveOptions): Promise<SavedObject> {
+  checkOptions(options)
+  checkSink(sink, options.mode)
   const { transfer, openFrame, blocks } = arrival
   const { journal, onProgress, signal, mode = 0o600 } = options
   using _abort = onAbort(signal, () => transfer.reject(signal?.reason))

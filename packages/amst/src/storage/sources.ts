@@ -1,7 +1,9 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
 import { isUint8Array } from 'node:util/types'
+import { checkIterable, checkObject, wrongType } from '@dwcp/base'
 import type { ByteSource } from '@dwcp/interface'
+import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 
 /**
@@ -27,8 +29,17 @@ export type SendSource = ByteSource | BlockSource | AsyncIterable<Uint8Array>
 /** Bytes that can be read only once, in order. */
 export type StreamSource = Exclude<ByteSource, Uint8Array>
 
+/** @throws TypeError */
+export function checkSource(source: SendSource): void {
+  if (isUint8Array(source)) return
+  if (typeof source !== 'object' || source === null) throw wrongType('source', 'a Uint8Array, a stream or a block source', source)
+  if (isBlockSource(source)) checkObject('source', source, 'read')
+  else checkIterable('source', 'stream' in source ? source.stream : source)
+}
+
 /** Turns any source into one of the two kinds that the session handles. */
 export function sourceOf(source: SendSource): BlockSource | StreamSource {
+  checkSource(source)
   if (isUint8Array(source))
     return { lengthBytes: source.byteLength, read: (offset, lengthBytes) => source.subarray(offset, offset + lengthBytes) }
   return isBlockSource(source) || 'stream' in source ? source : { stream: source }
@@ -58,6 +69,7 @@ export interface FileSourceOptions {
  * @public
  */
 export async function fileSource(path: string, options: FileSourceOptions = {}): Promise<BlockSource> {
+  checkOptions(options)
   const found = await stat(path, { bigint: true })
   if (!found.isFile()) throw new TypeError(`${path} is no regular file`)
   const sizeBytes = Number(found.size)

@@ -5,6 +5,7 @@ import { Deferred } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
+import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { decodeJournal, JournalEntry, type JournalHead, readIfThere } from './journal-file.js'
 
@@ -43,6 +44,7 @@ const ENTRIES = 10_000
  * @public
  */
 export async function openTransferJournal(directory: string, options: TransferJournalOptions = {}): Promise<TransferJournal> {
+  checkOptions(options)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const lock = await lockDirectory(directory, 'ERR_AMST_LOCKED')
   try {

@@ -14,14 +14,14 @@ export type SessionMode = NetworkMode | 'auto'
 const WIDE_AREA_RTT_MS = 2
 
 /** The modes by their number on the wire. If the two ends choose different ones, the later one applies. */
-const MODES: readonly SessionMode[] = ['auto', 'datacenter', 'hybrid', 'internet']
+export const SESSION_MODES: readonly SessionMode[] = ['auto', 'datacenter', 'hybrid', 'internet']
 
 export class AgreedMode {
   #own: SessionMode = 'auto'
   #peers: SessionMode = 'auto'
 
   get mode(): SessionMode {
-    return MODES.indexOf(this.#own) > MODES.indexOf(this.#peers) ? this.#own : this.#peers
+    return SESSION_MODES.indexOf(this.#own) > SESSION_MODES.indexOf(this.#peers) ? this.#own : this.#peers
   }
 
   /**
@@ -31,8 +31,8 @@ export class AgreedMode {
    * @throws RangeError for an unknown mode.
    */
   setLocal(mode: SessionMode): Uint8Array | undefined {
-    const code = MODES.indexOf(mode)
-    if (code < 0) throw new RangeError(`mode must be one of ${MODES.join(', ')}, not ${mode}`)
+    const code = SESSION_MODES.indexOf(mode)
+    if (code < 0) throw new RangeError(`mode must be one of ${SESSION_MODES.join(', ')}, not ${mode}`)
     if (mode === this.#own) return undefined
     this.#own = mode
     return Uint8Array.of(code)
@@ -40,7 +40,7 @@ export class AgreedMode {
 
   /** Sets the peer's mode, from the body of its frame. @throws `ERR_AMST_PROTOCOL` for an unknown one. */
   setRemote(body: Uint8Array): void {
-    const mode = body.byteLength === 1 ? MODES[body[0] ?? 0] : undefined
+    const mode = body.byteLength === 1 ? SESSION_MODES[body[0] ?? 0] : undefined
     if (mode === undefined) throw amstError('ERR_AMST_PROTOCOL', 'a frame has an unknown mode')
     this.#peers = mode
   }

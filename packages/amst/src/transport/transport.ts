@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { LatestQueue, messageOf, onAbort, registerOnce } from '@dwcp/base'
+import { checkFunction, checkObject, checkString, LatestQueue, messageOf, onAbort, registerOnce } from '@dwcp/base'
 import {
   type Address,
   type ByteSource,
@@ -18,6 +18,7 @@ import {
   type TrafficClass,
 } from '@dwcp/interface'
 import type { CarrierKind } from '../carriers/carrier.js'
+import { checkMessage, checkName, checkOptions } from '../check-options.js'
 import type { CarrierOptions } from '../connect/carrier-negotiation.js'
 import type { StreamCount } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
@@ -32,6 +33,7 @@ import { RateLimit, type RateOptions } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions, Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
+import { checkSource } from '../storage/sources.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
 import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
@@ -94,6 +96,10 @@ type OnObject = (from: Principal, object: IncomingObject) => Promise<void>
  * @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, or the system's error if it cannot listen on the port.
  */
 export async function createTransport(options: TransportOptions): Promise<AmstTransport> {
+  checkOptions(options, 'self')
+  checkOptions(options.listen ?? {})
+  checkObject('directory', options.directory, 'lookup', 'changes')
+  if (options.streams !== undefined) checkFunction('streams', options.streams)
   const transport = new SessionTransport(options)
   await transport.start()
   return transport
@@ -182,6 +188,9 @@ class SessionTransport implements AmstTransport {
   }
 
   send(to: NodeId, channel: string, payload: Uint8Array, options: NotifyOptions = {}): boolean {
+    checkName('to', to)
+    checkMessage(channel, payload)
+    checkOptions(options)
     if (payload.byteLength > this.maxMessageBytes)
       throw new RangeError(`a message of ${payload.byteLength} bytes is past ${this.maxMessageBytes}: send it as an object`)
     const { datagram: asked = false, expiresAtMs = Number.POSITIVE_INFINITY } = options
@@ -196,6 +205,8 @@ class SessionTransport implements AmstTransport {
   }
 
   receive(channel: string, on: OnMessage): Disposable {
+    checkString('channel', channel)
+    checkFunction('on', on)
     return registerOnce(this.#onMessage, channel, on)
   }
 
@@ -205,6 +216,10 @@ class SessionTransport implements AmstTransport {
     object: ByteSource,
     options: { readonly class: TrafficClass; readonly signal?: AbortSignal; readonly onProgress?: (progress: ObjectProgress) => void },
   ): Promise<ObjectReceipt> {
+    checkName('to', to)
+    checkString('channel', channel)
+    checkSource(object)
+    checkOptions(options)
     options.signal?.throwIfAborted()
     if (this.#closing) throw amstError('ERR_AMST_CLOSED', 'the transport is closed')
     const session = await this.#link(to).open(this.#options.dialTimeoutMs ?? 10_000, options.signal)
@@ -216,6 +231,8 @@ class SessionTransport implements AmstTransport {
   }
 
   receiveObject(channel: string, on: OnObject): Disposable {
+    checkString('channel', channel)
+    checkFunction('on', on)
     return registerOnce(this.#onObject, channel, on)
   }
 

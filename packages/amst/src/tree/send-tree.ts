@@ -1,8 +1,9 @@
 import { lstatSync, readlinkSync } from 'node:fs'
 import { basename, dirname, normalize } from 'node:path'
-import { codeOf } from '@dwcp/base'
+import { checkObject, checkString, codeOf } from '@dwcp/base'
 import { isDwcpError, type TrafficClass } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { checkOptions, checkPaths } from '../check-options.js'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
 import { checkNotStaging, namesOf, shown } from './names.js'
@@ -50,6 +51,10 @@ export async function sendTree(
   paths: readonly (string | Uint8Array)[],
   options: SendTreeOptions = {},
 ): Promise<TreeReport> {
+  checkObject('session', session)
+  checkPaths(paths)
+  checkOptions(options)
+  checkString('directory', options.directory ?? '')
   using directories = new OpenDirectories()
   const roots = paths.flatMap((path) => rootsAt(directories, path))
   const tree = new OutgoingTree({

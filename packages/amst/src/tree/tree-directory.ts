@@ -1,7 +1,8 @@
 import { realpath } from 'node:fs/promises'
-import { Deferred, onAbort } from '@dwcp/base'
+import { checkFunction, checkObject, Deferred, onAbort } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
+import { checkOptions, checkPaths } from '../check-options.js'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
@@ -67,6 +68,7 @@ const STAGING = /^[A-Za-z0-9-]{1,64}$/
  * @public
  */
 export async function openTreeDirectory(directory: string, options: TreeDirectoryOptions = {}): Promise<TreeDirectory> {
+  checkOptions(options)
   const limits = resolveTreeLimits(options.limits)
   const { staging: name = 'served', allowsLinksOut = false, isReadOnly = false } = options
   if (!STAGING.test(name)) throw new RangeError(`staging "${name}": write up to 64 letters, digits or dashes`)
@@ -92,6 +94,8 @@ class ServedDirectory implements TreeDirectory {
   }
 
   async serve(session: Session, onTree: (tree: ServedTree) => void = () => undefined): Promise<void> {
+    checkObject('session', session, 'handle')
+    checkFunction('onTree', onTree)
     let incoming: IncomingTree | undefined
     let outgoing: OutgoingTree | undefined
     const tell = (direction: ServedTree['direction'], path: string, report: Promise<TreeReport>): void => {
@@ -142,6 +146,9 @@ class ServedDirectory implements TreeDirectory {
   }
 
   async get(session: Session, paths: readonly (string | Uint8Array)[], options: TreeOptions = {}): Promise<TreeReport> {
+    checkObject('session', session, 'request')
+    checkPaths(paths)
+    checkOptions(options)
     const { comparesContents = false, resumes = true, signal, onProgress } = options
     let tree: IncomingTree | undefined
     const whole = new Deferred<TreeReport>()

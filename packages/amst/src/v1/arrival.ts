@@ -1,5 +1,6 @@
 import { asError, codeOf, Deferred, onAbort } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
+import { checkOptions, checkSink } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { type OpenSink, openSink, type Sink } from '../storage/sinks.js'
 import type { ChunkHeader, ChunkPart } from './chunk.js'
@@ -83,6 +84,8 @@ export class Arrival implements V1Transfer {
   }
 
   async saveTo(sink: Sink, options: V1SaveOptions = {}): Promise<V1Saved> {
+    checkOptions(options)
+    checkSink(sink, options.mode)
     const { mode = 0o600, onProgress, signal } = options
     this.#claim()
     using _abort = onAbort(signal, () => this.reject(signal?.reason))

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { AsyncQueue } from '@dwcp/base'
 import { type Address, type Clock, type Logger, silentLogger, systemClock } from '@dwcp/interface'
 import { socketBackend } from '@dwcp/native-rdma/socket'
+import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { Arrival } from './arrival.js'
 import type { ChunkHeader } from './chunk.js'
@@ -227,6 +228,7 @@ class V1Listener implements V1Server {
  * @public
  */
 export async function listenV1(options: V1ListenOptions): Promise<V1Server> {
+  checkOptions(options)
   const listener = new V1Listener(options)
   await listener.start(options.port ?? 0)
   return listener

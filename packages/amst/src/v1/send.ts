@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { Deferred, messageOf, onAbort } from '@dwcp/base'
 import { type Address, type Clock, systemClock } from '@dwcp/interface'
 import { parseAddress } from '../address.js'
+import { checkOptions } from '../check-options.js'
 import { answerLimit, dial } from '../connect/dial.js'
 import { amstError } from '../errors.js'
 import { type SendSource, sourceOf } from '../storage/sources.js'
@@ -63,6 +64,7 @@ const underWay = new Set<string>()
  * @public
  */
 export async function sendV1(address: Address | string, source: SendSource, options: V1SendOptions): Promise<V1Sent> {
+  checkOptions(options)
   const to = parseAddress(address)
   const { connections = CONNECTIONS_DEFAULT, chunkBytes = CHUNK_BYTES_DEFAULT, plaintext, signal } = options
   requirePlaintext(plaintext, to.host)

@@ -9,6 +9,7 @@ import { FleetPicture } from './fleet-picture.js'
 import { Links } from './links.js'
 import { Migrations } from './migrations.js'
 import { NodeDetails, Totals } from './node-details.js'
+import { Problems } from './problems.js'
 import { Workloads } from './workloads.js'
 
 function Page(): VNode {
@@ -51,6 +52,7 @@ function Fleet({ state, isLive, isDark }: { readonly state: DashboardState; read
   const node = fleet.nodes.find(({ id }) => id === chosen) ?? fleet.nodes[0]
   return (
     <main class={isLive ? '' : 'stale'}>
+      <Problems fleet={fleet} />
       <Totals fleet={fleet} />
       <section aria-label="Nodes">
         <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />

@@ -1,7 +1,7 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, NodeResources } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/fleet/operations.js'
+import type { FleetView } from '../src/fleet/fleet-view.js'
 import { formatBytes, formatCount } from '../src/units.js'
 
 export const conditionOf = ({ state, isDraining }: FleetMember): string => (state === 'alive' && isDraining ? 'draining' : state)
@@ -11,7 +11,8 @@ export function reserved({ capacity, free }: FleetMember, resource: keyof NodeRe
   return capacity && free ? capacity[resource] - free[resource] : 0
 }
 
-export function Totals({ fleet: { nodes, workloads } }: { readonly fleet: FleetView }): VNode {
+export function Totals({ fleet: { nodes, workloads, group, down = [] } }: { readonly fleet: FleetView }): VNode {
+  const stopped = workloads.filter(({ durable }) => durable?.condition === 'failed' || durable?.condition === 'recovering').length
   const moving = workloads.filter(({ migration }) => migration !== undefined).length
   return (
     <dl class="totals">
@@ -19,9 +20,21 @@ export function Totals({ fleet: { nodes, workloads } }: { readonly fleet: FleetV
       <div>
         <dt>Workloads</dt>
         <dd>
-          <b>{formatCount(workloads.length)}</b> {moving > 0 ? `with ${moving} moving` : 'running'}
+          <b>{formatCount(workloads.length - stopped)}</b> {moving > 0 ? `with ${moving} moving` : 'running'}{' '}
+          {down.length + stopped > 0 && <span class="badge gone">{down.length + stopped} down</span>}
         </dd>
       </div>
+      {group && (
+        <div>
+          <dt>Group</dt>
+          <dd>
+            <b>{group.voters.filter((id) => group.answering.includes(id)).length}</b> of {group.voters.length} voters answer{' '}
+            <span class={`badge ${group.hasMajority ? 'alive' : 'gone'}`}>
+              {group.hasMajority ? `${group.leader} leads` : 'no majority'}
+            </span>
+          </dd>
+        </div>
+      )}
       <Reservations nodes={nodes.filter(({ state }) => state !== 'gone')} />
     </dl>
   )

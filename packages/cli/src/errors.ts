@@ -1,4 +1,3 @@
-import { codeOf, messageOf } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 
 /** The error codes of the command itself. The README of this package explains the cause of each and what to do. */
@@ -15,6 +14,7 @@ export type CliErrorCode =
   | 'ERR_CLI_NO_GUEST'
   | 'ERR_CLI_NOT_VERIFIED'
   | 'ERR_CLI_NOT_DRAINED'
+  | 'ERR_CLI_UNHEALTHY'
   | 'ERR_CLI_CHILD'
   | 'ERR_CLI_SSH'
   | 'ERR_CLI_INTERRUPTED'
@@ -44,11 +44,3 @@ export const versionMismatch = (): DwcpError<CliErrorCode> =>
 export function exitCodeOf(error: unknown): number {
   return (isDwcpError(error) ? EXIT_BY_CODE[error.code] : undefined) ?? EXIT.failed
 }
-
-/** An error as it is sent to another process or printed as JSON. */
-export interface ErrorRecord {
-  readonly code: string
-  readonly message: string
-}
-
-export const errorRecord = (error: unknown): ErrorRecord => ({ code: codeOf(error), message: messageOf(error) })

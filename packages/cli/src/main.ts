@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { EXIT } from './errors.js'
+import { printNotice } from './output.js'
 import { runCommandLine } from './run-command-line.js'
 
 /**
@@ -10,7 +11,7 @@ let isLost = false
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isLost || READER_GONE.includes(error.code ?? '')) return
   isLost = true
-  process.stderr.write(`dwcp: the result could not be written: ${error.message}\n`)
+  printNotice(`dwcp: the result could not be written: ${error.message}`)
   // At this point the command has set its own exit code, which counts if it is an error.
   process.once('exit', () => (process.exitCode ||= EXIT.failed))
 })

@@ -1,4 +1,5 @@
 import { type Backend, socketBackend } from '@dwcp/native-rdma'
+import { printNotice } from './output.js'
 
 /**
  * Warns in one line if the addon is missing, since npm hides the messages of its installation. Says nothing if the user has switched the
@@ -6,7 +7,7 @@ import { type Backend, socketBackend } from '@dwcp/native-rdma'
  */
 export function warnAboutMissingAddon(): void {
   const text = process.env['DWCP_NATIVE'] === 'off' ? undefined : missingAddonText(socketBackend())
-  if (text !== undefined) process.stderr.write(`dwcp: ${text}\n`)
+  if (text !== undefined) printNotice(`dwcp: ${text}`)
 }
 
 /** The warning, or undefined if the addon is loaded, even if some of its parts are not available here. */

@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { createOutput, createPalette } from './output.js'
 import { formatTable } from './table.js'
@@ -47,4 +49,34 @@ test('a table is as wide as its widest cells, and has no blanks at line ends', (
       ],
     ),
   ).toEqual(['name      size', 'a       10 MiB', 'longer       1  x'])
+})
+
+const STEERING = 'a\u001b[2J\r\n\u009b\u202eb'
+const ESCAPED = 'a\\u001b[2J\\r\\n\\u009b\\u202eb'
+
+test.each([true, false])('text from others neither breaks a line nor steers a terminal (a terminal: %s)', (isTTY) => {
+  const out = screen(isTTY)
+  const output = createOutput({ json: false, screen: out, env: {} })
+  output.line(output.palette.red(STEERING))
+  output.value(`one\n${STEERING}`)
+  expect(out.written).toEqual(
+    isTTY ? [`\u001b[31m${ESCAPED}\u001b[39m\u001b[0m\n`, 'one\na\\u001b[2J\n\\u009b\\u202eb\n'] : [`${ESCAPED}\n`, `one\n${STEERING}\n`],
+  )
+})
+
+test('a record keeps such text as its value, and a table keeps its columns', () => {
+  const out = screen(false)
+  createOutput({ json: true, screen: out, env: {} }).record({ name: STEERING })
+  expect(out.written).toEqual([`{"name":"${ESCAPED}"}\n`])
+  expect(JSON.parse(out.written.join(''))).toEqual({ name: STEERING })
+  expect(formatTable(['name', 'x'], [['a\n', '1']])).toEqual(['name  x', 'a\\n   1'])
+})
+
+test('no command writes past the output', () => {
+  const sources = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' }).filter((file) => /(?<!\.test)\.ts$/.test(file))
+  const writers = sources.filter((file) =>
+    /^[^*\n]*(std(out|err)\.write|console\.\w+)\(/m.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+  )
+  // The other two write bytes and messages for programs.
+  expect(writers.sort()).toEqual(['delta/whole-file.ts', 'output.ts', 'transfer/ssh/agent.ts'])
 })

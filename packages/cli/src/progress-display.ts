@@ -1,4 +1,5 @@
 import type { MigrationProgress } from '@dwcp/core'
+import { harmless } from './harmless.js'
 import { phaseText } from './migration-text.js'
 import type { Output } from './output.js'
 import { formatByteRate, formatBytes, formatDuration } from './units.js'
@@ -55,7 +56,7 @@ export async function createProgressDisplay(
       state = ''
       done = 0
       begunMs = nowMs()
-      bar.start(1, 0, { title: title.padEnd(TITLE_COLUMNS), state })
+      bar.start(1, 0, { title: harmless(title).padEnd(TITLE_COLUMNS), state })
     },
     migration(progress) {
       done = shareDone(progress)
@@ -79,7 +80,7 @@ export async function createProgressDisplay(
       draw(done)
     },
     note(text) {
-      extra = text
+      extra = harmless(text)
       draw(done)
     },
     end: () => bar.stop(),

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { errorRecord } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { CommanderError } from 'commander'
-import { EXIT, errorRecord, exitCodeOf } from './errors.js'
+import { EXIT, exitCodeOf } from './errors.js'
+import { outputFor, printNotice } from './output.js'
 import { packageFolder } from './package-folder.js'
 import { createProgram } from './program.js'
 
@@ -16,11 +18,11 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
     // Commander has already printed its error.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage
     const record = errorRecord(error)
-    if (words.includes('--json')) process.stdout.write(`${JSON.stringify({ error: record })}\n`)
+    outputFor(words.includes('--json')).record({ error: record })
     // The messages of system errors already begin with their code.
-    process.stderr.write(`dwcp: ${record.message.startsWith(`${record.code}: `) ? '' : `${record.code}: `}${record.message}\n`)
+    printNotice(`dwcp: ${record.message.startsWith(`${record.code}: `) ? '' : `${record.code}: `}${record.message}`)
     const isExpected = isDwcpError(error) || (error instanceof Error && 'syscall' in error)
-    if (!isExpected && error instanceof Error && error.stack !== undefined) process.stderr.write(`${error.stack}\n`)
+    if (!isExpected && error instanceof Error && error.stack !== undefined) printNotice(error.stack)
     return exitCodeOf(error)
   }
 }

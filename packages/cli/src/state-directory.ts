@@ -1,12 +1,15 @@
 import { readdir } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { unlessAborted } from '@dwcp/base'
 import type { ControlCaller } from './control/call.js'
 import { callNode } from './control/control-socket.js'
-import { usageError } from './errors.js'
+import { cliError, usageError } from './errors.js'
 
 /** How many folders are searched for nodes. The state directory belongs to the user, but may contain anything. */
 const MAX_FOLDERS = 1024
+/** How long to wait for a node's status. A paused process accepts calls but does not answer them. */
+const SILENCE_MS = 5000
 const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
 
 export function stateRoot(): string {
@@ -41,4 +44,15 @@ export async function reachNodes(directories: readonly string[]): Promise<readon
     if (caller !== undefined) found.push({ directory, caller })
   }
   return found
+}
+
+/** Waits for an answer that a running node gives at once. @throws `ERR_CLI_NO_ANSWER` */
+export async function unlessSilent<T>({ directory }: ReachedNode, answer: Promise<T>): Promise<T> {
+  const late = AbortSignal.timeout(SILENCE_MS)
+  try {
+    return await unlessAborted(late, answer)
+  } catch (error) {
+    if (!late.aborted) throw error
+    throw cliError('ERR_CLI_NO_ANSWER', `the node in ${directory} does not answer: is its process paused?`, error)
+  }
 }

@@ -5,9 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type NodeOptions, startNode } from '@dwcp/core'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { callNode, openControlSocket } from '../src/control/control-socket.ts'
-import { fleetOperations } from '../src/fleet/operations.ts'
-import { stateOperations } from '../src/state/operations.ts'
+import { callNode } from '../src/control/control-socket.ts'
 import { lastObject, run } from './command-line.ts'
 
 function newDirectory(): string {
@@ -18,10 +16,8 @@ function newDirectory(): string {
 
 async function start(id: string, options: Partial<NodeOptions> = {}) {
   const directory = options.dataDirectory ?? newDirectory()
-  const node = await startNode({ id, dataDirectory: directory, plaintext: true, mode: 'datacenter', ...options })
+  const node = await startNode({ id, dataDirectory: directory, plaintext: true, mode: 'datacenter', control: true, ...options })
   onTestFinished(() => node.close())
-  const control = await openControlSocket(directory, { ...fleetOperations(node), ...stateOperations(node) })
-  onTestFinished(async () => await control[Symbol.asyncDispose]())
   const state = (...words: string[]) => run('state', ...words, '--dir', directory)
   return { node, directory, state, printed: async (...words: string[]) => (await state(...words)).stdout.trimEnd() }
 }

@@ -206,19 +206,25 @@ export type {
   FleetMember,
   FleetMigrateOptions,
   FleetMigrationReport,
+  FleetOrderOptions,
   FleetWorkload,
   NodeFleet,
   NodeMigrationReport,
   NodeResources,
   PlacementChoice,
 } from './fleet/fleet-types.js'
+export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
+export type { KindOptions } from './kinds/kinds.js'
+export type { Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
+export type { DownWorkload, GroupHealth, Health, Problem } from './node/health-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
-export type { DwcpNode, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
+export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
+export type { NodeOperations, OperationCaller, OperationDescription, OperationTrace } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */

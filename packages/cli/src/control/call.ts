@@ -1,9 +1,7 @@
 import type { Readable, Writable } from 'node:stream'
-import { asError, onAbort } from '@dwcp/base'
+import { asError, type ControlArguments, isRecord, onAbort, readJsonLines } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
-import { readJsonLines } from './json-lines.js'
-import { type ControlArguments, isRecord } from './serve.js'
 
 export interface CallOptions {
   /** Aborting it asks the other side to cancel. The call then settles as the operation does. */

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import type { ControlHandler } from '@dwcp/base'
+import { controlPath, openControlSocket, readJsonLines } from '@dwcp/base'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { callNode, controlPath, openControlSocket } from './control-socket.js'
-import { readJsonLines } from './json-lines.js'
-import type { ControlHandler } from './serve.js'
+import { callNode, requireNoLiveNode } from './control-socket.js'
 
 let directory: string
 beforeEach(async () => {
@@ -168,14 +168,14 @@ describe('a control socket', () => {
   test('takes the place of one that a dead node left, and not of one that is alive', async () => {
     await writeFile(controlPath(directory), '')
     await using _socket = await openControlSocket(directory, echo)
-    await expect(openControlSocket(directory, echo)).rejects.toMatchObject({ code: 'ERR_CLI_NODE_RUNNING' })
+    await expect(requireNoLiveNode(directory)).rejects.toMatchObject({ code: 'ERR_CLI_NODE_RUNNING' })
     const caller = await callNode(directory)
     expect(await caller.call('echo')).toEqual({})
     caller.close()
   })
 
   test('refuses a directory whose path no socket can have', async () => {
-    await expect(openControlSocket(join(directory, 'x'.repeat(100)), echo)).rejects.toMatchObject({ code: 'ERR_CLI_USAGE' })
+    await expect(openControlSocket(join(directory, 'x'.repeat(100)), echo)).rejects.toThrow(RangeError)
   })
 
   test('a caller fails when the other side is not a node', async () => {

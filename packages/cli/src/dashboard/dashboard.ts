@@ -42,7 +42,8 @@ export async function runDashboard({ directories, listen, trustsNetwork, output,
   const port = typeof bound === 'object' && bound !== null ? bound.port : listen.port
   function printLink(sentence: string): void {
     const url = `http://${writeAddress({ host, port })}${access.loginPath}`
-    output.line(`${sentence}\n  ${output.palette.cyan(url)}`)
+    output.line(sentence)
+    output.line(`  ${output.palette.cyan(url)}`)
     output.record({ event: 'login', url })
   }
   printLink(`The dashboard of node ${feed.state.fleet.self} runs until Ctrl-C. This link logs in once:`)

@@ -1,11 +1,11 @@
+import type { ControlArguments } from '@dwcp/base'
 import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
 import { callNode } from '../control/control-socket.js'
-import type { ControlArguments } from '../control/serve.js'
 import { cliError } from '../errors.js'
-import type { FleetView } from '../fleet/operations.js'
+import type { FleetView } from '../fleet/fleet-view.js'
 import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
 
 const POLL_MS = 1000

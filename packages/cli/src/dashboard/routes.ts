@@ -2,9 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { messageOf } from '@dwcp/base'
-import { isText } from '../control/arguments.js'
-import { isRecord } from '../control/serve.js'
+import { isRecord, messageOf } from '@dwcp/base'
 import { packageFolder } from '../package-folder.js'
 import type { Access } from './access.js'
 import type { FleetFeed } from './fleet-feed.js'
@@ -36,14 +34,15 @@ export async function createRoutes(access: Access, feed: FleetFeed): Promise<Req
     if (file !== undefined) return send(response, 200, file.content, file.type)
     if (target === 'POST login') {
       const { token } = await readBody(request)
-      const cookie = isText(token) ? access.logIn(token) : undefined
+      const cookie = typeof token === 'string' ? access.logIn(token) : undefined
       if (cookie !== undefined) return send(response.setHeader('set-cookie', cookie), 200, '')
     }
     if (!access.isLoggedIn(request)) return send(response, 401, 'Log in with the link that dwcp dashboard has printed last.')
     if (target === 'GET events') return streamStates(feed, response)
     if (target !== 'POST migrate') return send(response, 404, 'The dashboard has nothing at this address.')
     const { workload, to, exceedDowntime } = await readBody(request)
-    if (!isText(workload) || !isText(to)) return send(response, 400, `Send "workload" and "to" in at most ${MAX_BODY_BYTES} bytes of JSON.`)
+    if (typeof workload !== 'string' || typeof to !== 'string')
+      return send(response, 400, `Send "workload" and "to" in at most ${MAX_BODY_BYTES} bytes of JSON.`)
     const cancel = new AbortController()
     response.once('close', () => cancel.abort())
     const report = await feed.migrate({ workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)

@@ -25,7 +25,8 @@ export function addDoctorCommand(program: Command): void {
       const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir))
       const fit = isFit(checks)
       print(checks, output)
-      output.line(fit ? '\nEverything that is needed is here.' : '\nSomething that is needed is missing: see needed above.')
+      output.line()
+      output.line(fit ? 'Everything that is needed is here.' : 'Something that is needed is missing: see needed above.')
       output.record({ fit, checks })
       process.exitCode = fit ? EXIT.done : EXIT.failed
     })

@@ -1,43 +1,51 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, FleetWorkload } from '@dwcp/core'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
+import { copiesText } from '../node/workload-text.js'
 import { outputFor } from '../output.js'
+import { checkProblems, groupText } from '../problems.js'
 import { formatTable, right } from '../table.js'
 import { formatBytes } from '../units.js'
-import type { FleetView } from './operations.js'
+import type { FleetView } from './fleet-view.js'
 import { isFleetView, reachFleet } from './reach-fleet.js'
 
 interface FleetFlags {
   readonly dir: readonly string[]
   readonly watch?: boolean
+  readonly check?: boolean
   readonly json?: boolean
 }
-
-const CLEAR_SCREEN = '\u001b[H\u001b[2J'
 
 export function addFleetCommand(program: Command): void {
   addDirectoryFlag(program.command('fleet'))
     .summary('list the nodes and workloads of the whole fleet')
-    .description('Lists the nodes of the fleet with their state and free room, and what runs where, as a node of this user sees them.')
+    .description(
+      'Lists the nodes of the fleet with their state and free room, what runs where, and what is wrong, as a node of this user sees them.',
+    )
     .option('--watch', 'print the lists again whenever they change, until Ctrl-C')
+    .addOption(new Option('--check', 'fail unless all is well').conflicts('watch'))
     .option('--json', 'print one JSON object; with --watch, one on each line')
-    .action(async ({ dir, watch = false, json = false }: FleetFlags) => {
+    .action(async ({ dir, check, watch = false, json = false }: FleetFlags) => {
       using interruption = listenForInterruption()
       const { signal } = interruption
       const output = outputFor(json)
       let shown = ''
       const print = (view: FleetView): void => {
         output.record(view)
-        const text = fleetLines(view).join('\n')
-        if (text !== shown) output.line(`${watch && output.live ? CLEAR_SCREEN : shown && '\n'}${text}`)
-        shown = text
+        const lines = fleetLines(view)
+        if (lines.join('\n') === shown) return
+        if (watch && output.live) output.clear()
+        else if (shown !== '') output.line()
+        for (const line of lines) output.line(line)
+        shown = lines.join('\n')
       }
       const { caller, view } = await reachFleet(dir)
       try {
         if (watch) await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
         else print(view)
+        if (check) checkProblems(view.self, view.problems)
       } catch (error) {
         if (!signal.aborted) throw error
       } finally {
@@ -46,17 +54,16 @@ export function addFleetCommand(program: Command): void {
     })
 }
 
-function fleetLines({ name, self, nodes, workloads }: FleetView): readonly string[] {
-  const lines = [
+function fleetLines({ name, self, nodes, workloads, group, down = [], problems = [] }: FleetView): readonly string[] {
+  const rows = [...down.map(({ id, node }) => [id, node, '—', '—', 'down']), ...workloads.map(workloadRow)]
+  return [
     `fleet ${name}, as ${self} sees it: ${nodes.filter(({ state }) => state === 'alive').length} of ${nodes.length} alive`,
+    ...(group === undefined ? [] : [`group: ${groupText(group)}`]),
     ...formatTable(['node', 'address', 'state', 'link', right('free cores'), right('free memory'), 'labels'], nodes.map(nodeRow)),
     '',
-    ...(workloads.length === 0
-      ? ['no workloads']
-      : formatTable(['workload', 'node', right('cores'), right('memory'), ''], workloads.map(workloadRow))),
+    ...(rows.length === 0 ? ['no workloads'] : formatTable(['workload', 'node', right('cores'), right('memory'), ''], rows)),
+    ...(problems.length === 0 ? [] : ['', ...problems.map(({ message }) => `! ${message}`)]),
   ]
-  // Names and labels come from other nodes, which must not control the terminal.
-  return lines.map((line) => line.replace(/\p{Cc}/gu, '?'))
 }
 
 function nodeRow({ id, address, state, isDraining, gossips, mode, capacity, free, labels }: FleetMember): readonly string[] {
@@ -74,7 +81,17 @@ function nodeRow({ id, address, state, isDraining, gossips, mode, capacity, free
   ]
 }
 
-function workloadRow({ id, node, demand: { cpuMilli, memoryBytes }, migration }: FleetWorkload): readonly string[] {
-  const moving = migration === undefined ? '' : `moving to ${migration.to}: ${migration.phase}`
-  return [id, node, cpuMilli > 0 ? String(cpuMilli / 1000) : '—', memoryBytes > 0 ? formatBytes(memoryBytes) : '—', moving]
+function workloadRow({ id, node, demand: { cpuMilli, memoryBytes }, durable, migration }: FleetWorkload): readonly string[] {
+  const notes = [
+    durable?.condition === 'running' ? undefined : durable?.condition,
+    durable && `copies ${copiesText(durable)}`,
+    migration && `moving to ${migration.to}: ${migration.phase}`,
+  ]
+  return [
+    id,
+    node,
+    cpuMilli > 0 ? String(cpuMilli / 1000) : '—',
+    memoryBytes > 0 ? formatBytes(memoryBytes) : '—',
+    notes.filter(Boolean).join('; '),
+  ]
 }

@@ -1,7 +1,8 @@
+import { isDwcpError } from '@dwcp/interface'
 import { hasFields } from '../control/call.js'
 import { cliError, usageError, versionMismatch } from '../errors.js'
-import { type ReachedNode, reachNodes } from '../state-directory.js'
-import type { FleetView } from './operations.js'
+import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
+import type { FleetView } from './fleet-view.js'
 
 export const isFleetView = (value: unknown): value is FleetView => hasFields<FleetView>(value, 'self', 'nodes', 'workloads', 'links')
 
@@ -13,16 +14,17 @@ export async function reachFleet(directories: readonly string[]): Promise<Reache
   const nodes = await reachNodes(directories)
   if (nodes.length === 0)
     throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node, or say where it is with --dir')
-  const able: (ReachedNode & { readonly view: FleetView })[] = []
-  for (const node of nodes) {
-    // A node of a former version does not know the operation.
-    const view = await node.caller.call('fleet').catch(() => undefined)
-    if (isFleetView(view)) able.push({ ...node, view })
-  }
+  const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, node.caller.call('fleet'))))
+  const able = nodes.flatMap((node, at) => {
+    const answer = answers[at]
+    return answer?.status === 'fulfilled' && isFleetView(answer.value) ? [{ ...node, view: answer.value }] : []
+  })
   const found = able.find(({ view }) => able.every((other) => view.nodes.some(({ id }) => id === other.view.self)))
   for (const { caller } of nodes) if (caller !== found?.caller) caller.close()
   if (found !== undefined) return found
-  if (able.length === 0) throw versionMismatch()
+  // A node of a former version does not know the operation.
+  const silence = answers.flatMap((one) => (one.status === 'rejected' && isDwcpError(one.reason, 'ERR_CLI_NO_ANSWER') ? [one.reason] : []))
+  if (able.length === 0) throw silence[0] ?? versionMismatch()
   const known = able.map(({ directory }) => directory).join(', ')
   throw usageError(`the nodes of this user are not in one fleet: choose one with --dir; there are ${known}`)
 }

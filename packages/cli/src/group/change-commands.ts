@@ -1,7 +1,7 @@
+import type { ControlArguments } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { Argument, type Command } from 'commander'
 import { hasFields } from '../control/call.js'
-import type { ControlArguments } from '../control/serve.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
+import type { ControlArguments } from '@dwcp/base'
 import type { Command } from 'commander'
-import type { ControlArguments } from '../control/serve.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { checkNodeId } from '../state-directory.js'

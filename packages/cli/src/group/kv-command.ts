@@ -1,7 +1,6 @@
-import { withoutUndefined } from '@dwcp/base'
+import { isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Command } from 'commander'
-import { isRecord } from '../control/serve.js'
 import { cliError, usageError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
@@ -89,7 +88,7 @@ async function get(key: string, flags: KeyFlags): Promise<void> {
     const [first] = page.entries
     if (!flags.prefix) {
       if (first === undefined) throw cliError('ERR_CLI_NO_KEY', `there is no key ${key}; --prefix lists those that start with it`)
-      output.line(valueText(first))
+      output.value(valueText(first))
       return output.record(recordOf(first))
     }
     const { revision } = page

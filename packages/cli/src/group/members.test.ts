@@ -1,9 +1,9 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { openControlSocket } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { openControlSocket } from '../control/control-socket.js'
 import { withMember } from './members.js'
 
 const STATUS = { epoch: 1, members: { incoming: ['a', 'b'], outgoing: [], learners: [] }, newcomers: [], term: 1 }

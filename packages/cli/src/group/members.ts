@@ -1,14 +1,14 @@
-import { unlessAborted } from '@dwcp/base'
+import type { ControlArguments } from '@dwcp/base'
+import type { Problem } from '@dwcp/core'
 import type { GroupStatus } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import type { ControlArguments } from '../control/serve.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
-import { type ReachedNode, reachNodes } from '../state-directory.js'
+import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { quorumText } from './quorum.js'
 
@@ -16,6 +16,10 @@ export interface MemberStatus extends GroupStatus {
   readonly id: string
   /** Whether the group answers this node. */
   readonly contact: 'in touch' | 'cut off'
+  /** Nodes of former versions do not say these. */
+  readonly hasMajority?: boolean
+  readonly answering?: readonly string[]
+  readonly problems?: readonly Problem[]
 }
 
 export interface ReachedMember extends ReachedNode {
@@ -29,8 +33,6 @@ export interface MemberFlags {
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000
-/** How long to wait for a node's status. A paused process accepts calls but does not answer them. */
-const SILENCE_MS = 5000
 
 export function addMemberFlags(command: Command, defaultMs: number = DEFAULT_TIMEOUT_MS): Command {
   return addDirectoryFlag(command)
@@ -50,7 +52,7 @@ export async function reachMembers(directories: readonly string[]): Promise<read
   const nodes = directories.length === 0 ? await reachNodes([]) : await reachAny(directories)
   if (nodes.length === 0)
     throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node --group, or give its --dir')
-  const answers = await Promise.allSettled(nodes.map(statusWithin))
+  const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusIn(node))))
   const refusal = answers.find((one) => one.status === 'rejected')
   const members = nodes.flatMap((node, at) => {
     const one = answers[at]
@@ -62,16 +64,6 @@ export async function reachMembers(directories: readonly string[]): Promise<read
   const [first, ...others] = members.sort((one, other) => rankOf(one) - rankOf(other))
   if (first === undefined) throw cliError('ERR_CLI_NO_GROUP', 'no node here is in a group: start it with dwcp node --group a,b,c')
   return [first, ...others]
-}
-
-async function statusWithin(node: ReachedNode): Promise<MemberStatus | undefined> {
-  const late = AbortSignal.timeout(SILENCE_MS)
-  try {
-    return await unlessAborted(late, statusIn(node))
-  } catch (error) {
-    if (!late.aborted) throw error
-    throw cliError('ERR_CLI_NO_ANSWER', `the node in ${node.directory} does not answer: is its process paused?`, error)
-  }
 }
 
 const rankOf = ({ status: { problem, role } }: ReachedMember): number => (problem !== undefined ? 2 : role === 'leader' ? 0 : 1)

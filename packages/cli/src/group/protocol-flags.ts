@@ -3,6 +3,7 @@ import { messageOf } from '@dwcp/base'
 import type { NodeGroupOptions } from '@dwcp/core'
 import { type Command, Option } from 'commander'
 import { usageError } from '../errors.js'
+import { printNotice } from '../output.js'
 import { readText } from '../security/text-files.js'
 import type { Security } from '../security-flags.js'
 import { ownOperator } from './operator-key.js'
@@ -30,7 +31,7 @@ export async function readOperators({ operator }: ProtocolFlags, security: Secur
     return [await ownOperator()]
   } catch (error) {
     // The user of a service may have no home, and its group works without an operator.
-    process.stderr.write(`dwcp: this node names no operator for PBFT, unless you give --operator: ${messageOf(error)}\n`)
+    printNotice(`dwcp: this node names no operator for PBFT, unless you give --operator: ${messageOf(error)}`)
     return undefined
   }
 }

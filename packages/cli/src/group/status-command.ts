@@ -1,13 +1,19 @@
 import type { Evidence } from '@dwcp/core/consensus'
 import type { Command } from 'commander'
 import { type Output, outputFor } from '../output.js'
+import { failCheck, printProblems } from '../problems.js'
 import { formatTable, right } from '../table.js'
 import { evidenceText } from './evidence-command.js'
 import { addMemberFlags, type MemberFlags, type MemberStatus, reachMembers } from './members.js'
+import { quorumText } from './quorum.js'
+
+const SHOWN_ABOVE = ['majority', 'member', 'group']
 
 export function addStatusCommand(cluster: Command): void {
   addMemberFlags(cluster.command('status'))
-    .description('Prints the protocol, the leader and the members of the group, the progress of those that run here, and who has lied.')
+    .description(
+      'Prints the protocol, the leader and the members of the group, which of them answer, the progress of those that run here, and who has lied. It fails if the group has no majority.',
+    )
     .action(showStatus)
 }
 
@@ -17,26 +23,53 @@ async function showStatus({ dir, json = false }: MemberFlags): Promise<void> {
   for (const { caller } of reached) caller.close()
   const statuses = reached.map(({ status }) => status)
   // Members may disagree for a moment. The one that knows the newest epoch and term is right.
-  const latest = statuses.reduce((one, other) => ((other.epoch - one.epoch || other.term - one.term) > 0 ? other : one))
+  // One that is cut off may have gone through terms that count for nothing.
+  const working = statuses.filter(hasMajority)
+  const latest = (working.length > 0 ? working : statuses).reduce((one, other) =>
+    (other.epoch - one.epoch || other.term - one.term) > 0 ? other : one,
+  )
   const evidence = [...new Map(statuses.flatMap((status) => status.evidence ?? []).map((proof) => [proof.key, proof])).values()]
   print(latest, statuses, evidence, output)
   const { epoch, keys, leader = null, members, operators, primary = null, problem = null, protocol, term, view = null } = latest
-  output.record({ protocol, epoch, leader, term, primary, view, members, problem, evidence, keys, operators, nodes: statuses })
+  output.record({
+    protocol,
+    epoch,
+    leader,
+    term,
+    primary,
+    view,
+    members,
+    problem,
+    evidence,
+    keys,
+    operators,
+    nodes: statuses,
+    hasMajority: working.length > 0,
+    answering: latest.answering,
+  })
+  if (working.length === 0) failCheck(`the group has no majority: ${whyNoMajority(latest)}`)
 }
+
+const hasMajority = (status: MemberStatus): boolean => status.hasMajority ?? (status.leader !== undefined && status.contact !== 'cut off')
+
+const whyNoMajority = (status: MemberStatus): string =>
+  status.members.incoming.length === 0 ? `no member has added ${status.id}` : quorumText(status)
 
 function print(latest: MemberStatus, statuses: readonly MemberStatus[], evidence: readonly Evidence[], output: Output): void {
   const { epoch, leader, members, protocol, term } = latest
   const { bold, yellow } = output.palette
   const leads = protocol === 'pbft' ? `is the primary, in view ${term}` : `leads, in term ${term}`
-  output.line(leader === undefined ? yellow('nobody leads') : `${bold(leader)} ${leads}`)
+  if (leader === undefined) output.line(yellow('nobody leads'))
+  else output.line(hasMajority(latest) ? `${bold(leader)} ${leads}` : yellow(`nobody leads a majority; ${leader} did, in term ${term}`))
   const { incoming, learners, outgoing } = members
   const rows = [...new Set([...incoming, ...outgoing, ...learners, ...statuses.map(({ id }) => id)])].sort().map((name) => {
     const status = statuses.find(({ id }) => id === name)
     const isNew = statuses.some(({ newcomers }) => newcomers.includes(name))
     const role = incoming.includes(name) ? 'votes' : outgoing.includes(name) ? 'leaves' : learners.includes(name) ? 'learns' : 'no member'
+    const isSilent = role !== 'no member' && latest.answering?.includes(name) === false
     return [
       name,
-      isNew ? 'catches up' : role,
+      isSilent ? 'does not answer' : isNew ? 'catches up' : role,
       status === undefined ? '—' : roleOf(status),
       status === undefined ? '—' : `${status.appliedIndex} of ${status.commitIndex}`,
     ]
@@ -44,6 +77,8 @@ function print(latest: MemberStatus, statuses: readonly MemberStatus[], evidence
   for (const line of formatTable(['node', 'part', 'role', right('applied')], rows)) output.line(`  ${line}`)
   output.line(`protocol ${protocol}, epoch ${epoch}`)
   for (const problem of new Set(statuses.flatMap((status) => status.problem ?? []))) output.line(yellow(problem))
+  const problems = statuses.flatMap((status) => status.problems ?? []).filter(({ kind }) => !SHOWN_ABOVE.includes(kind))
+  printProblems([...new Map(problems.map((problem) => [problem.message, problem])).values()], output)
   for (const proof of evidence) output.line(yellow(evidenceText(proof)))
 }
 

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import type { NodeGroupOptions, NodeOptions } from '@dwcp/core'
+import type { NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp/core'
 import type { Address, NetworkMode } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
@@ -17,7 +17,8 @@ import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration } from '../units.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
-import { addPeer } from './node-flags.js'
+import { addPeer, addRestriction } from './node-flags.js'
+import { LOG_LEVELS, type LogLevel } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
 const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
@@ -38,6 +39,8 @@ interface NodeFlags extends SecurityFlags, ProtocolFlags, Pick<NodeOptions, 'joi
   readonly cluster?: string
   readonly successorOf?: string
   readonly drainTimeout?: number
+  readonly logLevel: LogLevel
+  readonly restrict?: NodeRights
 }
 
 interface RunFlags extends NodeFlags, DurableFlags {
@@ -113,7 +116,13 @@ function nodeFlags(command: Command): Command {
       'what may carry memory beside TCP, best first; tcp allows nothing else (default: shared-memory,rdma)',
       parseCarriers,
     )
+    .option(
+      '--restrict <right=who>',
+      'take request, send or deploy from all peers but the trusted, those with a role, or nobody, such as deploy=role:ops; can be repeated',
+      addRestriction,
+    )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
+    .addOption(new Option('--log-level <level>', 'the lowest level that is printed').choices(LOG_LEVELS).default('info'))
     .option('--json', 'print one JSON object on each line')
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
@@ -137,11 +146,13 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
       capacity,
       labels,
       carriers,
+      rights: flags.restrict,
       cluster: flags.group === undefined ? flags.cluster : undefined,
     }),
     mode: MODES.find((mode) => mode === flags.mode) ?? 'auto',
     security,
     output,
+    logLevel: flags.logLevel,
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     signal: AbortSignal.any([interruption.signal, detached.signal]),

@@ -4,7 +4,7 @@ import { answerWith } from '../control/call.js'
 import { outputFor } from '../output.js'
 import { absoluteSource } from '../program-source.js'
 import { addDirectoryFlag } from './node-flags.js'
-import { findWorkload } from './running-node.js'
+import { findOrderTaker } from './running-node.js'
 
 interface Flags {
   readonly dir: readonly string[]
@@ -37,7 +37,7 @@ async function callOwner(
   { dir, json }: Flags,
   success: string,
 ): Promise<void> {
-  const { caller, directory } = await findWorkload(args.workload, dir)
+  const { caller, directory } = await findOrderTaker(operation, args.workload, dir)
   const status = answerWith<WorkloadStatus>(await caller.call(operation, args).finally(() => caller.close()), 'id', 'state')
   const output = outputFor(json)
   output.line(success)

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { outputFor } from '../output.js'
 import { addDirectoryFlag } from './node-flags.js'
-import { findWorkload } from './running-node.js'
+import { findOrderTaker } from './running-node.js'
 
 interface EndFlags {
   readonly dir: readonly string[]
@@ -12,19 +12,19 @@ interface EndFlags {
 export function addEndCommand(program: Command): void {
   addDirectoryFlag(program.command('end'))
     .summary('end a workload and delete its state')
-    .description('Ends a workload on the node of this user that runs it. Its state is deleted, and its name can be used again.')
+    .description('Ends a workload on a node of this user, or of its fleet. Its state is deleted, and its name can be used again.')
     .argument('<workload>')
     .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
     .option('--json', 'print one JSON object')
     .action(async (workload: string, { dir, reason, json = false }: EndFlags) => {
       const output = outputFor(json)
-      const { caller, directory } = await findWorkload(workload, dir)
+      const { caller, directory, owner } = await findOrderTaker('end', workload, dir)
       try {
         await caller.call('end', { workload, reason })
       } finally {
         caller.close()
       }
-      output.line(`${workload} has ended`)
+      output.line(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`)
       output.record({ workload, ended: true, reason, directory })
     })
 }

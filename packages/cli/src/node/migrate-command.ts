@@ -1,16 +1,15 @@
 import type { FleetMigrationReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from 'commander'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { answerWith } from '../control/call.js'
 import { cliError } from '../errors.js'
-import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
 import { migrationLines, roundLines } from '../migration-text.js'
 import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { addDirectoryFlag } from './node-flags.js'
-import { callMigrate, findWorkload, statusOf } from './running-node.js'
+import { callMigrate, findOrderTaker, statusOf } from './running-node.js'
 import { workloadText } from './workload-text.js'
 
 interface MigrateFlags {
@@ -43,8 +42,8 @@ export function addMigrateCommand(program: Command): void {
       using interruption = listenForInterruption()
       const output = outputFor(flags.json)
       const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
-      const { caller, isRemote } = await findSource(workload, flags.dir)
-      if (isRemote) {
+      const { caller, owner } = await findOrderTaker('migrate', workload, flags.dir)
+      if (owner !== undefined) {
         const answer = await caller.call('fleet-migrate', args, { signal: interruption.signal }).finally(() => caller.close())
         return printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
       }
@@ -76,21 +75,6 @@ export function addMigrateCommand(program: Command): void {
         caller.close()
       }
     })
-}
-
-/** Finds the node of this user that runs the workload, or else one in whose fleet it runs. */
-async function findSource(
-  workload: string,
-  directories: readonly string[],
-): Promise<{ readonly caller: ControlCaller; readonly isRemote: boolean }> {
-  try {
-    return { ...(await findWorkload(workload, directories)), isRemote: false }
-  } catch (error) {
-    const member = await reachFleet(directories).catch(() => undefined)
-    if (member?.view.workloads.some(({ id }) => id === workload)) return { ...member, isRemote: true }
-    member?.caller.close()
-    throw error
-  }
 }
 
 function printRemote(report: FleetMigrationReport, output: Output): void {

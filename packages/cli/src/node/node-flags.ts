@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import type { NodeRights } from '@dwcp/core'
 import type { Command } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
@@ -18,4 +19,14 @@ export function addPeer(text: string, before: Peers, flag = '--peer'): Peers {
   if (at < 1) throw usageError(`${flag} ${text}: write id=host:port`)
   parseAddress(text.slice(at + 1), flag)
   return { ...before, [checkNodeId(text.slice(0, at))]: text.slice(at + 1) }
+}
+
+/** Reads `right=holders` of `--restrict`. @throws `ERR_CLI_USAGE` */
+export function addRestriction(text: string, before: NodeRights = {}): NodeRights {
+  const [, right, holders = ''] = /^(request|send|deploy)=(nobody|trusted|role:[^,]+(?:,role:[^,]+)*)$/.exec(text) ?? []
+  if (right === undefined)
+    throw usageError(`--restrict ${text}: write request, send or deploy, then = and nobody, trusted, or roles such as role:ops,role:ci`)
+  if (right in before) throw usageError(`--restrict ${right} is given twice: name all its roles in one, with commas between them`)
+  const roles = holders.split(',').map((role) => role.slice('role:'.length))
+  return { ...before, [right]: holders === 'nobody' || holders === 'trusted' ? holders : { roles } }
 }

@@ -1,8 +1,9 @@
-import { writeAddress } from '@dwcp/base'
+import { messageOf, writeAddress } from '@dwcp/base'
 import type { LinkForecast } from '@dwcp/interface'
 import type { Command } from 'commander'
 import { type Output, outputFor } from '../output.js'
-import { reachNodes } from '../state-directory.js'
+import { checkProblems, failCheck, groupText, printProblems } from '../problems.js'
+import { reachNodes, unlessSilent } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 import { addDirectoryFlag } from './node-flags.js'
@@ -11,32 +12,43 @@ import { copiesText } from './workload-text.js'
 
 interface PsFlags {
   readonly dir: readonly string[]
+  readonly check?: boolean
   readonly json?: boolean
 }
 
 export function addPsCommand(program: Command): void {
   addDirectoryFlag(program.command('ps'))
     .summary('list the nodes of this user, with their workloads, links and flags')
-    .description('Lists the running nodes of this user, with their workloads, the measurements of their links, and their flags.')
+    .description(
+      'Lists the running nodes of this user, with their workloads, the measurements of their links, their flags, and what is wrong.',
+    )
+    .option('--check', 'fail unless a node runs and all is well with each')
     .option('--json', 'print one JSON object')
-    .action(async ({ dir, json = false }: PsFlags) => {
+    .action(async ({ dir, check, json = false }: PsFlags) => {
       const output = outputFor(json)
       const nodes = await reachNodes(dir)
-      const statuses: { readonly directory: string; readonly status: NodeStatus }[] = []
-      try {
-        for (const node of nodes) statuses.push({ directory: node.directory, status: await statusOf(node) })
-      } finally {
-        for (const { caller } of nodes) caller.close()
+      const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusOf(node)).finally(() => node.caller.close())))
+      const statuses: (NodeStatus & { readonly directory: string })[] = []
+      const silent: { readonly directory: string; readonly message: string }[] = []
+      for (const [at, { directory }] of nodes.entries()) {
+        const answer = answers[at]
+        if (answer?.status === 'fulfilled') statuses.push({ directory, ...answer.value })
+        else silent.push({ directory, message: messageOf(answer?.reason) })
       }
-      if (statuses.length === 0) output.line('no node of this user runs; start one with: dwcp run simulation')
-      for (const { directory, status } of statuses) print(status, directory, output)
-      output.record({ nodes: statuses.map(({ directory, status }) => ({ directory, ...status })) })
+      if (nodes.length === 0) output.line('no node of this user runs; start one with: dwcp run simulation')
+      for (const status of statuses) print(status, status.directory, output)
+      output.record({ nodes: statuses, ...(silent.length > 0 ? { silent } : {}) })
+      for (const { message } of silent) failCheck(message)
+      if (!check) return
+      if (nodes.length === 0) failCheck('no node of this user runs')
+      for (const { id, problems } of statuses) checkProblems(id, problems)
     })
 }
 
-function print({ id, pid, address, workloads, links, flags }: NodeStatus, directory: string, output: Output): void {
+function print({ id, pid, address, workloads, links, flags, group, problems }: NodeStatus, directory: string, output: Output): void {
   const { bold, cyan, dim, yellow } = output.palette
   output.line(`${bold(id)}  ${cyan(writeAddress(address))}  ${dim(`process ${pid}, ${directory}`)}`)
+  if (group !== undefined) output.line(`  group: ${groupText(group)}`)
   if (workloads.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
@@ -63,7 +75,8 @@ function print({ id, pid, address, workloads, links, flags }: NodeStatus, direct
     const columns = ['link to', 'class', 'rtt', 'rate', 'next 10 s', 'security', 'streams', 'carrier']
     for (const line of formatTable(columns, rows)) output.line(`  ${line}`)
   }
-  if (flags.error !== undefined) output.line(yellow(`  flags: ${flags.error}`))
+  printProblems(problems, output, '  ')
+  if (flags.error !== undefined && problems === undefined) output.line(yellow(`  flags: ${flags.error}`))
   if (flags.flags.forceV1Mode) output.line(yellow('  flags: everything is forced to v1 behaviour'))
   output.line()
 }

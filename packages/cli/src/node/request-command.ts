@@ -44,7 +44,7 @@ export function addRequestCommand(program: Command): void {
       await using client = await connectClient({ nodes, ...security, ...withoutUndefined({ id }) })
       const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
       const bytes = Buffer.from(answer.payload)
-      output.line(asText(bytes) ?? bytes.toString('hex'))
+      output.value(asText(bytes) ?? bytes.toString('hex'))
       if (output.live) output.line(output.palette.dim(`${bytes.length} bytes from ${answer.node} in ${formatDuration(answer.ms)}`))
       output.record({
         workload,

@@ -1,11 +1,13 @@
-import type { FlagsStatus, LinkStatus, MigrationProgress, NodeMigrationReport, WorkloadStatus } from '@dwcp/core'
+import type { ControlArguments } from '@dwcp/base'
+import type { FlagsStatus, Health, LinkStatus, MigrationProgress, NodeMigrationReport, WorkloadStatus } from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
-import type { ControlArguments } from '../control/serve.js'
 import { cliError, usageError } from '../errors.js'
-import { type ReachedNode, reachNodes } from '../state-directory.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
 
-export interface NodeStatus {
+/** Nodes of former versions say nothing of their health. */
+export interface NodeStatus extends Partial<Health> {
   readonly id: string
   readonly pid: number
   readonly address: Address
@@ -20,17 +22,22 @@ export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise
 }
 
 /**
- * Finds the node of this user that runs `workload`. Its caller stays open, and those of all other nodes are closed. @throws
+ * Finds the node of this user that runs `workload`. Its caller stays open, and those of all other nodes are closed. `asked` gets
+ * the names of those that have answered. @throws
  * `ERR_CLI_NO_NODE`, `ERR_CLI_NO_WORKLOAD`.
  */
-export async function findWorkload(workload: string, directories: readonly string[]): Promise<ReachedNode> {
+async function findWorkload(workload: string, directories: readonly string[], asked: Set<string>): Promise<ReachedNode> {
   const nodes = await reachNodes(directories)
   if (nodes.length === 0)
     throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp run or dwcp node, or say where it is with --dir')
   const known: string[] = []
   let found: ReachedNode | undefined
-  for (const node of nodes) {
-    const { id, workloads } = await statusOf(node)
+  const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusOf(node))))
+  for (const [at, node] of nodes.entries()) {
+    const answer = answers[at]
+    if (answer?.status !== 'fulfilled') continue
+    const { id, workloads } = answer.value
+    asked.add(id)
     const present = workloads.filter(
       ({ state, durable }) => durable !== undefined || state === 'running' || state === 'leaving' || state === 'settling',
     )
@@ -38,9 +45,35 @@ export async function findWorkload(workload: string, directories: readonly strin
     if (found === undefined && present.some((each) => each.id === workload)) found = node
   }
   for (const node of nodes) if (node !== found) node.caller.close()
-  if (found === undefined)
-    throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}; there is ${known.join(', ') || 'none at all'}`)
-  return found
+  if (found !== undefined) return found
+  const failure = answers.find((answer) => answer.status === 'rejected')
+  if (failure !== undefined) throw failure.reason
+  throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}; there is ${known.join(', ') || 'none at all'}`)
+}
+
+/** A node that can give orders about a workload. `owner` is absent if it is that node. */
+export interface OrderTaker extends ReachedNode {
+  readonly owner?: string
+}
+
+/** Finds the node of this user that runs the workload, or else one that forwards the operation to its owner. Close its caller afterwards. */
+export async function findOrderTaker(operation: string, workload: string, directories: readonly string[]): Promise<OrderTaker> {
+  const asked = new Set<string>()
+  try {
+    return await findWorkload(workload, directories, asked)
+  } catch (error) {
+    const member = await reachFleet(directories).catch(() => undefined)
+    if (member === undefined) throw error
+    const { down, self, workloads } = member.view
+    // What a node has just said itself is newer than what the fleet has heard of it.
+    const owner = [...workloads, ...(down ?? [])].find(({ id, node }) => id === workload && !asked.has(node))?.node
+    // Versions that do not list what is down forward only migrations.
+    if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
+    member.caller.close()
+    if (owner === undefined) throw error
+    const message = `${workload} is on ${owner}, and ${self} runs an older version that cannot pass "${operation}" on: upgrade it, or type the command on the machine of ${owner}`
+    throw cliError('ERR_CLI_CONTROL', message)
+  }
 }
 
 /** @throws `ERR_CLI_NO_NODE`; `ERR_CLI_USAGE` if several nodes run. */

@@ -1,6 +1,6 @@
 import type { DurableStatus, WorkloadStatus } from '@dwcp/core'
 
-export function copiesText({ keepers, wanted }: DurableStatus): string {
+export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
   return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@dwcp/core/placement'
 import { decodeText } from '@dwcp/interface'
 import { usageError } from '../errors.js'
-import { type Output, outputFor } from '../output.js'
+import { type Output, outputFor, printNotice } from '../output.js'
 import { quantile } from '../quantile.js'
 import { formatTable, right } from '../table.js'
 
@@ -72,7 +72,7 @@ function warnAboutMissingModels(nodes: Cluster['nodes'], tasks: Cluster['tasks']
   )
   if (missing.length === 0) return
   const names = [[...new Set(missing)], [...available]].map((models) => models.slice(0, 10).join(', '))
-  process.stderr.write(`dwcp: ${missing.length} tasks ask for GPU models that no node has: ${names[0]}; there are ${names[1]}\n`)
+  printNotice(`dwcp: ${missing.length} tasks ask for GPU models that no node has: ${names[0]}; there are ${names[1]}`)
 }
 
 async function replayOptimalOnce(cluster: Cluster, seed: number, output: Output): Promise<Run> {

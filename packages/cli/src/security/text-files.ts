@@ -21,7 +21,7 @@ const plainLines = (text: string): string => text.replaceAll(/[ \t]*(?:\r\n?|\n)
 /** Writes to a file, or to the standard output if no file is named. With `--json` the text is part of the record instead. */
 export async function writeText(text: string, path: string | undefined, output: Output): Promise<void> {
   if (path !== undefined) await writeFile(path, text)
-  else output.line(text.trimEnd())
+  else output.value(text.trimEnd())
 }
 
 async function readBounded(path: string): Promise<Buffer> {

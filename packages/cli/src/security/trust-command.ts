@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
+import { type Output, outputFor, printNotice } from '../output.js'
 import { formatTable } from '../table.js'
 import { parseDuration } from '../units.js'
 import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
@@ -89,7 +89,7 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string }): Promis
     ...withoutUndefined({ nodeId, domain, lifetimeMs }),
   })
   output.line(token)
-  process.stderr.write(json ? '' : `for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp identity request --token -\n`)
+  if (!json) printNotice(`for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp identity request --token -`)
   output.record({ token, expiresAtMs })
 }
 
@@ -165,7 +165,7 @@ async function list(flags: Flags): Promise<void> {
 async function revoke(who: string, flags: Flags): Promise<void> {
   const { revokeMember } = await import('@dwcp/core')
   const statements = await revokeMember(identityDirectory(flags), who)
-  process.stderr.write(flags.json ? '' : `${who} is revoked\n`)
+  if (!flags.json) printNotice(`${who} is revoked`)
   tellStatements(flags, { revoked: who, statements })
 }
 

@@ -1,9 +1,9 @@
+import type { ControlArguments } from '@dwcp/base'
 import { LinkedAbort, unlessAborted } from '@dwcp/base'
 import type { StateStatus, WrittenValue } from '@dwcp/core'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { Argument, type Command, Option } from 'commander'
 import { answerWith } from '../control/call.js'
-import type { ControlArguments } from '../control/serve.js'
 import { cliError, usageError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
@@ -82,7 +82,9 @@ async function write({ value, ...place }: ControlArguments, flags: StateFlags): 
 async function get(map: string, key: string, flags: StateFlags): Promise<void> {
   const { value } = answerWith<{ key: string; value?: unknown }>(await ask('state.get', { map, key }, flags), 'key')
   if (value === undefined) throw cliError('ERR_CLI_NO_KEY', `the map ${map} has no key ${key}; dwcp state list ${map} prints its keys`)
-  print(flags, [typeof value === 'string' ? value : JSON.stringify(value)], { map, key, value })
+  const output = outputFor(flags.json)
+  output.value(typeof value === 'string' ? value : JSON.stringify(value))
+  output.record({ map, key, value })
 }
 
 async function list(map: string | undefined, flags: StateFlags): Promise<void> {

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { withoutUndefined, writeAddress } from '@dwcp/base'
+import { errorRecord, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { V1Refusal, V1Server, V1Transfer } from '@dwcp/core/transfer'
 import { isDwcpError } from '@dwcp/interface'
-import { errorRecord, usageError } from '../errors.js'
+import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 import { formatBytes } from '../units.js'
 

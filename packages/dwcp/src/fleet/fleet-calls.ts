@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { Deferred, LinkedAbort, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, isRecord, LinkedAbort, messageOf, sleep, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -15,20 +15,31 @@ import * as v from 'valibot'
 import { RETRY_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
 import { messageParser, Name } from '../workloads/message-parser.js'
-import { type FleetRequest, RequestSchema } from './fleet-messages.js'
+import type { FleetRequest } from './fleet-messages.js'
 
 export interface FleetCallParts {
   readonly transport: MessageTransport
   readonly clock: Clock
   readonly maxModuleBytes: number
-  /** Throws if the peer may not ask for that. It is called before a module is read. */
-  readonly authorize: (from: Principal, kind: FleetRequest['kind']) => void
-  readonly answer: (from: NodeId, request: FleetRequest, signal: AbortSignal) => Promise<unknown>
+  /** Throws if the peer may not send a module. It is called before one is read. */
+  readonly authorize: (from: Principal) => void
 }
 
+type Answer = (from: Principal, request: unknown, signal: AbortSignal) => Promise<unknown>
+
 const CHANNEL = 'fleet-calls'
-/** How long a peer may be silent. Questions give up soon, since other nodes can be asked. Orders wait, since their outcome matters. */
-const SILENCE_MS = { find: 3_000, program: 3_000, expect: 5_000, run: 30_000, migrate: 30_000 }
+/** How long a peer may be silent after a question. The caller gives up soon, since other nodes can be asked. */
+const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
+  ['find', 3_000],
+  ['program', 3_000],
+  ['expect', 5_000],
+])
+/** All other requests are orders, whose outcome matters. */
+const ORDER_SILENCE_MS = 30_000
+const MESSAGE_LIFE_MS = 3_000
+/** Requests that may be larger than a message. */
+const WITH_MODULE: readonly string[] = ['run', 'upgrade']
+const TURNED_AWAY = ['ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_CORE_OPERATION']
 const MAX_WORKING = 1024
 /** What a request may have besides its module. */
 const HEADER_BYTES = 4096
@@ -53,6 +64,7 @@ export class FleetCalls implements Disposable {
   readonly #waiting = new Map<string, (reply: Envelope) => void>()
   readonly #working = new Map<string, AbortController>()
   readonly #answers = new Map<string, Envelope>()
+  #answer: Answer | undefined
 
   constructor(parts: FleetCallParts) {
     this.#parts = parts
@@ -61,8 +73,9 @@ export class FleetCalls implements Disposable {
     this.#receivers = [
       transport.receive(CHANNEL, (from, bytes) => this.#receive(from, bytes)),
       transport.receiveObject(CHANNEL, async (from, { lengthBytes = Number.POSITIVE_INFINITY, stream }) => {
-        parts.authorize(from, 'run')
-        if (lengthBytes > maxModuleBytes + HEADER_BYTES)
+        parts.authorize(from)
+        // The module of an upgrade is in base64.
+        if (lengthBytes > (maxModuleBytes * 4) / 3 + HEADER_BYTES)
           throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `${transport.self} runs modules of at most ${maxModuleBytes} bytes`)
         const pieces: Uint8Array[] = []
         // A piece is valid only until the next one is asked for.
@@ -72,11 +85,16 @@ export class FleetCalls implements Disposable {
     ]
   }
 
+  /** Takes the requests of other nodes from now on. Those that came before are sent again. */
+  answerWith(answer: Answer): void {
+    this.#answer = answer
+  }
+
   /** @throws what the peer has thrown; `ERR_CORE_NO_ANSWER` if it is silent, in which case it may have carried the request out. */
   async call(to: NodeId, request: FleetRequest, signal?: AbortSignal): Promise<unknown> {
     const { clock } = this.#parts
     const id = randomUUID()
-    const silenceMs = SILENCE_MS[request.kind]
+    const silenceMs = QUESTION_SILENCE_MS.get(request.kind) ?? ORDER_SILENCE_MS
     using ending = new LinkedAbort(signal, this.#closing.signal)
     ending.signal.throwIfAborted()
     const unanswered = (): DwcpError =>
@@ -98,12 +116,12 @@ export class FleetCalls implements Disposable {
       else if (reply.kind === 'refusal')
         ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
       else if (reply.kind === 'unknown') isMissing = true
-      else if (request.kind === 'run' || request.kind === 'migrate') heard()
+      else if (!QUESTION_SILENCE_MS.has(request.kind)) heard()
     })
     const repeat = async (): Promise<void> => {
       while (!ending.signal.aborted) {
         if (!isMissing) this.#post(to, { kind: 'poll', id })
-        else if (request.kind !== 'run') this.#post(to, { kind: 'ask', id, request })
+        else if (!WITH_MODULE.includes(request.kind)) this.#post(to, { kind: 'ask', id, request })
         else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, onProgress)
         isMissing = false
         await sleep(clock, RETRY_MS, ending.signal)
@@ -143,35 +161,33 @@ export class FleetCalls implements Disposable {
     if (kind === 'cancel') return this.#working.get(key)?.abort()
     if (kind !== 'ask' && kind !== 'poll') return this.#waiting.get(key)?.(envelope)
     const known: Envelope | undefined = this.#working.has(key) ? { kind: 'working', id } : this.#answers.get(key)
-    if (known === undefined && envelope.kind === 'ask' && this.#working.size < MAX_WORKING) void this.#work(from, id, envelope.request)
+    if (known === undefined && envelope.kind === 'ask' && this.#answer && this.#working.size < MAX_WORKING)
+      void this.#work(from, envelope, this.#answer)
     else this.#post(from.nodeId, known ?? { kind: 'unknown', id })
   }
 
-  async #work(from: Principal, id: string, body: unknown): Promise<void> {
+  async #work(from: Principal, { id, request }: Extract<Envelope, { kind: 'ask' }>, answer: Answer): Promise<void> {
     const key = keyOf(from.nodeId, id)
     using cancel = new LinkedAbort(this.#closing.signal)
     this.#working.set(key, cancel)
     let reply: Envelope
-    let isOrder = false
     try {
-      const request = v.parse(RequestSchema, body)
-      this.#parts.authorize(from, request.kind)
-      isOrder = request.kind === 'run' || request.kind === 'migrate'
-      reply = { kind: 'answer', id, value: await this.#parts.answer(from.nodeId, request, cancel.signal) }
+      reply = { kind: 'answer', id, value: await answer(from, request, cancel.signal) }
     } catch (error) {
       const { code, retryable } = isDwcpError(error) ? error : { code: 'ERR_WORKLOAD_FAILED', retryable: false }
       reply = { kind: 'refusal', id, code, retryable, message: messageOf(error).slice(0, 4096) }
     }
     this.#working.delete(key)
-    // Questions may be answered twice. Many of them must not push the outcome of an order out of memory.
-    if (isOrder) setBounded(this.#answers, key, reply)
+    // Questions may be answered twice, and a peer may be turned away twice. Neither must push the outcome of an order out of memory.
+    const isTurnedAway = reply.kind === 'refusal' && TURNED_AWAY.includes(reply.code)
+    if (isRecord(request) && !QUESTION_SILENCE_MS.has(request['kind']) && !isTurnedAway) setBounded(this.#answers, key, reply)
     this.#post(from.nodeId, reply)
   }
 
   #post(to: NodeId, envelope: Envelope): void {
     const { clock, transport } = this.#parts
     // An order that has waited for a connection must not arrive long after its caller has given up.
-    transport.send(to, CHANNEL, encode(envelope), { class: 'sync', expiresAtMs: clock.nowMs() + SILENCE_MS.find })
+    transport.send(to, CHANNEL, encode(envelope), { class: 'sync', expiresAtMs: clock.nowMs() + MESSAGE_LIFE_MS })
   }
 }
 

@@ -38,25 +38,42 @@ export type FleetRecord =
   | { readonly workload: Omit<FleetWorkload, 'node'> }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
+  | { readonly warnings: readonly Warning[] }
 
-/** What one node asks of another. */
-export type FleetRequest = { readonly workload: WorkloadId } & (
-  | { readonly kind: 'find'; readonly isStarting: boolean }
-  | { readonly kind: 'program' }
-  /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
-  | { readonly kind: 'expect'; readonly needs: Needs }
-  /** Has `module` and `seed`, or else `fields` and `image`. A node that announces no kinds refuses a request without a module. */
-  | {
-      readonly kind: 'run'
-      readonly needs: Needs
-      readonly durable?: DurableOptions
-      readonly module?: Uint8Array
-      readonly seed?: number
-      readonly fields?: Readonly<Record<string, unknown>>
-      readonly image?: { readonly digest: string; readonly lengthBytes: number }
-    }
-  | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
-)
+/** Something that is wrong with a node itself. */
+export interface Warning {
+  readonly kind: string
+  readonly message: string
+}
+
+/** On whose behalf an order is forwarded. */
+export interface Origin {
+  readonly tenant?: string
+  readonly trace?: string
+}
+
+/** What one node asks of another. The table of operations has the schemas. */
+export type FleetRequest = Origin & { readonly workload: WorkloadId } & (
+    | { readonly kind: 'find'; readonly isStarting: boolean }
+    | { readonly kind: 'program' }
+    /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
+    | { readonly kind: 'expect'; readonly needs: Needs }
+    /** Has `module` and `seed`, or else `fields` and `image`. A node that announces no kinds refuses a request without a module. */
+    | {
+        readonly kind: 'run'
+        readonly needs: Needs
+        readonly durable?: DurableOptions
+        readonly module?: Uint8Array
+        readonly seed?: number
+        readonly fields?: Readonly<Record<string, unknown>>
+        readonly image?: { readonly digest: string; readonly lengthBytes: number }
+      }
+    | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
+    /** These three go only to nodes that announce kinds. `module` is in base64. */
+    | { readonly kind: 'upgrade'; readonly module: string }
+    | { readonly kind: 'revive' }
+    | { readonly kind: 'end'; readonly reason?: string }
+  )
 
 export type RunRequest = Extract<FleetRequest, { kind: 'run' }>
 
@@ -97,7 +114,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
 )
 
 const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
-export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
+export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({
     workload: v.object({
       id: Name,
@@ -105,6 +122,15 @@ export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
       demand: Resources,
       migration: v.exactOptional(v.object({ to: Name, phase: Phase, round: Amount, ackedBytes: Amount })),
       from: v.exactOptional(Name),
+      durable: v.exactOptional(
+        v.object({
+          // A later version may know more conditions. Its workload must still be listed.
+          condition: v.fallback(v.picklist(['recovering', 'running', 'short of copies', 'held up', 'failed']), 'held up'),
+          keepers: v.array(Name),
+          wanted: Amount,
+          reason: v.exactOptional(v.string()),
+        }),
+      ),
       kind: v.exactOptional(Name),
       outlivesNode: v.exactOptional(v.boolean()),
     }),
@@ -119,6 +145,7 @@ export const RecordSchema: v.GenericSchema<FleetRecord> = v.union([
     }),
   }),
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
+  v.object({ warnings: v.array(v.object({ kind: Name, message: v.string() })) }),
 ])
 
 export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
@@ -137,28 +164,16 @@ const Durable = v.object({
 })
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
-export const RequestSchema: v.GenericSchema<FleetRequest> = v.variant('kind', [
-  v.object({ kind: v.literal('find'), workload: Name, isStarting: v.boolean() }),
-  v.object({ kind: v.literal('expect'), workload: Name, needs: NeedsSchema }),
-  v.object({ kind: v.literal('program'), workload: Name }),
-  v.object({
-    kind: v.literal('run'),
-    workload: Name,
-    needs: NeedsSchema,
-    module: v.exactOptional(v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)),
-    seed: v.exactOptional(v.number()),
-    fields: v.exactOptional(v.record(v.string(), v.unknown())),
-    image: v.exactOptional(v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })),
-    durable: v.exactOptional(Durable),
-  }),
-  v.object({
-    kind: v.literal('migrate'),
-    workload: Name,
-    to: Name,
-    downtimeMs: v.exactOptional(v.number()),
-    exceedDowntime: v.exactOptional(v.boolean()),
-  }),
-])
+export const RunSchema: v.GenericSchema<RunRequest> = v.object({
+  kind: v.literal('run'),
+  workload: Name,
+  needs: NeedsSchema,
+  module: v.exactOptional(v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)),
+  seed: v.exactOptional(v.number()),
+  fields: v.exactOptional(v.record(v.string(), v.unknown())),
+  image: v.exactOptional(v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })),
+  durable: v.exactOptional(Durable),
+})
 
 export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   workload: Name,

@@ -1,5 +1,7 @@
 import type { Address, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from '@dwcp/migration'
+import type { DurableStatus } from '../workloads/durable-types.js'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
 
 /** What a node offers to workloads, or what a workload reserves. */
 export interface NodeResources {
@@ -44,6 +46,8 @@ export interface FleetWorkload {
   readonly migration?: { readonly to: NodeId; readonly phase: MigrationPhase; readonly round: number; readonly ackedBytes: number }
   /** The node from which it came last. */
   readonly from?: NodeId
+  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed. */
+  readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'wanted'> & { readonly reason?: string }
   /** The kind of its driver. Absent for a WebAssembly program. */
   readonly kind?: string
   /** Set if it runs on when the process of its node ends. Its name then stays in use, also while that node is gone. */
@@ -90,6 +94,12 @@ export type FleetMigrationReport = Pick<
 /** The options of a migration that any node of the fleet carries out. */
 export type FleetMigrateOptions = Pick<MigrateOptions, 'downtimeMs' | 'exceedDowntime' | 'signal'>
 
+/** The options of an order to the owner of a workload. */
+export interface FleetOrderOptions {
+  /** Ends the wait for another node, which may carry the order out all the same. */
+  readonly signal?: AbortSignal
+}
+
 /** What a node knows of its fleet. News of other nodes arrives by gossip, so it may be a moment old. */
 export interface NodeFleet {
   /** Fleets of different names never merge. */
@@ -107,6 +117,16 @@ export interface NodeFleet {
    * @throws `ERR_CORE_DENIED` if that node does not trust this one, `ERR_CORE_NO_ANSWER`; otherwise as `migrate` of a node.
    */
   migrate(workload: WorkloadId, to: NodeId, options?: FleetMigrateOptions): Promise<FleetMigrationReport>
+  /**
+   * Ends a workload, on whichever node it runs. The state of a durable one is deleted.
+   * @throws `ERR_CORE_OLDER_NODE` if that node's version takes no such order, `ERR_CORE_DENIED`, `ERR_CORE_NO_ANSWER`; otherwise as `end`
+   * of a node.
+   */
+  end(workload: WorkloadId, options?: FleetOrderOptions & { readonly reason?: string }): Promise<void>
+  /** Does `revive` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
+  revive(workload: WorkloadId, options?: FleetOrderOptions): Promise<WorkloadStatus>
+  /** Does `upgrade` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
+  upgrade(workload: WorkloadId, module: Uint8Array, options?: FleetOrderOptions): Promise<WorkloadStatus>
   /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
   setDraining(isDraining: boolean): void
 }

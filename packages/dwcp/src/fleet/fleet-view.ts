@@ -7,7 +7,7 @@ import * as v from 'valibot'
 import { type Broadcast, createBroadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
-import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema } from './fleet-messages.js'
+import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload } from './fleet-types.js'
 
 /** A node's records by key. The key begins with the list that the record belongs to. */
@@ -34,6 +34,8 @@ export class FleetView implements Disposable {
   readonly #listeners: readonly Disposable[]
   readonly #changed = new Notifier()
   #isClosed = false
+  /** Grows with each change. */
+  version = 0
 
   constructor(parts: FleetViewParts) {
     this.#parts = parts
@@ -81,6 +83,20 @@ export class FleetView implements Disposable {
     return all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch).sort(byId)
   }
 
+  /** What the nodes that are listed as gone have published last. */
+  workloadsOfGone(): readonly FleetWorkload[] {
+    return [...this.#records].flatMap(([node, records]) => {
+      if (this.isMember(node)) return []
+      const isListed = this.#parts.membership.member(node) !== undefined
+      return [...records.values()].flatMap((record) => ('workload' in record && isListed ? [{ ...record.workload, node }] : []))
+    })
+  }
+
+  /** What the nodes that are not gone say is wrong with them. */
+  warnings(): readonly (Warning & { readonly node: NodeId })[] {
+    return this.#liveRecords().flatMap(([node, record]) => ('warnings' in record ? record.warnings.map((one) => ({ ...one, node })) : []))
+  }
+
   links(): readonly FleetLinkStatus[] {
     return this.#liveRecords().flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
   }
@@ -123,6 +139,7 @@ export class FleetView implements Disposable {
 
   /** Reports that the record of that key has changed. */
   report(key: string, node: NodeId): void {
+    this.version++
     this.changes.send({ kind: key.startsWith('workloads') ? 'workloads' : key.startsWith('links') ? 'links' : 'nodes', node })
     this.wake()
   }

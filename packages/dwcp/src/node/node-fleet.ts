@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
+import type { State } from '@dwcp/ass'
 import { disposable, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import type { FlagsFile } from '../flags/flags-file.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
-import type { FleetRequest, NodeMetadata } from '../fleet/fleet-messages.js'
+import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
 import { FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { Launches } from '../fleet/launches.js'
@@ -13,6 +14,7 @@ import { Publisher, recordsOf } from '../fleet/publisher.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { Owned } from '../owned.js'
 import type { WorkloadLocation } from '../workloads/request-server.js'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { NodeOptions } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import { Scheduler } from './scheduler.js'
@@ -22,6 +24,8 @@ export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
   readonly publisher: Publisher
   readonly scheduler: Scheduler
+  readonly calls: FleetCalls
+  readonly names: WorkloadNames
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
@@ -29,13 +33,19 @@ export interface FleetParts extends AsyncDisposable {
 }
 
 const JOIN_WAIT_MS = 3_000
+/** How much of a reason or a warning is published. */
+const TEXT_LENGTH_MAX = 512
 
 export function openFleet(
   context: NodeContext,
   runtime: Runtime,
-  { flags, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly flags: FlagsFile },
+  {
+    flags,
+    state,
+    ...sources
+  }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly flags: FlagsFile; readonly state: State },
 ): FleetParts {
-  const { changes, clock, closing, domains, group, kinds, logger, network, options, room, survivors } = context
+  const { changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
   const owned = new Owned()
   const { own } = owned
   const { greetings, peers, transport } = network
@@ -47,7 +57,7 @@ export function openFleet(
     domains,
     clock,
     ownMetadata: () => metadataOf(context),
-    ownRecords: () => recordsOf(workloadsHere(context, runtime), network),
+    ownRecords: () => recordsOf(workloadsHere(context, runtime), warningsHere(context, flags, state), network),
   }
   const view = own(new FleetView(viewParts))
   const publisher = own(new Publisher({ ...viewParts, view, logger }))
@@ -62,31 +72,25 @@ export function openFleet(
     view.wake()
   })
 
-  const authorize = ({ nodeId, domain }: Principal, kind: FleetRequest['kind']): void => {
-    const denied = (why: string): DwcpError =>
-      new DwcpError('ERR_CORE_DENIED', `${options.id} takes no orders from ${nodeId}, which ${why}`)
-    if (reputation.isExcluded(nodeId)) throw denied('is excluded')
-    if ((greetings.fleets.get(nodeId) ?? network.fleet) !== network.fleet) throw denied('is in another fleet')
-    if (kind === 'find' || kind === 'program' || kind === 'expect') return
-    if (options.trust !== undefined && domain !== 'trusted') throw denied('is not in the trusted domain')
-    group?.requireMember(nodeId)
-  }
+  const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
-  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, answer: (...call) => scheduler.answer(...call) }))
+  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize }))
   const directory = join(options.dataDirectory, 'images')
-  const launches = own(new Launches({ transport, kinds, directory, authorize: (from) => authorize(from, 'run'), closing, clock }))
+  const launches = own(new Launches({ transport, kinds, directory, authorize, closing, clock }))
   const epochHere = (workload: WorkloadId): number | undefined => {
     if (table.has(workload)) return ownership.known(workload)?.epoch ?? 0
     return migrator.arrival(workload) === undefined ? undefined : 0
   }
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
-  const scheduler: Scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation, flags })
+  const scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation, flags })
 
   return {
     view,
     publisher,
     scheduler,
+    calls,
+    names,
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)
@@ -122,10 +126,25 @@ function workloadsHere(
     const { round = 0, ackedBytes = 0 } = (workload && progress.get(workload)) ?? {}
     const migration = to === undefined || phase === undefined ? undefined : { to, phase, round, ackedBytes }
     const from = workload && sources.get(workload)
+    const durable = table.isDurable(id) ? durableOf(table.status(id)) : undefined
     const { demand, kind } = room.needsOf(id)
     const outlivesNode = survivors.outlivesNode(id) || undefined
-    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode }) }
+    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode, durable }) }
   })
+}
+
+/** Leaves out what changes with each request. */
+function durableOf({ durable, reason }: WorkloadStatus): FleetWorkload['durable'] {
+  if (durable === undefined) return undefined
+  const { condition, keepers, wanted } = durable
+  return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX) }) }
+}
+
+function warningsHere({ group }: NodeContext, flags: FlagsFile, state: State): readonly Warning[] {
+  const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
+  return Object.entries(problems).flatMap(([kind, message]) =>
+    message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }],
+  )
 }
 
 async function joinFleet(

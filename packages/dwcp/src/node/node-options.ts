@@ -18,6 +18,7 @@ import type {
 import type { MigrateOptions, MigrationLimits } from '@dwcp/migration'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
+import type { NodeRights } from '../fleet/rights.js'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
@@ -26,6 +27,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
 import type { NodeGroupOptions } from './node-group.js'
+import type { NodeOperations } from './operation-types.js'
 
 /** The options of a node: its name, its data directory, its address, its peers and its security. */
 export interface NodeOptions extends KindOptions {
@@ -104,6 +106,13 @@ export interface NodeOptions extends KindOptions {
    * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */
   readonly group?: NodeGroupOptions
+  /** Takes rights from peers that have them by default (docs/reference/node-operations.md). @defaultValue none is taken */
+  readonly rights?: NodeRights
+  /**
+   * Lets the command `dwcp` reach this node, with `--dir` and the data directory. It opens the socket `control.sock` there, through which
+   * this process's user may do everything with the node. @defaultValue false
+   */
+  readonly control?: boolean
   readonly limits?: Partial<MigrationLimits>
   readonly clock?: Clock
   readonly logger?: Logger
@@ -165,6 +174,8 @@ export interface DwcpNode extends AsyncDisposable {
   readonly address: Address
   /** The nodes, workloads and links of the whole fleet. */
   readonly fleet: NodeFleet
+  /** All that the command and the dashboard can ask of this node, including its health. */
+  readonly operations: NodeOperations
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

@@ -3,14 +3,17 @@ import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface
 import type { FlagsFile } from '../flags/flags-file.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
+import { fleetOrders } from './fleet-orders.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
+import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 interface NodeParts {
   readonly runtime: Runtime
   readonly fleet: FleetParts
+  readonly operations: NodeOperations
   readonly state: State
   readonly flags: FlagsFile
   readonly close: () => Promise<void>
@@ -20,7 +23,7 @@ interface NodeParts {
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const { changes, closing, group, kinds, network, room } = context
   const { id } = context.options
-  const { close, flags, state } = parts
+  const { close, flags, operations, state } = parts
   const { publisher, scheduler, view } = parts.fleet
   const { durable, migrator, table } = parts.runtime
   const requireGroup = (): NodeGroup => {
@@ -67,9 +70,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       workloads: () => view.workloads(),
       links: () => view.links(),
       changes: (options) => view.changes.listen(options),
-      migrate: (workload, to, options = {}) => whileOpen(() => scheduler.migrateAnywhere(workload, to, options)),
+      ...fleetOrders(operations),
       setDraining,
     },
+    operations: { list: () => operations.list(), call: (...call) => whileOpen(() => operations.call(...call)) },
     state,
     get group() {
       return requireGroup().group

@@ -24,6 +24,7 @@ import {
 import { type Broadcast, createBroadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
+import type { Rights } from '../fleet/rights.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
 import type { Network } from '../links/network.js'
@@ -43,6 +44,7 @@ export interface NodeContext {
   readonly group: NodeGroup | undefined
   readonly domains: PeerDomains
   readonly kinds: Kinds
+  readonly rights: Rights
   readonly room: Room
   readonly survivors: Survivors
   readonly changes: Broadcast<NodeChange>

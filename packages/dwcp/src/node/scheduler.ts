@@ -8,14 +8,15 @@ import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import type { FlagsFile } from '../flags/flags-file.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
-import { Epoch, type FleetRequest, type Needs, type ProgramAnswer, ReportSchema, type RunRequest } from '../fleet/fleet-messages.js'
-import type { FleetMigrateOptions, FleetMigrationReport, NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
+import { Epoch, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
+import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
+import { NEWS_WAIT_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
@@ -37,8 +38,6 @@ export interface SchedulerParts extends NodeContext, Runtime {
 
 /** Without any demand, `auto` would never see a node fill up. */
 const AUTO_DEMAND = { cpuMilli: 100, memoryBytes: 64 << 20 }
-/** How long a call waits for the news of its own result, so that its caller finds that in `fleet.workloads()`. */
-const NEWS_WAIT_MS = 1_000
 const GREETING_WAIT_MS = 5_000
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
 const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_BUSY']
@@ -109,7 +108,7 @@ export class Scheduler {
     }
     if (this.#isAuto(on)) return this.#onBestNode(launch, new Map(), runOn)
     const member = view.nodes().find((node) => node.id === on)
-    if (member === undefined) throw this.#unknownNode(on)
+    if (member === undefined) throw this.unknownNode(on)
     const why = whyUnfit(member) ?? whyUnable(member.kinds, launch.needs)
     if (why !== undefined) throw noRoom(workload, { [on]: why })
     if (!member.isSelf) this.#parts.group?.requireMember(on)
@@ -171,44 +170,6 @@ export class Scheduler {
     )
   }
 
-  async migrateAnywhere(workload: WorkloadId, to: NodeId, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
-    const { calls, names, table } = this.#parts
-    const { downtimeMs, exceedDowntime, signal } = options
-    const node = table.find(workload) ? this.#self : (await unlessAborted(signal, names.find(workload)))?.node
-    if (node === undefined)
-      throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `no node of the fleet runs ${workload}`, { details: { workload } })
-    if (node === to) throw new RangeError(`${workload} is on ${to} already`)
-    const request = { kind: 'migrate', workload, to, ...withoutUndefined({ downtimeMs, exceedDowntime }) } as const
-    const report = v.parse(
-      ReportSchema,
-      await (node === this.#self ? this.answer(node, request, signal) : calls.call(node, request, signal)),
-    )
-    await this.#awaitNews(workload, report.to)
-    return report
-  }
-
-  /** Carries out the request of a node that has the right to it. */
-  async answer(from: NodeId, request: FleetRequest, signal: AbortSignal | undefined): Promise<unknown> {
-    const { names, room, view } = this.#parts
-    const { workload } = request
-    switch (request.kind) {
-      case 'find':
-        return names.answer(workload, from, request.isStarting)
-      case 'program':
-        return this.#programOf(workload)
-      case 'expect':
-        return room.expect(workload, from, request.needs)
-      case 'run':
-        return this.runFor(from, request, signal)
-      case 'migrate': {
-        const { to, downtimeMs, exceedDowntime } = request
-        // Only names are accepted, so that no other node can make this one dial an address of its choice.
-        if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw this.#unknownNode(to)
-        return v.parse(ReportSchema, await this.migrate(workload, to, withoutUndefined({ downtimeMs, exceedDowntime, signal })))
-      }
-    }
-  }
-
   /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
   localWorkload(workload: WorkloadId): HostedWorkload {
     const { table, view } = this.#parts
@@ -219,15 +180,6 @@ export class Scheduler {
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload} on node ${this.#self}: ${hint}`, {
       details: { workload },
     })
-  }
-
-  #programOf(workload: WorkloadId): ProgramAnswer | undefined {
-    const { ownership, table } = this.#parts
-    const grant = table.has(workload) ? ownership.known(workload) : undefined
-    const isDurable = table.isDurable(workload)
-    // A durable workload that is being created has no program yet.
-    if (grant === undefined || (isDurable && !grant.active)) return undefined
-    return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? table.program(workload) : undefined }) }
   }
 
   /** Raises the demand to the memory that the driver names. @throws why this node cannot run the workload */
@@ -251,7 +203,7 @@ export class Scheduler {
     return target === 'auto' && this.#self !== target && this.#parts.network.peers.lookup(target).length === 0
   }
 
-  #unknownNode(node: NodeId): DwcpError {
+  unknownNode(node: NodeId): DwcpError {
     const known = [this.#self, ...this.#parts.view.alive()].slice(0, 20).join(', ')
     return new DwcpError('ERR_CORE_UNKNOWN_NODE', `the fleet has no node named ${node}: choose auto or a name such as ${known}`, {
       details: { node },

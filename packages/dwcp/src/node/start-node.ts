@@ -10,11 +10,13 @@ import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import { watchFlags } from '../flags/flags-file.js'
 import { startGossip } from '../fleet/gossip.js'
+import { checkRights, Rights } from '../fleet/rights.js'
 import { Room } from '../fleet/room.js'
 import { openKinds } from '../kinds/kinds.js'
 import { openAddressBook } from '../links/address-book.js'
 import { openNetwork } from '../links/network.js'
 import { PeerDomains } from '../links/peer-domains.js'
+import { loadDispatcher } from '../load-operations.js'
 import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
 import { keepMembership } from '../membership/sync-membership.js'
@@ -73,6 +75,8 @@ async function openParts(
 ): Promise<DwcpNode> {
   const { clock = systemClock, logger = silentLogger, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
   const name = fleetNameOf(options)
+  checkRights(options.rights, trust !== undefined)
+  const Dispatcher = await loadDispatcher()
   const changes = createBroadcast<NodeChange>()
   own(disposable(() => changes.close()))
 
@@ -109,8 +113,16 @@ async function openParts(
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
-  const context = { options, network, domains, group, kinds, room, survivors, changes, closing, isV1, own, clock, logger }
   const reputation = createReputation({ clock })
+  const rights = new Rights({
+    self: id,
+    restrictions: options.rights,
+    hasTrustStore: trust !== undefined,
+    isExcluded: (peer) => reputation.isExcluded(peer),
+    isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
+    requireMember: (peer) => group?.requireMember(peer),
+  })
+  const context = { options, network, domains, group, kinds, rights, room, survivors, changes, closing, isV1, own, clock, logger }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
   if (group) void reportEvidence(group.group, reputation)
@@ -129,13 +141,19 @@ async function openParts(
 
   const isReachable = (peer: NodeId): boolean => network.isConnected(peer) && (membership.member(peer)?.state ?? 'alive') === 'alive'
   const runtime = own(await openRuntime(context, journal, isReachable))
-  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags }))
+  const fleet = own(
+    openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags, state: shared.state }),
+  )
   serveRequests(context, runtime, fleet)
   // These two close before the request server, so that clients are answered until the last migration is settled.
   own(runtime)
   own(fleet)
+  const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
+  const node: DwcpNode = createNode(context, { runtime, fleet, operations, state: shared.state, flags, close })
+  fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)
   await Promise.all([fleet.join(formerContacts), runtime.adopted])
-  return createNode(context, { runtime, fleet, state: shared.state, flags, close })
+  if (options.control) own(await operations.listen(dataDirectory))
+  return node
 }

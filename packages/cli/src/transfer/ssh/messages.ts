@@ -1,4 +1,4 @@
-import type { ErrorRecord } from '../../errors.js'
+import type { ErrorRecord } from '@dwcp/base'
 import { cliError } from '../../errors.js'
 
 /** The names in the certificates of both ends. */

@@ -1,0 +1,87 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { DwcpNode, FleetMember, WorkloadStatus } from '@dwcp/core'
+import type { LogLevel, NodeLog } from './node-log.js'
+import { workloadText } from './workload-text.js'
+
+/** Changes of a fleet come in bursts, and listing a large one takes time. */
+const COLLECT_MS = 50
+
+/** Logs what happens to a node's workloads, links and flags, and to the other nodes of its fleet, until `signal` aborts. */
+export async function logChanges(node: DwcpNode, log: NodeLog, signal: AbortSignal): Promise<void> {
+  try {
+    await Promise.all([logOwnChanges(node, log, signal), logMembers(node, log, signal)])
+  } catch (error) {
+    if (!signal.aborted) throw error
+  }
+}
+
+async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {
+  const logWorkload = (status: WorkloadStatus): void =>
+    tell(`workload ${status.id}`, levelOf(status), workloadText(status), { event: 'workload', ...status })
+  const changes = node.changes({ signal })
+  for (const status of node.workloads()) if (status.durable || status.state === 'running') logWorkload(status)
+  const known = new Set<string>()
+  for await (const change of changes) {
+    if (change.kind === 'workload') {
+      const status = node.workloads().find(({ id }) => id === change.workload)
+      if (status !== undefined) logWorkload(status)
+    } else if (change.kind === 'link') {
+      const [link] = node.links(change.peer)
+      // A client with a single request is a link too, but is not worth a line.
+      if (link === undefined || (link.samples === 0 && !known.has(link.peer))) continue
+      known.add(link.peer)
+      const text = `link to ${link.peer}: ${link.up ? link.mode : 'down'}`
+      tell(`link ${link.peer}`, link.up ? 'info' : 'warn', text, { event: 'link', ...link })
+    } else {
+      const { error } = change.status
+      tell('flags', error === undefined ? 'info' : 'warn', `flags: ${error ?? 'read anew'}`, { event: 'flags', ...change.status })
+    }
+  }
+}
+
+function levelOf({ durable, reason, state }: WorkloadStatus): LogLevel {
+  if (durable?.condition === 'failed') return 'error'
+  const isUnwell = state === 'settling' || durable?.condition === 'held up' || durable?.condition === 'short of copies'
+  return isUnwell || (state === 'ended' && reason?.startsWith('lost: ')) ? 'warn' : 'info'
+}
+
+async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {
+  const states = new Map<string, FleetMember['state']>()
+  /** The fleet forgets the workloads of a node as soon as that is gone. */
+  const ran = new Map<string, readonly string[]>()
+  const look = (): void => {
+    const running = fleet.workloads()
+    for (const { id, isSelf, state } of fleet.nodes()) {
+      if (state !== 'gone')
+        ran.set(
+          id,
+          running.filter(({ node }) => node === id).map((workload) => workload.id),
+        )
+      const before = states.get(id)
+      states.set(id, state)
+      if (isSelf || state === before) continue
+      const workloads = state === 'gone' ? ran.get(id) : undefined
+      const text = `node ${id} ${changeText(before, state)}${workloads?.length ? `; it ran ${workloads.join(', ')}` : ''}`
+      tell(`node ${id}`, state === 'alive' ? 'info' : 'warn', text, { event: 'member', id, state, ...withoutUndefined({ workloads }) })
+    }
+  }
+  const changes = fleet.changes({ signal })
+  look()
+  let timer: NodeJS.Timeout | undefined
+  try {
+    for await (const { kind } of changes) {
+      if (kind === 'links' || timer !== undefined) continue
+      timer = setTimeout(() => {
+        timer = undefined
+        look()
+      }, COLLECT_MS)
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+function changeText(before: FleetMember['state'] | undefined, state: FleetMember['state']): string {
+  if (state === 'alive') return before === undefined ? 'is in the fleet' : 'answers again'
+  return state === 'suspect' ? 'does not answer' : 'is gone'
+}

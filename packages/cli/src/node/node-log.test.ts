@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import { createOutput } from '../output.js'
+import { createNodeLog, type LogLevel } from './node-log.js'
+
+function open(json: boolean, level: LogLevel = 'info') {
+  const said: string[] = []
+  const log = createNodeLog(createOutput({ json, screen: { write: (text: string) => said.push(text) }, env: {} }), level)
+  log.open()
+  return { said, ...log }
+}
+
+test('prints every warning with its time and level, and once what fails again and again', () => {
+  const { said, logger } = open(true)
+  for (let time = 0; time < 3; time++) logger.warn({ workload: 'w', to: 'b', error: new Error('the disk is full') }, 'it waits')
+  logger.error({ index: 7n }, 'this concerns no workload')
+  const time = expect.stringMatching(/^\d{4}-.*Z$/)
+  expect(said.map((text) => JSON.parse(text))).toEqual([
+    { event: 'log', time, level: 'warn', workload: 'w', message: 'it waits', to: 'b', error: 'the disk is full' },
+    { event: 'log', time, level: 'error', message: 'this concerns no workload', index: '7' },
+  ])
+})
+
+test('prints each line of a program under its name, harmlessly', () => {
+  const { said, logger } = open(false)
+  for (let time = 0; time < 2; time++) logger.info({ workload: 'w' }, 'hello\u001b[2J\nthere')
+  logger.warn({ peer: 'b', to: 'c', error: 'no route' }, 'a stream was lost')
+  expect(said.map((text) => text.replace(/^\S+Z /, ''))).toEqual([
+    'info   w: hello\\u001b[2J\\nthere\n',
+    'info   w: hello\\u001b[2J\\nthere\n',
+    'warn   b: a stream was lost: no route (to=c)\n',
+  ])
+})
+
+test('leaves out what is below its level, and an event that says nothing new', () => {
+  const { said, logger, tell } = open(false, 'warn')
+  logger.info({}, 'a detail')
+  for (const level of ['warn', 'warn', 'info', 'warn'] as const) tell('b', level, level === 'warn' ? 'b is gone' : 'b is back', {})
+  expect(said).toEqual([expect.stringContaining('b is gone'), expect.stringContaining('b is gone')])
+})

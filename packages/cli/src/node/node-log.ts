@@ -1,0 +1,90 @@
+import { inspect } from 'node:util'
+import { isRecord, messageOf } from '@dwcp/base'
+import type { Logger } from '@dwcp/interface'
+import type { Output } from '../output.js'
+
+export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
+export type LogLevel = (typeof LOG_LEVELS)[number]
+
+/** What a node prints while it runs. Each line has a time and a level. */
+export interface NodeLog {
+  /** For the node's components. A warning or an error that is repeated is printed once a minute. */
+  readonly logger: Logger
+  /** Prints an event, unless its text is the same as that of the last one about `topic`. */
+  readonly tell: (topic: string, level: LogLevel, text: string, record: object) => void
+  /** Prints what was held back so far, and from now on each line at once. */
+  readonly open: () => void
+}
+
+const REPEAT_MS = 60_000
+/** How many topics and recent warnings are remembered. Beyond that, a line may be printed again. */
+const MAX_REMEMBERED = 10_000
+/** The fields that say what a line is about, best first. */
+const SUBJECTS = ['workload', 'peer', 'member', 'fleet']
+
+/** Programs take a node's first line for its address, so nothing is printed before `open`. */
+export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
+  const { dim, red, yellow } = output.palette
+  const paint = { debug: dim, info: String, warn: yellow, error: red }
+  const isShown = (level: LogLevel): boolean => LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(lowest)
+  let held: (() => void)[] | undefined = []
+  const print = (level: LogLevel, text: string, record: object): void => {
+    const time = new Date().toISOString()
+    const write = (): void => {
+      output.line(`${dim(time)} ${paint[level](`${level.padEnd(5)}  ${text}`)}`)
+      output.record({ ...record, time, level })
+    }
+    if (held === undefined) write()
+    else if (held.length < MAX_REMEMBERED) held.push(write)
+  }
+  const saidMs = new Map<string, number>()
+  const log =
+    (level: LogLevel): Logger['warn'] =>
+    (given, message) => {
+      if (!isShown(level)) return
+      const fields = Object.fromEntries(Object.entries(given).map(([name, value]) => [name, plain(name, value)]))
+      const text = textOf(fields, message)
+      if (level === 'warn' || level === 'error') {
+        const nowMs = performance.now()
+        if (nowMs - (saidMs.get(text) ?? -REPEAT_MS) < REPEAT_MS) return
+        remember(saidMs, text, nowMs)
+      }
+      print(level, text, { ...fields, event: 'log', message })
+    }
+  const told = new Map<string, string>()
+  return {
+    logger: { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') },
+    tell(topic, level, text, record) {
+      if (told.get(topic) === text) return
+      remember(told, topic, text)
+      if (isShown(level)) print(level, text, record)
+    },
+    open() {
+      for (const write of held ?? []) write()
+      held = undefined
+    },
+  }
+}
+
+/** JSON would print an error as `{}`, and throw at a bigint. */
+function plain(name: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value)
+  return (name === 'error' || name === 'cause') && isRecord(value) ? messageOf(value) : value
+}
+
+function textOf({ error, ...fields }: Readonly<Record<string, unknown>>, message: string): string {
+  const about = SUBJECTS.find((name) => typeof fields[name] === 'string')
+  const subject = about && `${about === 'fleet' ? 'fleet ' : ''}${String(fields[about])}`
+  const facts = Object.entries(fields)
+    .filter(([name, value]) => name !== about && value !== undefined)
+    .map(([name, value]) => `${name}=${typeof value === 'string' ? value : inspect(value, { breakLength: Infinity, compact: true })}`)
+  const sentence = [subject, message, error === undefined ? undefined : messageOf(error)].filter((part) => part !== undefined).join(': ')
+  return facts.length === 0 ? sentence : `${sentence} (${facts.join(', ')})`
+}
+
+function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  map.delete(key)
+  map.set(key, value)
+  const [oldest = ''] = map.keys()
+  if (map.size > MAX_REMEMBERED) map.delete(oldest)
+}

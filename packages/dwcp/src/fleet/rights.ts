@@ -1,0 +1,84 @@
+import { checkObject } from '@dwcp/base'
+import { DwcpError, type NodeId, type Principal } from '@dwcp/interface'
+
+/**
+ * What a peer may do with a node:
+ * - `view`: ask what runs there. Each node of the fleet may, unless it is excluded.
+ * - `request`: send requests to its workloads. Everyone who can connect may.
+ * - `send`: migrate a workload to it. Every node may; in a group, only members.
+ * - `deploy`: start, move, upgrade, revive and end workloads there. This needs `view`; with a trust store also the trusted domain, and in
+ *   a group membership.
+ * - `administer`: all the rest, such as a drain, the store and the node's files. No peer may.
+ */
+export type Right = 'view' | 'request' | 'send' | 'deploy' | 'administer'
+
+/** The peers that keep a right: none, those of the trusted domain, or those with one of these roles in the trust store. */
+export type RightHolders = 'nobody' | 'trusted' | { readonly roles: readonly string[] }
+
+/** Takes rights from peers that have them by default. It never grants one. */
+export type NodeRights = { readonly [Name in 'request' | 'send' | 'deploy']?: RightHolders }
+
+interface RightsParts {
+  readonly self: NodeId
+  readonly restrictions: NodeRights | undefined
+  readonly hasTrustStore: boolean
+  readonly isExcluded: (node: NodeId) => boolean
+  readonly isInOtherFleet: (node: NodeId) => boolean
+  /** Throws if this node is in a group, and that one is not. */
+  readonly requireMember: (node: NodeId) => void
+}
+
+const REFUSED: Readonly<Record<Right, string>> = {
+  view: 'takes no orders',
+  request: 'takes no requests',
+  send: 'takes no workloads',
+  deploy: 'takes no orders',
+  administer: 'takes no such order',
+}
+
+/** Decides what peers may do with this node. No other part does. */
+export class Rights {
+  readonly #parts: RightsParts
+
+  constructor(parts: RightsParts) {
+    this.#parts = parts
+  }
+
+  /** @throws `ERR_CORE_DENIED`, `ERR_CORE_NO_MEMBER` */
+  require(peer: Principal, right: Right): void {
+    const { requireMember, self } = this.#parts
+    const why = this.#whyNot(peer, right)
+    if (why !== undefined)
+      throw new DwcpError('ERR_CORE_DENIED', `${self} ${REFUSED[right]} from ${peer.nodeId}, which ${why}`, { details: { right } })
+    if (right === 'send' || right === 'deploy') requireMember(peer.nodeId)
+  }
+
+  #whyNot({ domain, nodeId, roles }: Principal, right: Right): string | undefined {
+    const { hasTrustStore, isExcluded, isInOtherFleet, restrictions } = this.#parts
+    if (right === 'administer') return 'is not its own user'
+    if (right === 'view' || right === 'deploy') {
+      if (isExcluded(nodeId)) return 'is excluded'
+      if (isInOtherFleet(nodeId)) return 'is in another fleet'
+    }
+    const holders = right === 'view' ? undefined : restrictions?.[right]
+    if (holders === 'nobody') return `lacks the right "${right}", as all peers do`
+    if ((holders === 'trusted' || (right === 'deploy' && hasTrustStore)) && domain !== 'trusted') return 'is not in the trusted domain'
+    if (typeof holders === 'object' && !holders.roles.some((role) => roles.includes(role)))
+      return `lacks the role ${holders.roles.join(' or ')}`
+    return undefined
+  }
+}
+
+/** A restriction that is misspelt or has no effect must not pass for one that holds. @throws TypeError, RangeError */
+export function checkRights(rights: NodeRights | undefined, hasTrustStore: boolean): void {
+  if (rights === undefined) return
+  checkObject('rights', rights)
+  for (const [right, holders] of Object.entries(rights)) {
+    if (!['request', 'send', 'deploy'].includes(right)) throw new RangeError(`rights has no "${right}": choose from request, send, deploy`)
+    if (holders === undefined || holders === 'nobody') continue
+    const roles: unknown = holders === 'trusted' ? [holders] : holders?.roles
+    if (!Array.isArray(roles) || roles.length === 0 || !roles.every((role) => typeof role === 'string'))
+      throw new RangeError(`rights.${right} must be 'nobody', 'trusted', or { roles } with at least one role`)
+    if (!hasTrustStore) throw new RangeError(`the right "${right}" goes by domains or roles, which peers have only with a trust store`)
+  }
+}

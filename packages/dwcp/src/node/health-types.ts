@@ -1,0 +1,38 @@
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+
+/** Something that an operator must act on. */
+export interface Problem {
+  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, or the kind of a node's warning. Later versions may add more. */
+  readonly kind: string
+  /** What is wrong, as a sentence that names the node and the workload. */
+  readonly message: string
+  readonly node?: NodeId
+  readonly workload?: WorkloadId
+}
+
+/** A workload that has not ended, and that no node of the fleet is known to run. */
+export interface DownWorkload {
+  readonly id: WorkloadId
+  /** Its last owner. If that is only cut off, the workload may still run there. */
+  readonly node: NodeId
+  readonly isDurable: boolean
+}
+
+/** Whether a group can work, as one of its members sees it. */
+export interface GroupHealth {
+  readonly leader?: NodeId
+  /** Whether there is a leader, and enough voters answer for it to decide anything. */
+  readonly hasMajority: boolean
+  readonly voters: readonly NodeId[]
+  /** The voters and learners that answer, including this one. */
+  readonly answering: readonly NodeId[]
+}
+
+/** What is well and what is not. The operations `status` and `fleet` have these fields. */
+export interface Health {
+  /** Absent outside a group. */
+  readonly group?: GroupHealth
+  readonly down: readonly DownWorkload[]
+  /** Empty if all is well. */
+  readonly problems: readonly Problem[]
+}

@@ -1,0 +1,15 @@
+import { type ControlHandler, openControlSocket } from '@dwcp/base'
+import type { NodeOperations } from '../node/operation-types.js'
+
+/** A request can contain the longest value of the key-value store, 1 MiB, in base64, and some other fields. */
+const MAX_LINE_BYTES = 1_500_000
+
+/** Offers a node's operations on the socket in its directory. Only the node's user can open that, so callers have every right. */
+export function openControl(directory: string, operations: NodeOperations): Promise<AsyncDisposable> {
+  const handlerOf =
+    (name: string): ControlHandler =>
+    (args, { emit, send, ...caller }) =>
+      operations.call(name, args, { ...caller, onEvent: (event, { isDroppable }) => (isDroppable ? emit(event) : send(event)) })
+  const handlers = Object.fromEntries(operations.list().map(({ name }) => [name, handlerOf(name)]))
+  return openControlSocket(directory, handlers, { maxLineBytes: MAX_LINE_BYTES })
+}

@@ -1,0 +1,62 @@
+import { isDeepStrictEqual } from 'node:util'
+import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
+import * as v from 'valibot'
+import { HEALTH_FIELDS, healthOf } from './health.js'
+import { type OperationParts, type Operations, operation } from './operation.js'
+import { Described, NoArguments, NoResult, Text } from './schemas.js'
+
+/** Changes often come in bursts, for which one view is sent. */
+const COLLECT_MS = 50
+/** The health of a group can change without a change of the fleet, so it is compared this often. */
+const COMPARE_MS = 1000
+
+const View = v.object({
+  name: Text,
+  self: Text,
+  nodes: v.array(Described('FleetMember')),
+  workloads: v.array(Described('FleetWorkload')),
+  links: v.array(Described('FleetLinkStatus')),
+  ...HEALTH_FIELDS,
+})
+
+/** The operations on a node's fleet. */
+export const FLEET_OPERATIONS: Operations = {
+  fleet: operation({
+    summary: 'Describes the fleet as this node sees it, and what is wrong with it.',
+    right: 'view',
+    args: NoArguments,
+    result: View,
+    handle: (_args, context) => viewOf(context),
+  }),
+
+  'fleet-watch': operation({
+    summary: 'Sends the result of `fleet` as an event, at once and after each change.',
+    right: 'view',
+    args: NoArguments,
+    result: NoResult,
+    async handle(_args, context) {
+      const { clock } = context.context
+      const { view } = context.fleet
+      using ended = new LinkedAbort(context.signal, context.context.closing)
+      let sent: object | undefined
+      // Ends when the caller cancels or the node closes.
+      for (;;) {
+        const { version } = view
+        const next = await viewOf(context)
+        if (!isDeepStrictEqual(next, sent)) await context.send(next)
+        sent = next
+        await unlessAborted(
+          ended.signal,
+          view.until(() => ended.signal.aborted || view.version !== version, COMPARE_MS),
+        )
+        await sleep(clock, COLLECT_MS, ended.signal)
+      }
+    },
+  }),
+}
+
+async function viewOf(parts: OperationParts) {
+  const { fleet, id } = parts.node
+  const { group, down, problems } = await healthOf(parts, 'fleet')
+  return { name: fleet.name, self: id, nodes: fleet.nodes(), workloads: fleet.workloads(), links: fleet.links(), group, down, problems }
+}

@@ -1,0 +1,63 @@
+import { unlessAborted } from '@dwcp/base'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Epoch, type Origin } from '../fleet/fleet-messages.js'
+import { NEWS_WAIT_MS } from '../limits.js'
+import { type Operation, type OperationContext, operationError } from './operation.js'
+
+/** Carries an operation out here, or has the owner of its workload do it. */
+export async function forwardOrHandle(
+  entry: Operation,
+  args: unknown,
+  { origin, ...context }: OperationContext & { readonly origin: Origin },
+): Promise<unknown> {
+  const { forwarding } = entry
+  if (forwarding === undefined) return entry.handle(args, context)
+  const { fleet, node, signal } = context
+  context.context.closing.throwIfAborted()
+  const { workload } = v.parse(v.object({ workload: v.string() }), args)
+  const owner = context.runtime.table.has(workload) ? node.id : await unlessAborted(signal, findOwner(workload, context))
+  let result: unknown
+  if (owner === node.id) result = await entry.handle(args, context)
+  else {
+    const request = await forwarding.request(args, context, owner)
+    // The version that began to announce its kinds is the first that takes these orders.
+    if (request.kind !== 'migrate' && fleet.view.metadata(owner)?.kinds === undefined) {
+      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it, or give the order there`
+      throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
+    }
+    result = await fleet.calls.call(owner, { ...request, ...origin }, signal)
+    if (!v.is(entry.result, result)) throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
+  }
+  await fleet.view.until(() => forwarding.isPublished?.(result, { ...context, owner, workload }) ?? true, NEWS_WAIT_MS)
+  return result
+}
+
+/** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
+async function findOwner(workload: WorkloadId, context: OperationContext): Promise<NodeId> {
+  const { names, view } = context.fleet
+  const unknown = (message: string): DwcpError => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload } })
+  const namesakes = await findNamesakes(workload, context)
+  if (namesakes.length > 1)
+    throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
+  const found = await names.find(workload)
+  if (found !== undefined) return found.node
+  const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
+  if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`)
+  const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
+  const why = isOlder ? 'whose older version takes no orders from other nodes' : 'which is gone'
+  throw unknown(`no node of the fleet says that it runs ${workload}: it was on ${last}, ${why}`)
+}
+
+/** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */
+async function findNamesakes(workload: WorkloadId, { fleet: { calls, view }, context }: OperationContext): Promise<readonly NodeId[]> {
+  const listed = view.workloads().filter(({ id, migration }) => id === workload && migration === undefined)
+  if (listed.length < 2 || context.group !== undefined) return []
+  const isThere = async (node: NodeId): Promise<boolean> =>
+    calls.call(node, { kind: 'find', workload, isStarting: false }).then(
+      (epoch) => v.is(Epoch, epoch),
+      () => true,
+    )
+  const answers = await Promise.all(listed.map(({ node }) => isThere(node)))
+  return listed.filter((_, at) => answers[at]).map(({ node }) => node)
+}

@@ -1,0 +1,117 @@
+import type { MemberChanges } from '@dwcp/acp'
+import { writeAddress } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { DwcpNode } from '../node/node-options.js'
+import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
+
+const LINK_MS = 5000
+
+const Names = v.optional(v.array(Text), [])
+const Signing = v.object({ toSign: Flag, signature: v.optional(Base64) })
+const Order = v.object({ order: v.optional(Base64) })
+
+/** The operations on the members of a node's group. */
+export const GROUP_OPERATIONS: Operations = {
+  'group.status': operation({
+    summary: 'Describes the group as this member sees it, with all fields of `GroupStatus`.',
+    right: 'view',
+    args: NoArguments,
+    result: v.object({
+      id: Text,
+      leader: v.optional(Text),
+      term: Count,
+      members: Described('ConfigurationState'),
+      contact: Text,
+      hasMajority: v.boolean(),
+      answering: v.array(Text),
+      problems: HEALTH_FIELDS.problems,
+    }),
+    async handle(_args, context) {
+      const { node } = context
+      const { hasMajority, answering } = await groupHealthOf(context)
+      const { problems } = await healthOf(context, 'node')
+      return { id: node.id, ...node.group.status(), contact: await contactOf(node), hasMajority, answering, problems }
+    },
+  }),
+
+  'group.reconfigure': operation({
+    summary: 'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign.',
+    right: 'administer',
+    args: v.object({ add: Names, learn: Names, remove: Names, ...Signing.entries }),
+    result: Order,
+    async handle({ add, learn, remove, ...signing }, context) {
+      const { protocol, role } = context.node.group.status()
+      if (role === 'leader' || protocol === 'pbft') await waitForLinks(context.node, [...add, ...learn], context.signal)
+      return reconfigure({ add, addLearners: learn, remove }, signing, context)
+    },
+  }),
+
+  'group.switch': operation({
+    summary: 'Changes the protocol. It is signed like `group.reconfigure`.',
+    right: 'administer',
+    args: v.object({ protocol: v.picklist(['raft', 'pbft']), ...Signing.entries }),
+    result: Order,
+    handle: ({ protocol, ...signing }, context) => reconfigure({ protocol }, signing, context),
+  }),
+
+  'group.bury': operation({
+    summary: 'Declares a node dead.',
+    right: 'administer',
+    args: v.object({ node: Text }),
+    result: NoResult,
+    async handle({ node: name }, { node, signal }) {
+      if (node.links().some(({ peer, up }) => up && peer === name))
+        throw new DwcpError(
+          'ERR_CORE_NODE_RUNNING',
+          `${name} is linked to ${node.id}, so it is not dead: end its process, and wait until the link is down`,
+        )
+      await node.ownership.declareNodeDead(name, { signal })
+      return null
+    },
+  }),
+}
+
+/** An operator's key stays in the caller's process, which asks for the same change again with the order's signature. */
+async function reconfigure(
+  changes: MemberChanges,
+  { signature, toSign }: v.InferOutput<typeof Signing>,
+  { node, signal }: OperationContext,
+): Promise<v.InferOutput<typeof Order>> {
+  let order: string | undefined
+  const sign = (bytes: Uint8Array): Uint8Array => {
+    if (signature !== undefined) return Buffer.from(signature, 'base64')
+    order = Buffer.from(bytes).toString('base64')
+    throw operationError('the order is not signed yet')
+  }
+  try {
+    await node.group.reconfigure(changes, { signal, sign: toSign || signature !== undefined ? sign : undefined })
+  } catch (error) {
+    if (order === undefined) throw error
+  }
+  return { order }
+}
+
+/**
+ * Waits until new members that were just started are connected. An unreachable member would count in every majority and could block the
+ * group.
+ */
+async function waitForLinks(node: DwcpNode, names: readonly string[], signal: AbortSignal): Promise<void> {
+  const missing = (): readonly string[] => names.filter((name) => !node.links().some(({ peer, up }) => up && peer === name))
+  const late = AbortSignal.timeout(LINK_MS)
+  try {
+    if (missing().length === 0) return
+    for await (const _ of node.changes({ signal: AbortSignal.any([signal, late]) })) if (missing().length === 0) return
+  } catch (error) {
+    if (!late.aborted) throw error
+    const { members, protocol } = node.group.status()
+    const address = writeAddress(node.address)
+    const how =
+      protocol === 'pbft'
+        ? `--group ${members.incoming.join(',')} --protocol pbft --join ${address}`
+        : `--group - --peer ${node.id}=${address}`
+    throw new DwcpError('ERR_CORE_UNREACHABLE', `${missing().join(', ')} cannot be reached from ${node.id}: start it with dwcp node ${how}`)
+  }
+}

@@ -1,0 +1,118 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { NodeId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
+import { membersOf } from '../membership/group-members.js'
+import type { DownWorkload, GroupHealth, Health, Problem } from '../node/health-types.js'
+import type { DwcpNode } from '../node/node-options.js'
+import type { OperationParts } from './operation.js'
+import { Text } from './schemas.js'
+
+const Group = v.object({
+  leader: v.optional(Text),
+  hasMajority: v.boolean(),
+  voters: v.array(Text),
+  answering: v.array(Text),
+})
+
+export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
+  group: v.optional(Group),
+  down: v.array(v.object({ id: Text, node: Text, isDurable: v.boolean() })),
+  problems: v.array(v.object({ kind: Text, message: v.string(), node: v.optional(Text), workload: v.optional(Text) })),
+}
+
+/** Says what is wrong with the whole fleet, or only with this node and its group. */
+export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): Promise<Health> {
+  const { node, context, fleet } = parts
+  const group = context.group && (await groupHealthOf(parts))
+  const inScope = (id: NodeId): boolean => scope === 'fleet' || id === node.id
+  const members = context.group === undefined ? [] : membersOf(context.group.group)
+  const nodes = node.fleet.nodes()
+  const running = node.fleet.workloads()
+  const down = downWorkloads(parts, running, scope)
+  // A node that was drained, or was taken out of the group, is not missed.
+  const isMissed = ({ id, isDraining, state }: FleetMember): boolean =>
+    state !== 'alive' && !isDraining && !members.includes(id) && !(group && fleet.view.metadata(id)?.isInGroup)
+  const problems: Problem[] = [
+    ...(group === undefined ? [] : groupProblems(group, members)),
+    ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
+    ...down.map(downProblem),
+    ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
+    ...fleet.view
+      .warnings()
+      .filter((one) => inScope(one.node))
+      .map((one) => ({ ...one, message: `${one.node}: ${one.message}` })),
+  ]
+  return { ...withoutUndefined({ group }), down, problems }
+}
+
+/** @throws `ERR_CORE_NO_GROUP` */
+export async function groupHealthOf({ node, context: { network } }: OperationParts): Promise<GroupHealth> {
+  const isInTouch = (await contactOf(node)) === 'in touch'
+  const { leader, members, protocol, role } = node.group.status()
+  const states = new Map(node.fleet.nodes().map(({ id, state }) => [id, state]))
+  const isAlive = (id: NodeId): boolean => (states.get(id) ?? 'alive') === 'alive'
+  const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id))
+  // A follower needs a link only to its leader, and hears of the others by gossip.
+  const counts = role === 'leader' ? answers : (id: NodeId): boolean => answers(id) || states.get(id) === 'alive'
+  const hasQuorum = (voters: readonly NodeId[]): boolean => {
+    const liars = protocol === 'pbft' ? Math.floor((voters.length - 1) / 3) : 0
+    return voters.length === 0 || 2 * voters.filter(counts).length > voters.length + liars
+  }
+  return {
+    ...withoutUndefined({ leader }),
+    hasMajority: isInTouch && leader !== undefined && answers(leader) && hasQuorum(members.incoming) && hasQuorum(members.outgoing),
+    voters: [...new Set([...members.incoming, ...members.outgoing])],
+    answering: membersOf(node.group).filter(answers),
+  }
+}
+
+export async function contactOf(node: DwcpNode): Promise<'in touch' | 'cut off'> {
+  for await (const contact of node.ownership.contact()) return contact
+  return 'cut off'
+}
+
+/** A group knows the workloads of its members for good. Those of other nodes are known while these are listed as gone. */
+function downWorkloads(
+  { node, context: { group }, fleet: { view } }: OperationParts,
+  running: readonly FleetWorkload[],
+  scope: 'node' | 'fleet',
+): readonly DownWorkload[] {
+  const agreed = (group?.ownership.allKnown() ?? [])
+    .filter(({ ended, owner }) => ended === undefined && owner !== node.id && !view.isMember(owner) && !node.links(owner)[0]?.up)
+    .map(({ workload, owner, keepers }) => ({ id: workload, node: owner, isDurable: keepers !== undefined }))
+  const published = (scope === 'fleet' ? view.workloadsOfGone() : [])
+    .filter((one) => !(group && view.metadata(one.node)?.isInGroup))
+    // A node that is stopped in an orderly way ends the workloads that cannot outlive it.
+    .filter((one) => one.durable !== undefined || one.outlivesNode || !view.metadata(one.node)?.isDraining)
+    .map((one) => ({ id: one.id, node: one.node, isDurable: one.durable !== undefined }))
+  const names = new Set(running.map(({ id }) => id))
+  return [...agreed, ...published].filter(({ id }) => !names.has(id))
+}
+
+function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, members: readonly NodeId[]): readonly Problem[] {
+  const silent = members
+    .filter((id) => !answering.includes(id))
+    .map((id) => ({ kind: 'member', node: id, message: `member ${id} does not answer` }))
+  if (hasMajority) return silent
+  const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
+  const why = voters.length === 0 ? 'no member has added this node' : `${count}${leader === undefined ? ', and nobody leads' : ''}`
+  return [{ kind: 'majority', message: `the group has no majority: ${why}` }, ...silent]
+}
+
+function nodeProblem({ id, state }: FleetMember): Problem {
+  return { kind: 'node', node: id, message: `node ${id} ${state === 'gone' ? 'is gone' : 'does not answer'}` }
+}
+
+function downProblem({ id, node }: DownWorkload): Problem {
+  return { kind: 'workload', node, workload: id, message: `${id} is down: it was on ${node}, which is gone` }
+}
+
+function workloadProblems({ id, node, durable, migration }: FleetWorkload): readonly Problem[] {
+  const problem = (what: string): readonly Problem[] => [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${what}` }]
+  if (migration?.phase === 'settling') return problem(`stands still until ${migration.to} says whether it has taken over`)
+  if (durable === undefined || durable.condition === 'running') return []
+  const { condition, keepers, reason, wanted } = durable
+  if (condition === 'short of copies') return problem(`is short of copies: it has ${keepers.length} of ${wanted}`)
+  return problem(`${condition === 'failed' ? 'has' : 'is'} ${condition}${reason === undefined ? '' : `: ${reason}`}`)
+}

@@ -1,0 +1,68 @@
+import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { FleetRequest } from '../fleet/fleet-messages.js'
+import type { Right } from '../fleet/rights.js'
+import type { FleetParts } from '../node/node-fleet.js'
+import type { DwcpNode } from '../node/node-options.js'
+import type { NodeContext, Runtime } from '../node/runtime.js'
+
+/** The parts of a node that its operations work with. */
+export interface OperationParts {
+  readonly node: DwcpNode
+  readonly context: NodeContext
+  readonly runtime: Runtime
+  readonly fleet: FleetParts
+}
+
+/** What an operation can use while it runs. */
+export interface OperationContext extends OperationParts {
+  /** Undefined for the node's own user. */
+  readonly principal: Principal | undefined
+  /** Aborts when the caller cancels or disconnects. */
+  readonly signal: AbortSignal
+  /** Sends a progress event, which is dropped while the caller does not read. */
+  readonly emit: (event: object) => void
+  /** Sends an event that must not be dropped, and waits while the caller does not read. */
+  readonly send: (event: object) => Promise<void>
+}
+
+type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T
+
+/** An entry of the table. */
+export interface Operation<Args = unknown, Result = unknown> {
+  /** What it does, for the reference. */
+  readonly summary: string
+  readonly right: Right
+  /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
+  readonly args: v.GenericSchema<unknown, Args>
+  readonly result: v.GenericSchema<unknown, Result>
+  /** Present if the owner of the argument `workload` carries it out. */
+  readonly forwarding?: {
+    /** Makes the call to the owner, for which `PEER_CALLS` must name this operation. */
+    request(args: Args, context: OperationContext, owner: NodeId): Promise<FleetRequest>
+    /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */
+    isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
+  }
+  handle(args: Args, context: OperationContext): Promise<Frozen<Result>>
+}
+
+export type Operations = Readonly<Record<string, Operation>>
+
+/** Has the compiler check a handler against its schemas. */
+export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
+  return entry
+}
+
+/** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */
+export function parseArguments<Args>(schema: v.GenericSchema<unknown, Args>, args: unknown): Args {
+  const parsed = v.safeParse(schema, args, { abortEarly: true })
+  if (parsed.success) return parsed.output
+  const [issue] = parsed.issues
+  const name = v.getDotPath(issue)
+  if (name === null) throw operationError('the arguments must be an object')
+  throw operationError(
+    issue.input === undefined ? `"${name}" is missing` : `"${name}" has an invalid value: ${issue.message.slice(0, 160)}`,
+  )
+}
+
+export const operationError = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', message)

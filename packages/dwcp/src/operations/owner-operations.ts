@@ -1,0 +1,91 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { ReportSchema } from '../fleet/fleet-messages.js'
+import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { loadProgram } from './program-file.js'
+import { Amount, Base64, Flag, NoResult, Status, Text } from './schemas.js'
+
+const Upgrade = v.object({ workload: Text, program: v.optional(Text), module: v.optional(Base64) })
+
+/** The operations that the owner of a workload carries out, on whichever node they are called. */
+export const OWNER_OPERATIONS: Operations = {
+  'fleet-migrate': operation({
+    summary: 'Moves a workload to a node of the fleet, or to `auto`.',
+    right: 'deploy',
+    args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
+    result: ReportSchema,
+    forwarding: {
+      async request({ workload, to, ...options }, _context, owner) {
+        requireMove(workload, owner, to)
+        return { kind: 'migrate', workload, to, ...withoutUndefined(options) }
+      },
+      isPublished: ({ to }, { fleet: { view }, workload }) => !view.isMember(to) || view.holders(workload).some(({ node }) => node === to),
+    },
+    async handle({ workload, to, ...options }, { fleet: { scheduler, view }, node, signal }) {
+      requireMove(workload, node.id, to)
+      // Only names are accepted, so that no other node can make this one dial an address of its choice.
+      if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw scheduler.unknownNode(to)
+      return v.parse(ReportSchema, await node.migrate(workload, to, { ...withoutUndefined(options), signal }))
+    },
+  }),
+
+  revive: operation({
+    summary: 'Lets a durable workload go on after its program has failed.',
+    right: 'deploy',
+    args: v.object({ workload: Text }),
+    result: Status,
+    forwarding: {
+      request: async ({ workload }) => ({ kind: 'revive', workload }),
+      isPublished: (_status, { fleet, workload }) => fleet.view.holders(workload).every(({ durable }) => durable?.condition !== 'failed'),
+    },
+    async handle({ workload }, { fleet, node }) {
+      const status = await node.revive(workload)
+      fleet.publisher.publish()
+      return status
+    },
+  }),
+
+  upgrade: operation({
+    summary: 'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`.',
+    right: 'deploy',
+    args: Upgrade,
+    result: Status,
+    forwarding: {
+      async request(args, context) {
+        return {
+          kind: 'upgrade',
+          workload: args.workload,
+          module: args.module ?? Buffer.from(await moduleOf(args, context)).toString('base64'),
+        }
+      },
+    },
+    handle: async (args, context) => context.node.upgrade(args.workload, await moduleOf(args, context)),
+  }),
+
+  end: operation({
+    summary: 'Ends a workload and deletes its state.',
+    right: 'deploy',
+    args: v.object({ workload: Text, reason: v.optional(Text) }),
+    result: NoResult,
+    forwarding: {
+      request: async ({ workload, reason }) => ({ kind: 'end', workload, ...withoutUndefined({ reason }) }),
+      isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
+    },
+    async handle({ workload, reason }, { fleet, node }) {
+      await node.end(workload, reason)
+      fleet.publisher.publish()
+      return null
+    },
+  }),
+}
+
+function requireMove(workload: WorkloadId, from: NodeId, to: NodeId): void {
+  if (from === to) throw new RangeError(`${workload} is on ${to} already`)
+}
+
+async function moduleOf({ module, program }: v.InferOutput<typeof Upgrade>, context: OperationContext): Promise<Uint8Array> {
+  if (module !== undefined) return new Uint8Array(Buffer.from(module, 'base64'))
+  if (program === undefined) throw operationError('"program" is missing')
+  return (await loadProgram(program, context)).module
+}

@@ -1,0 +1,48 @@
+import { withoutUndefined } from '@dwcp/base'
+import * as v from 'valibot'
+import { Epoch, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
+import { Name } from '../workloads/message-parser.js'
+import { type OperationContext, type Operations, operation } from './operation.js'
+
+/** The calls with which nodes place workloads together, by their names on the wire. Only other nodes make them. */
+export const PEER_OPERATIONS: Operations = {
+  find: operation({
+    summary: 'Gives the epoch of a workload of this node, or 0 if it is starting or arriving.',
+    right: 'view',
+    args: v.object({ workload: Name, isStarting: v.boolean() }),
+    result: v.optional(Epoch),
+    handle: async ({ workload, isStarting }, context) => context.fleet.names.answer(workload, peerOf(context), isStarting),
+  }),
+
+  program: operation({
+    summary: 'Says which program a workload of this node runs.',
+    right: 'view',
+    args: v.object({ workload: Name }),
+    result: v.optional(ProgramSchema),
+    async handle({ workload }, { runtime: { ownership, table } }) {
+      const grant = table.has(workload) ? ownership.known(workload) : undefined
+      const isDurable = table.isDurable(workload)
+      // A durable workload that is being created has no program yet.
+      if (grant === undefined || (isDurable && !grant.active)) return undefined
+      return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? table.program(workload) : undefined }) }
+    },
+  }),
+
+  expect: operation({
+    summary: 'Fails unless there is room. If a migration of the workload follows, it gets these needs.',
+    right: 'view',
+    args: v.object({ workload: Name, needs: NeedsSchema }),
+    result: v.void(),
+    handle: async ({ workload, needs }, context) => context.context.room.expect(workload, peerOf(context), needs),
+  }),
+
+  run: operation({
+    summary: 'Starts a workload, and gives its epoch.',
+    right: 'deploy',
+    args: RunSchema,
+    result: Epoch,
+    handle: (request, context) => context.fleet.scheduler.runFor(peerOf(context), request, context.signal),
+  }),
+}
+
+const peerOf = ({ node, principal }: OperationContext): string => principal?.nodeId ?? node.id

@@ -1,0 +1,21 @@
+// The schemas that several operations share. None uses `transform` or `check`, which JSON Schema cannot express.
+import * as v from 'valibot'
+
+type Maybe<T> = v.OptionalSchema<v.GenericSchema<unknown, T>, undefined>
+
+export const Text: v.GenericSchema<string> = v.pipe(v.string(), v.minLength(1), v.maxLength(4096))
+export const Amount: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0))
+export const Count: v.GenericSchema<number> = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
+export const Flag: Maybe<boolean> = v.optional(v.boolean())
+export const Base64: v.GenericSchema<string> = v.pipe(v.string(), v.description('base64'))
+export const NoArguments: v.GenericSchema<unknown, object> = v.object({})
+export const NoResult: v.GenericSchema<null> = v.null()
+/** An object whose fields the reference of the SDK describes. */
+export const Described = (type: string): v.GenericSchema<unknown, object> => v.pipe(v.object({}), v.description(type))
+export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object({
+  id: Text,
+  state: Text,
+  epoch: Count,
+  owner: v.optional(Text),
+  durable: v.optional(Described('DurableStatus')),
+})

@@ -1,0 +1,149 @@
+import { createReadStream } from 'node:fs'
+import type { Kv, Selection } from '@dwcp/acp'
+import { unlessAborted, withoutUndefined, writeWholeFile } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import * as v from 'valibot'
+import { holdLock } from './hold-lock.js'
+import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { Amount, Base64, Count, Described, Flag, NoResult, Text } from './schemas.js'
+
+const LOCK_TTL_MS = 10_000
+
+const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
+const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
+const StoreStatus = v.object({ revision: Count, keptRevision: v.optional(Count), storeBytes: v.optional(Count), ...Limits.entries })
+
+/** The operations on the key-value store of a node's group. */
+export const STORE_OPERATIONS: Operations = {
+  'kv.range': operation({
+    summary: 'Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one.',
+    right: 'administer',
+    args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
+    result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
+    async handle({ after, revision, ...keys }, context) {
+      const { prefix, selection } = selectionOf(keys)
+      const options = { signal: context.signal, ...withoutUndefined({ revision }) }
+      const range = await (await storeOf(context)).range(after === undefined ? selection : { from: `${after}\0` }, options)
+      // With `after` the range has no upper end, so keys after the prefix are filtered out.
+      const entries = range.entries.filter(({ key }) => key.startsWith(prefix))
+      return { revision: range.revision, isMore: range.isMore && entries.length === range.entries.length, entries: entries.map(toJson) }
+    },
+  }),
+
+  'kv.put': operation({
+    summary: 'Writes a key.',
+    right: 'administer',
+    args: v.object({ key: v.string(), value: v.optional(Base64, '') }),
+    result: v.object({ revision: Count }),
+    async handle({ key, value }, context) {
+      const { revision } = await (await storeOf(context)).put(key, Buffer.from(value, 'base64'), { signal: context.signal })
+      return { revision }
+    },
+  }),
+
+  'kv.delete': operation({
+    summary: 'Deletes a `key`, or the keys with a `prefix`.',
+    right: 'administer',
+    args: Keys,
+    result: v.object({ deleted: Count }),
+    handle: async (keys, context) => ({
+      deleted: await (await storeOf(context)).delete(selectionOf(keys).selection, { signal: context.signal }),
+    }),
+  }),
+
+  'kv.changes': operation({
+    summary: 'Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision.',
+    right: 'administer',
+    args: v.object({ ...Keys.entries, from: v.optional(Count) }),
+    result: v.object({ revision: Count, changes: v.array(Described('change')) }),
+    async handle({ from, ...keys }, context) {
+      const { signal } = context
+      const { selection } = selectionOf(keys)
+      const kv = await storeOf(context)
+      if (from === undefined) return { revision: (await kv.range('', { signal })).revision, changes: [] }
+      for await (const { revision, changes } of kv.watch(selection, { from, signal })) return { revision, changes: changes.map(toJson) }
+      throw new DwcpError('ERR_CORE_CLOSED', 'the store was closed')
+    },
+  }),
+
+  'kv.settings': operation({
+    summary: 'Changes the given limits of the store, and says how full it is.',
+    right: 'administer',
+    args: Limits,
+    result: StoreStatus,
+    async handle(limits, context) {
+      const kv = await storeOf(context)
+      const changed = withoutUndefined(limits)
+      if (Object.keys(changed).length > 0) await kv.configure(changed, { signal: context.signal })
+      return statusOf(kv)
+    },
+  }),
+
+  'kv.compact': operation({
+    summary: 'Forgets the history before a revision.',
+    right: 'administer',
+    args: v.object({ revision: Count }),
+    result: StoreStatus,
+    async handle({ revision }, context) {
+      const kv = await storeOf(context)
+      await kv.compact(revision, { signal: context.signal })
+      return statusOf(kv)
+    },
+  }),
+
+  'kv.lock': operation({
+    summary:
+      'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
+    right: 'administer',
+    args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
+    result: NoResult,
+    async handle(lock, context) {
+      await holdLock(await storeOf(context), lock, { caller: context.signal, emit: context.emit, ending: context.context.closing })
+      return null
+    },
+  }),
+
+  'kv.backup': operation({
+    summary: 'Writes the store to a file of the node.',
+    right: 'administer',
+    args: v.object({ file: Text, force: Flag }),
+    result: NoResult,
+    async handle({ file, force = false }, context) {
+      const refuse = (message: string): Error => new DwcpError('ERR_CORE_FILE', message)
+      await writeWholeFile(file, (await storeOf(context)).backup({ signal: context.signal }), { force, refuse })
+      return null
+    },
+  }),
+
+  'kv.restore': operation({
+    summary: 'Replaces the store by a backup in a file of the node.',
+    right: 'administer',
+    args: v.object({ file: Text }),
+    result: NoResult,
+    async handle({ file }, context) {
+      await (await storeOf(context)).restore(createReadStream(file), { signal: context.signal })
+      return null
+    },
+  }),
+}
+
+/** Whoever may administer the node may also administer its store. */
+async function storeOf({ node, signal }: OperationContext): Promise<Kv> {
+  const kv = await unlessAborted(signal, node.kv)
+  return kv.as((await kv.status({ signal })).settings?.administrators ?? [])
+}
+
+async function statusOf(kv: Kv): Promise<v.InferOutput<typeof StoreStatus>> {
+  const { keptRevision, revision, settings, storeBytes } = await kv.status()
+  return { revision, keptRevision, storeBytes, storeBytesMax: settings?.storeBytesMax, revisionsKept: settings?.revisionsKept }
+}
+
+function selectionOf({ key, prefix }: v.InferOutput<typeof Keys>): { readonly prefix: string; readonly selection: Selection } {
+  if (prefix !== undefined) return { prefix, selection: { prefix } }
+  if (key === undefined) throw operationError('"key" is missing')
+  return { prefix: key, selection: key }
+}
+
+function toJson({ value, ...entry }: { readonly value?: Uint8Array | undefined }): object {
+  return { ...entry, ...(value === undefined ? {} : { value: Buffer.from(value).toString('base64') }) }
+}

@@ -1,0 +1,26 @@
+import { FLEET_OPERATIONS } from './fleet-operations.js'
+import { GROUP_OPERATIONS } from './group-operations.js'
+import type { Operation } from './operation.js'
+import { OWNER_OPERATIONS } from './owner-operations.js'
+import { PEER_OPERATIONS } from './peer-operations.js'
+import { STATE_OPERATIONS } from './state-operations.js'
+import { STORE_OPERATIONS } from './store-operations.js'
+import { WORKLOAD_OPERATIONS } from './workload-operations.js'
+
+/** All that a node can be told to do, by name. A name that was released never changes. */
+export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
+  Object.entries({
+    ...WORKLOAD_OPERATIONS,
+    ...OWNER_OPERATIONS,
+    ...FLEET_OPERATIONS,
+    ...GROUP_OPERATIONS,
+    ...STORE_OPERATIONS,
+    ...STATE_OPERATIONS,
+  }),
+)
+
+/** All that other nodes can call, by its name on the wire. */
+export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
+  ...Object.entries(PEER_OPERATIONS).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
+  ...Object.entries(OWNER_OPERATIONS).map(([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const),
+])

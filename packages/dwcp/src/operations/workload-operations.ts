@@ -1,0 +1,118 @@
+import { withoutUndefined } from '@dwcp/base'
+import * as v from 'valibot'
+import { parseAddress } from '../links/peer-directory.js'
+import type { StartedWorkload } from '../node/node-options.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
+import { HEALTH_FIELDS, healthOf } from './health.js'
+import { type OperationContext, type Operations, operation } from './operation.js'
+import { loadProgram } from './program-file.js'
+import { Amount, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
+
+/** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
+const PROGRESS_EVERY_MS = 40
+/** How far the forecast of each link looks ahead. */
+const FORECAST_MS = 10_000
+
+const Run = v.object({
+  program: Text,
+  id: v.optional(Text),
+  seed: v.optional(Count),
+  on: v.optional(Text),
+  demand: v.optional(v.record(v.string(), Amount)),
+  nodeLabels: v.optional(v.record(v.string(), v.string())),
+})
+
+/** The operations on a node and its workloads. */
+export const WORKLOAD_OPERATIONS: Operations = {
+  status: operation({
+    summary: 'Describes the node, its workloads, its links, its flags, and what is wrong with it or its group.',
+    right: 'view',
+    args: NoArguments,
+    result: v.object({
+      id: Text,
+      pid: Count,
+      address: Described('Address'),
+      workloads: v.array(Status),
+      links: v.array(Described('LinkStatus')),
+      flags: Described('FlagsStatus'),
+      ...HEALTH_FIELDS,
+    }),
+    async handle(_args, context) {
+      const { node } = context
+      const { group, down, problems } = await healthOf(context, 'node')
+      return {
+        id: node.id,
+        pid: process.pid,
+        address: node.address,
+        workloads: node.workloads(),
+        links: node.links().map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
+        flags: node.flags(),
+        group,
+        down,
+        problems,
+      }
+    },
+  }),
+
+  run: operation({
+    summary: 'Starts a bundled program, or one from a file of the node.',
+    right: 'deploy',
+    args: Run,
+    result: Status,
+    handle: (args, context) => run(args, context),
+  }),
+
+  'run-durable': operation({
+    summary: 'Starts a durable workload, unless it exists.',
+    right: 'deploy',
+    args: v.object({ ...Run.entries, replicas: v.optional(Count), whenFewer: v.optional(v.picklist(['wait', 'go on'])) }),
+    result: Status,
+    handle: ({ replicas, whenFewer, ...args }, context) => run(args, context, withoutUndefined({ replicas, whenFewer })),
+  }),
+
+  migrate: operation({
+    summary: 'Moves a workload of this node to a name, an address or `auto`. Events tell the progress.',
+    right: 'administer',
+    args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
+    result: Described('NodeMigrationReport'),
+    handle: async ({ workload, to, ...options }, { emit, node, signal }) =>
+      node.migrate(workload, to.includes(':') ? parseAddress(to) : to, {
+        ...withoutUndefined(options),
+        signal,
+        onProgress: throttle(emit, ({ phase }) => phase),
+      }),
+  }),
+
+  drain: operation({
+    summary: 'Moves all workloads and copies away. Events tell the progress.',
+    right: 'administer',
+    args: v.object({ timeoutMs: v.optional(Amount) }),
+    result: Described('DrainReport'),
+    handle: (options, { emit, node, signal }) =>
+      node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) }),
+  }),
+}
+
+async function run(
+  { program, id, ...options }: v.InferOutput<typeof Run>,
+  context: OperationContext,
+  durable?: DurableOptions,
+): Promise<StartedWorkload> {
+  const { module, name } = await loadProgram(program, context)
+  return context.node.run(module, { id: id ?? name, ...withoutUndefined({ ...options, durable }) })
+}
+
+function throttle<Progress extends object>(
+  emit: (event: object) => void,
+  phaseOf: (progress: Progress) => unknown,
+): (progress: Progress) => void {
+  let phase: unknown
+  let lastMs = 0
+  return (progress) => {
+    const nowMs = performance.now()
+    if (phaseOf(progress) === phase && nowMs - lastMs < PROGRESS_EVERY_MS) return
+    phase = phaseOf(progress)
+    lastMs = nowMs
+    emit(progress)
+  }
+}

@@ -82,6 +82,57 @@ export function checkSignal(value: unknown, name = 'signal'): void {
   if (typeof value !== 'object' || !('aborted' in value && 'addEventListener' in value)) throw wrongType(name, 'an AbortSignal', value)
 }
 
+/** Any of the checks above, or one that is made of them. */
+export type Check = (name: string, value: unknown) => void
+
+/** Accepts an object whose fields pass their checks. Those of `optional` may be missing or null, and other fields are ignored. */
+export function checkFields(
+  name: string,
+  value: unknown,
+  required: Readonly<Record<string, Check>>,
+  optional: Readonly<Record<string, Check>> = {},
+): void {
+  checkObject(name, value)
+  for (const key in required) required[key]?.(`${name}.${key}`, Reflect.get(value, key))
+  for (const key in optional) {
+    const field: unknown = Reflect.get(value, key)
+    if (field !== undefined && field !== null) optional[key]?.(`${name}.${key}`, field)
+  }
+}
+
+/** Returns {@link checkFields} for these fields. */
+export function objectOf(required: Readonly<Record<string, Check>>, optional?: Readonly<Record<string, Check>>): Check {
+  return (name, value) => checkFields(name, value, required, optional)
+}
+
+/** Returns the check of an array whose items pass `check`. */
+export function listOf(check: Check): Check {
+  return (name, value) => {
+    if (!Array.isArray(value)) throw wrongType(name, 'an array', value)
+    for (const [at, item] of value.entries()) check(`${name}[${at}]`, item)
+  }
+}
+
+/** Returns {@link checkNumber} for this range. */
+export function numberIn(range: NumberRange): Check {
+  return (name, value) => checkNumber(name, value, range)
+}
+
+/** Returns {@link checkInteger} for this range. */
+export function integerIn(range: NumberRange): Check {
+  return (name, value) => checkInteger(name, value, range)
+}
+
+/** Returns {@link checkOneOf} for these values. */
+export function oneOf(allowed: readonly unknown[]): Check {
+  return (name, value) => checkOneOf(name, value, allowed)
+}
+
+/** Returns {@link checkObject} for these methods. */
+export function withMethods(...methods: readonly string[]): Check {
+  return (name, value) => checkObject(name, value, ...methods)
+}
+
 /** Returns the error for an argument of the wrong type, as in `wrongType('id', 'a string', 7)`. */
 export function wrongType(name: string, expected: string, value: unknown): TypeError {
   return new TypeError(`${name} must be ${expected}, not ${describeValue(value)}`)

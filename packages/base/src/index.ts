@@ -6,9 +6,11 @@ export { Backoff, type BackoffOptions } from './backoff.js'
 export { ByteReader, type ReadErrorFactory } from './byte-reader.js'
 export { ByteWriter } from './byte-writer.js'
 export {
+  type Check,
   checkArray,
   checkBoolean,
   checkBytes,
+  checkFields,
   checkFunction,
   checkInteger,
   checkIterable,
@@ -18,8 +20,14 @@ export {
   checkPositive,
   checkSignal,
   checkString,
+  integerIn,
+  listOf,
   type NumberRange,
+  numberIn,
+  objectOf,
+  oneOf,
   TIMER_MS_MAX,
+  withMethods,
   wrongType,
 } from './check-arguments.js'
 export { type ErrorRecord, errorRecord } from './control/control-errors.js'

@@ -163,3 +163,46 @@ test('without the node that was chosen, no better one is found', () => {
     { numRuns: 300 },
   )
 })
+
+test('in any order of the nodes, each task gets the same score, and the same node unless there is a tie', () => {
+  const orders = nodes.chain((known) => {
+    const there = known.map((one, at) => node(`n${at}`, one))
+    return fc.tuple(fc.constant(there), fc.shuffledSubarray(there, { minLength: there.length }))
+  })
+  fc.assert(
+    fc.property(options, orders, tasks, (placing, lists, wanted) => {
+      const all = wanted.map((one, at) => task(`t${at}`, { ...one, priority: 0 }))
+      const [one = [], other = []] = lists.map((list) => placeInTurn({ ...placing, workload: all }, list, all))
+      // After a tie the two fleets differ.
+      const tie = one.findIndex(({ node: id }, at) => id !== other[at]?.node)
+      for (const [at, { score }] of (tie < 0 ? one : one.slice(0, tie + 1)).entries()) expect(other[at]?.score).toBeCloseTo(score, 9)
+    }),
+    { numRuns: 200 },
+  )
+})
+
+test('a node that costs three times as much is not chosen for having been added first', () => {
+  const there = [node('dear', { usdPerHour: 0.3 }), node('cheap', { usdPerHour: 0.1 })]
+  expect(placeInTurn({ objectives: { utilisation: 1, cost: 1 } }, there, [task('t')])).toMatchObject([{ node: 'cheap' }])
+})
+
+test('the order does not matter either in a fleet so large that only some of its nodes are compared', () => {
+  const there = Array.from({ length: 5000 }, (_, at) => node(`n${at}`, { free: { cpuMilli: 2000 + at, memoryBytes: 4e9 } }))
+  const [one, other] = [there, there.toReversed()].map((list) => {
+    const placer = createPlacer({ objectives: { balance: 1 } })
+    const fleet = placer.fleet()
+    for (const member of list) fleet.upsert(member)
+    const first = placer.place(task('first'), fleet)
+    for (const [at, { free, id }] of there.entries()) fleet.assign(task(id, { demand: free, priority: -at }), id)
+    return [first, placer.place(task('urgent', { priority: 1 }), fleet)]
+  })
+  expect(one).toMatchObject([{ preempted: [] }, { preempted: [{}] }])
+  expect(other).toEqual(one)
+})
+
+function placeInTurn(placing: PlacerOptions, there: readonly FleetNode[], all: readonly FleetTask[]): Pick<Placement, 'node' | 'score'>[] {
+  const placer = createPlacer(placing)
+  const fleet = placer.fleet()
+  for (const one of there) fleet.upsert(one)
+  return all.map((one) => placer.place(one, fleet)).map((decision) => ('node' in decision ? decision : { node: '', score: -1 }))
+}

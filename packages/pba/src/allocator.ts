@@ -1,3 +1,4 @@
+import { type Check, checkFields, checkNumber, checkObject, listOf, numberIn, objectOf, oneOf, withMethods } from '@dwcp/base'
 import {
   type ClassOptions,
   type ClassShares,
@@ -36,6 +37,18 @@ export interface Allocator {
   allocate(demands: readonly Demand[]): ReadonlyMap<TrafficClass, number>
 }
 
+export const checkDemand: Check = objectOf(
+  { class: oneOf(TRAFFIC_CLASSES), backlogBytes: numberIn({ min: 0, max: Infinity }) },
+  { deadlineMs: numberIn({ min: -Infinity, max: Infinity }) },
+)
+
+/** Checks the types. `resolveClasses` knows the names and ranges. */
+export const checkClasses: Check = (name, classes) => {
+  checkObject(name, classes)
+  const share = objectOf({}, { weight: checkNumber, floorBytesPerSecond: checkNumber, capBytesPerSecond: numberIn({ max: Infinity }) })
+  for (const [key, value] of Object.entries(classes)) share(`${name}.${key}`, value)
+}
+
 /** A class asks for the rate that would send its waiting data in this time. */
 const SPAN_MS = 1000
 /** The shortest time left that is assumed for a deadline. It keeps the needed rate finite when a deadline has passed. */
@@ -57,10 +70,13 @@ const MIN_SPAN_MS = 1
  * @throws `RangeError` that names an invalid weight, floor or cap
  * @public
  */
-export function createAllocator({ classes, clock = systemClock, link }: AllocatorOptions): Allocator {
+export function createAllocator(options: AllocatorOptions): Allocator {
+  checkFields('options', options, { link: withMethods('forecast') }, { classes: checkClasses, clock: withMethods('monotonicMs') })
+  const { classes, clock = systemClock, link } = options
   const shares = resolveClasses(classes)
   return {
     allocate(demands) {
+      listOf(checkDemand)('demands', demands)
       const nowMs = clock.monotonicMs()
       const wants = new Map(demands.map((demand) => [demand.class, rateDemandOf(demand, shares, nowMs)]))
       return allocateRates(link.forecast({ horizonMs: SPAN_MS }).capacityBytesPerSecond.p50, [...wants.values()])
@@ -70,7 +86,8 @@ export function createAllocator({ classes, clock = systemClock, link }: Allocato
 
 export function rateDemandOf({ backlogBytes, class: name, deadlineMs }: Demand, shares: ClassShares, nowMs: number): RateDemand {
   const { capBytesPerSecond, floorBytesPerSecond, weight } = shares[name]
-  const needed = deadlineMs === undefined ? 0 : (backlogBytes * 1000) / Math.max(MIN_SPAN_MS, deadlineMs - nowMs)
+  const leftMs = Math.max(MIN_SPAN_MS, (deadlineMs ?? Infinity) - nowMs)
+  const needed = leftMs === Infinity ? 0 : (backlogBytes * 1000) / leftMs
   return {
     class: name,
     most: Math.min(capBytesPerSecond, Math.max(needed, (backlogBytes * 1000) / SPAN_MS)),

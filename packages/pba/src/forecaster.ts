@@ -1,3 +1,4 @@
+import { type Check, checkFields, checkNumber, checkObject, checkString, numberIn, oneOf, withMethods } from '@dwcp/base'
 import type { LinkForecast, LinkId, LinkSample, NetworkMode, Quantiles } from '@dwcp/interface'
 import { LinkForecasts } from './link-forecasts.js'
 import { modelFor } from './model.js'
@@ -37,6 +38,9 @@ export interface Forecaster {
   completionMs(bytes: number): Quantiles & { readonly point: number }
 }
 
+export const checkMode: Check = oneOf(['datacenter', 'internet', 'hybrid'])
+const HORIZON = { horizonMs: numberIn({ min: 0, max: Infinity }) }
+
 const UNKNOWN_MS = {
   point: Number.POSITIVE_INFINITY,
   p10: Number.POSITIVE_INFINITY,
@@ -66,7 +70,9 @@ const LONGEST_SECONDS = 60
  *
  * @public
  */
-export function createForecaster({ link = '', mode = 'hybrid', neighbour }: ForecasterOptions = {}): Forecaster {
+export function createForecaster(options: ForecasterOptions = {}): Forecaster {
+  checkFields('options', options, {}, { link: checkString, mode: checkMode, neighbour: withMethods('forecast') })
+  const { link = '', mode = 'hybrid', neighbour } = options
   const forecasts = new LinkForecasts(modelFor(mode), neighbour && forecastsOf.get(neighbour))
   let latest: LinkSample | undefined
   let limitMs: number | undefined
@@ -77,9 +83,13 @@ export function createForecaster({ link = '', mode = 'hybrid', neighbour }: Fore
     limitedBy === 'network' || (limitMs !== undefined && rate > forecasts.capacity(1).p50)
 
   const forecaster: Forecaster = {
-    setMode: (now) => forecasts.use(modelFor(now)),
+    setMode(now) {
+      checkMode('mode', now)
+      forecasts.use(modelFor(now))
+    },
 
     observe(sample) {
+      checkObject('sample', sample)
       const { cwndBytes, deliveredBytesPerSecond: bytesPerSecond, lossRatio, rttMs, timeMs } = sample
       if (!isPossible(sample) || timeMs <= (latest?.timeMs ?? Number.NEGATIVE_INFINITY)) return
       latest = sample
@@ -93,7 +103,9 @@ export function createForecaster({ link = '', mode = 'hybrid', neighbour }: Fore
       if (forecasts.history.hasChanged) changedAtMs = timeMs
     },
 
-    forecast({ horizonMs }) {
+    forecast(wanted) {
+      checkFields('options', wanted, HORIZON)
+      const { horizonMs } = wanted
       const isKnown = limitMs !== undefined
       const steps = isKnown ? Math.max(1, horizonMs / 1000 / Math.max(forecasts.history.seconds, 0.001)) : 1
       const { p10, p50, p90 } = forecasts.capacity(steps)
@@ -114,7 +126,9 @@ export function createForecaster({ link = '', mode = 'hybrid', neighbour }: Fore
     },
 
     completionMs(bytes) {
-      if (limitMs === undefined) return UNKNOWN_MS
+      checkNumber('bytes', bytes, { min: 0, max: Infinity })
+      if (limitMs === undefined || bytes === Infinity) return { ...UNKNOWN_MS }
+      if (bytes === 0) return { point: 0, p10: 0, p50: 0, p90: 0 }
       const { p10, p50, p90, point } = forecasts.completion(bytes)
       return { point: 1000 * point, p10: 1000 * p10, p50: 1000 * p50, p90: 1000 * p90 }
     },
@@ -125,7 +139,7 @@ export function createForecaster({ link = '', mode = 'hybrid', neighbour }: Fore
 
 /** Tells whether a sample is plausible. A wrong measurement must not be learned from. */
 function isPossible({ cwndBytes = 0, deliveredBytesPerSecond: rate, lossRatio, rttMs, timeMs }: LinkSample): boolean {
-  const isWithin = (value: number, most: number): boolean => value >= 0 && value <= most
+  const isWithin = (value: number, most: number): boolean => Number.isFinite(value) && value >= 0 && value <= most
   return (
     isWithin(rate, FASTEST_BYTES_PER_SECOND) &&
     isWithin(rttMs, SLOWEST_MS) &&

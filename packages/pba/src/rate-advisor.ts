@@ -1,3 +1,4 @@
+import { checkFields, checkFunction, checkString, oneOf, withMethods } from '@dwcp/base'
 import {
   type ClassOptions,
   type Clock,
@@ -7,9 +8,10 @@ import {
   type RateAdvisor,
   resolveClasses,
   systemClock,
+  TRAFFIC_CLASSES,
   type TrafficClass,
 } from '@dwcp/interface'
-import { allocateRates, type RateDemand, rateDemandOf } from './allocator.js'
+import { allocateRates, checkClasses, checkDemand, type RateDemand, rateDemandOf } from './allocator.js'
 import { createForecaster, type Forecaster } from './forecaster.js'
 
 /** The options of {@link createRateAdvisor}. @public */
@@ -61,7 +63,9 @@ const LATENCY_MS = 300
  * @throws `RangeError` that names an invalid weight, floor or cap
  * @public
  */
-export function createRateAdvisor({ classes, clock = systemClock, mode = () => 'hybrid' }: RateAdvisorOptions = {}): PredictiveAdvisor {
+export function createRateAdvisor(options: RateAdvisorOptions = {}): PredictiveAdvisor {
+  checkFields('options', options, {}, { classes: checkClasses, clock: withMethods('monotonicMs'), mode: checkFunction })
+  const { classes, clock = systemClock, mode = () => 'hybrid' } = options
   const shares = resolveClasses(classes)
   const consensusShare = shares.consensus.weight / Object.values(shares).reduce((sum, { weight }) => sum + weight, 0)
   const links = new Map<LinkId, Link>()
@@ -88,10 +92,12 @@ export function createRateAdvisor({ classes, clock = systemClock, mode = () => '
 
   return {
     onRates(listener) {
+      checkFunction('listener', listener)
       hear = listener
     },
 
     observe(sample) {
+      checkFields('sample', sample, { link: checkString })
       const { link: id } = sample
       const forecaster = links.get(id)?.forecaster ?? createForecaster({ link: id, ...(neighbour && { neighbour }) })
       const link: Link = links.get(id) ?? { forecaster, waiting: new Map(), deadlines: [] }
@@ -104,7 +110,10 @@ export function createRateAdvisor({ classes, clock = systemClock, mode = () => '
       forecaster.observe(sample)
     },
 
-    forecast(id, { class: name, horizonMs }) {
+    forecast(id, wanted) {
+      checkString('link', id)
+      checkFields('options', wanted, {}, { class: oneOf(TRAFFIC_CLASSES) })
+      const { class: name, horizonMs } = wanted
       const link = links.get(id)
       const forecaster = link?.forecaster ?? createForecaster({ link: id })
       const forecast = { ...forecaster.forecast({ horizonMs }), issuedAtMs: clock.monotonicMs() }
@@ -118,7 +127,10 @@ export function createRateAdvisor({ classes, clock = systemClock, mode = () => '
       return { ...forecast, shareBytesPerSecond }
     },
 
-    demand(id, { backlogBytes, class: name, deadlineMs }) {
+    demand(id, demand) {
+      checkString('link', id)
+      checkDemand('demand', demand)
+      const { backlogBytes, class: name, deadlineMs } = demand
       const link = links.get(id)
       if (!link) return
       const nowMs = clock.monotonicMs()
@@ -137,6 +149,7 @@ export function createRateAdvisor({ classes, clock = systemClock, mode = () => '
     rates: () => NONE,
 
     floors(id) {
+      checkString('link', id)
       const link = links.get(id)
       if (!link || link.deadlines.length === 0) return NONE
       forget(link)

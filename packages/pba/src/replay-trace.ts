@@ -1,4 +1,6 @@
+import { checkFields, checkString, integerIn, listOf, numberIn, objectOf } from '@dwcp/base'
 import type { NetworkMode } from '@dwcp/interface'
+import { checkMode } from './forecaster.js'
 import { LinkForecasts } from './link-forecasts.js'
 import { modelFor } from './model.js'
 import { type Replay, replay } from './scores.js'
@@ -12,6 +14,9 @@ export interface ReplayOptions {
   readonly mode?: NetworkMode
 }
 
+const amount = numberIn({ min: 0 })
+const OBSERVATIONS = listOf(objectOf({ bytesPerSecond: amount, seconds: amount }, { rttMs: amount, cwndBytes: amount, lossRatio: amount }))
+
 const DATACENTER_RTT_MS = 10
 /** The number of first observations whose round trips decide the mode. No forecast is scored before them. */
 const LOOKED_AT = 5
@@ -22,7 +27,10 @@ const LOOKED_AT = 5
  *
  * @public
  */
-export function replayTrace(trace: Trace, { horizons = [1, 5], mode = modeOf(trace) }: ReplayOptions = {}): Replay | undefined {
+export function replayTrace(trace: Trace, options: ReplayOptions = {}): Replay | undefined {
+  checkFields('trace', trace, { observations: OBSERVATIONS }, { name: checkString })
+  checkFields('options', options, {}, { horizons: listOf(integerIn({ min: 1 })), mode: checkMode })
+  const { horizons = [1, 5], mode = modeOf(trace) } = options
   return replay(trace, new LinkForecasts(modelFor(mode)), horizons)
 }
 

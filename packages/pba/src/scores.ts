@@ -1,3 +1,4 @@
+import { checkObject, listOf } from '@dwcp/base'
 import { MIN_SHARE } from './horizon.js'
 import type { LinkForecasts } from './link-forecasts.js'
 import { SIMPLE_GUESSES } from './link-history.js'
@@ -81,6 +82,7 @@ export function replay(trace: Trace, link: LinkForecasts, horizons: readonly num
 
 /** Returns the mean of each score over several traces. @public */
 export function meanScores(tables: readonly ScoreTable[]): ScoreTable {
+  listOf(checkObject)('tables', tables)
   const first = tables.find((table) => Object.keys(table).length > 0) ?? {}
   return mapped(first, (horizons, predictor) =>
     mapped(horizons, (_, horizon) => {

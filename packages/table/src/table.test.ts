@@ -72,3 +72,10 @@ test('three decimals are no thousands where a comma separates fields, or another
     ['b', 0.5, false],
   ])
 })
+
+test('wrong arguments are refused by their names', () => {
+  const options = { code: 'ERR_X', needed: ['a'], numbers: ['a'] }
+  for (const text of [undefined, 7, Buffer.from('a\n1')]) expect(() => readTable(text as never, options)).toThrow('text must be a string')
+  for (const wrong of [undefined, null, 7, { ...options, code: 7 }, { ...options, needed: 'a' }, { ...options, numbers: [1] }])
+    expect(() => readTable('a\n1', wrong as never)).toThrow(/^options\.\w+ must be/)
+})

@@ -61,6 +61,7 @@ interface Record {
  * @throws an error of `code`, which names the line, the column and what is wrong there; `details.line` has the line too
  */
 export function readTable(text: string, options: TableOptions): readonly TableRow[] {
+  checkArguments(text, options)
   const refuse = (line: number, why: string): DwcpError => new DwcpError(options.code, `line ${line}: ${why}`, { details: { line } })
   const plain = text.normalize('NFC').replaceAll(NO_BREAK, ' ')
   const { separator, title } = findTitle(plain, options.needed, refuse)
@@ -104,6 +105,16 @@ export function readTable(text: string, options: TableOptions): readonly TableRo
       refuse: (why) => refuse(line, why),
     }
   })
+}
+
+function checkArguments(text: unknown, options: Partial<TableOptions> | undefined): void {
+  if (typeof text !== 'string') throw new TypeError('text must be a string: decodeText of @dwcp/interface decodes the bytes of a file')
+  if (typeof options?.code !== 'string') throw new TypeError('options.code must be a string')
+  for (const name of ['needed', 'numbers'] as const) {
+    const columns = options[name]
+    if (!Array.isArray(columns) || columns.some((column) => typeof column !== 'string'))
+      throw new TypeError(`options.${name} must be an array of names of columns`)
+  }
 }
 
 type Refusal = (line: number, why: string) => DwcpError

@@ -30,11 +30,18 @@ export class FleetState {
   /** The states that got another first node, in the order of the changes. `#forgotten` is the number of older changes that were dropped. */
   #changes: NodeState[] = []
   #forgotten = 0
+  #byName: readonly Member[] | undefined
   #order = 0
   #siteNumber = 0
 
   get stateCount(): number {
     return this.#states.size
+  }
+
+  /** The nodes in an order that does not depend on when they joined, for searches that look at only some of them. */
+  get byName(): readonly Member[] {
+    this.#byName ??= [...this.members.values()].toSorted((one, other) => (one.node.id < other.node.id ? -1 : 1))
+    return this.#byName
   }
 
   /** Tells whether any placed task has a lower priority. */
@@ -73,6 +80,7 @@ export class FleetState {
     member.node = node
     for (const placed of member.tasks.values()) this.topology.countTask(placed, 1)
     this.members.set(node.id, member)
+    if (!known) this.#byName = undefined
     this.nodeVersion += 1
     this.#enter(member, state, node.gpus)
     if (before) this.#forgetSite(before)
@@ -87,6 +95,7 @@ export class FleetState {
     this.#leave(member)
     this.#forgetSite(member.state.condition.site)
     this.members.delete(id)
+    this.#byName = undefined
     this.#successes.delete(id)
     this.nodeVersion += 1
     return tasks
@@ -213,7 +222,7 @@ export class FleetState {
     const { cpuMilli, diskBytes, memoryBytes, networkBytesPerSecond } = free
     const reputation = (node.reputation ?? 1) * (this.#successes.get(node.id) ?? 1)
     const numbers = [site.number, capacity.cpuMilli, capacity.memoryBytes, cpuMilli, memoryBytes, diskBytes, networkBytesPerSecond]
-    const key = `${numbers.join(' ')} ${gpus.number} ${reputation}`
+    const key = `${numbers.join(' ')} ${capacity.diskBytes} ${capacity.networkBytesPerSecond} ${gpus.number} ${reputation}`
     const condition: Condition = { site, capacity, free, gpus, reputation, notes: { version: 0, fragmentMilli: 0, waste: -1 } }
     return this.#states.get(key) ?? new NodeState(key, condition)
   }

@@ -52,12 +52,15 @@ export interface Condition {
 
 /** The queue is built again when it has about this many nodes more than needed. */
 const SPARE = 16
+const GOLDEN_RATIO = 0.618_033_988_75
 const byOrder = (one: Member, other: Member): number => one.order - other.order
 
 /** A group of nodes in the same condition. What is computed for one holds for all. */
 export class NodeState {
   readonly key: string
   readonly condition: Condition
+  /** A number from 0 to 1 that looks random, and follows only from what is free. It draws a sample of a large fleet's states. */
+  readonly lot: number
   readonly members: Set<Member> = new Set()
   /** The node of this state that joined the fleet first, or undefined if there is none. */
   first: Member | undefined
@@ -67,6 +70,8 @@ export class NodeState {
   constructor(key: string, condition: Condition) {
     this.key = key
     this.condition = condition
+    const { free, gpus } = condition
+    this.lot = (GOLDEN_RATIO * (free.cpuMilli + gpus.freeMilli * Math.SQRT2 + (free.memoryBytes % 1_000_003))) % 1
   }
 
   add(member: Member): void {

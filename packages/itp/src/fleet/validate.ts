@@ -1,21 +1,94 @@
-import type { FleetNode, FleetTask, Resources } from '@dwcp/interface'
+import {
+  type Check,
+  checkArray,
+  checkFields,
+  checkNumber,
+  checkObject,
+  checkPositive,
+  checkString,
+  integerIn,
+  listOf,
+  numberIn,
+  objectOf,
+  oneOf,
+} from '@dwcp/base'
+import type { FleetNode, FleetTask } from '@dwcp/interface'
 
 const MAX_MILLI = 1000
 
-/** @throws `RangeError` for an invalid number */
-export function checkNode({ capacity, free, gpus, id, reputation = 1 }: FleetNode): void {
-  checkResources(capacity, `the capacity of ${id}`)
-  checkResources(free, `what is free on ${id}`)
-  if (!(capacity.cpuMilli > 0 && capacity.memoryBytes > 0)) throw new RangeError(`${id} must have CPU and memory`)
-  if (!(reputation >= 0 && reputation <= 1)) throw new RangeError(`the reputation of ${id} is ${reputation}, not from 0 to 1`)
-  for (const { freeMilli, model } of gpus)
-    if (!(Number.isInteger(freeMilli) && freeMilli >= 0 && freeMilli <= MAX_MILLI))
-      throw new RangeError(`${freeMilli} thousandths are free of a ${model} of ${id}, not from 0 to ${MAX_MILLI}`)
+const amount = numberIn({ min: 0, max: Infinity })
+const finiteAmount = numberIn({ min: 0 })
+const anyNumber = numberIn({ min: -Infinity, max: Infinity })
+const share = numberIn({ min: 0, max: 1 })
+const texts = listOf(checkString)
+const domain = oneOf(['trusted', 'untrusted'])
+const topology = oneOf(['node', 'zone', 'region'])
+const labels: Check = (name, value) => {
+  checkObject(name, value)
+  for (const [label, text] of Object.entries(value)) checkString(`${name}.${label}`, text)
+}
+const resources = (main: Check): Check =>
+  objectOf({ cpuMilli: main, memoryBytes: main }, { diskBytes: amount, networkBytesPerSecond: amount })
+const location = objectOf(
+  { latitude: checkNumber, longitude: checkNumber },
+  { region: checkString, zone: checkString, jurisdiction: checkString },
+)
+const places = listOf(objectOf({ service: checkString, topology }))
+const milli = integerIn({ min: 0, max: MAX_MILLI })
+
+const node = objectOf(
+  {
+    capacity: resources(checkPositive),
+    free: resources(finiteAmount),
+    gpus: listOf(objectOf({ model: checkString, freeMilli: milli }, { memoryBytes: amount })),
+    labels,
+    taints: texts,
+  },
+  {
+    architecture: checkString,
+    location,
+    usdPerHour: finiteAmount,
+    gramsCo2PerHour: finiteAmount,
+    certifications: texts,
+    domain,
+    reputation: share,
+    maintenance: listOf(objectOf({ fromMs: anyNumber, toMs: anyNumber })),
+  },
+)
+
+const task = objectOf(
+  { demand: resources(finiteAmount) },
+  {
+    gpu: objectOf({ count: checkNumber, milli: checkNumber }, { models: texts }),
+    architecture: checkString,
+    tolerations: texts,
+    jurisdictions: texts,
+    priority: anyNumber,
+    nodeLabels: labels,
+    certifications: texts,
+    domain,
+    leastReputation: checkNumber,
+    traffic: listOf(objectOf({ with: location, bytesPerHour: finiteAmount }, { mostRttMs: amount })),
+    expectedMs: amount,
+    service: checkString,
+    near: places,
+    apart: places,
+    spread: objectOf({ topology, mostSkew: amount }),
+    gang: checkString,
+  },
+)
+
+/** @throws `TypeError`, `RangeError` */
+export function checkNode(given: FleetNode): void {
+  checkFields('node', given, { id: checkString })
+  node(given.id, given)
 }
 
-/** @throws `RangeError` for an invalid number */
-export function checkTask({ demand, gpu, id }: FleetTask): void {
-  checkResources(demand, `the demand of ${id}`)
+/** @throws `TypeError`, `RangeError` */
+export function checkTask(given: FleetTask): void {
+  checkFields('task', given, { id: checkString })
+  const { gpu, id } = given
+  task(id, given)
   if (!gpu) return
   const isWhole = gpu.milli === MAX_MILLI
   const isPart = gpu.count === 1 && Number.isInteger(gpu.milli) && gpu.milli > 0 && gpu.milli < MAX_MILLI
@@ -23,7 +96,15 @@ export function checkTask({ demand, gpu, id }: FleetTask): void {
     throw new RangeError(`${id} asks for ${gpu.count} × ${gpu.milli} thousandths of a GPU: ask for a part of one GPU, or for whole ones`)
 }
 
-function checkResources(resources: Resources, what: string): void {
-  for (const [name, amount] of Object.entries(resources))
-    if (!(amount >= 0)) throw new RangeError(`${what} has ${amount} for ${name}, not 0 or more`)
+/** @throws `TypeError`, `RangeError` */
+export function checkTasks(name: string, tasks: readonly FleetTask[]): void {
+  checkArray(name, tasks)
+  for (const one of tasks) checkTask(one)
+}
+
+/** @throws `TypeError`, `RangeError` */
+export function checkCluster(tasks: readonly FleetTask[], nodes: readonly FleetNode[]): void {
+  checkTasks('tasks', tasks)
+  checkArray('nodes', nodes)
+  for (const one of nodes) checkNode(one)
 }

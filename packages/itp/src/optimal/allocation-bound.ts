@@ -1,4 +1,5 @@
 import { DwcpError, type FleetNode, type FleetTask } from '@dwcp/interface'
+import { checkCluster } from '../fleet/validate.js'
 import { capacityOf } from '../replay/task-arrivals.js'
 import { LinearProgram, sumOf, type Term } from './linear-program.js'
 
@@ -23,6 +24,7 @@ interface TaskGroup {
  * @public
  */
 export async function allocationBound(tasks: readonly FleetTask[], nodes: readonly FleetNode[]): Promise<number> {
+  checkCluster(tasks, nodes)
   const sorts = groupTasks(tasks)
   const sizes = [...new Set(sorts.map(({ milli }) => milli))].toSorted((one, other) => other - one)
   const patterns = patternsOf(sizes)

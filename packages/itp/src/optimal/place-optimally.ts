@@ -1,5 +1,6 @@
+import { checkFields, numberIn } from '@dwcp/base'
 import { DwcpError, type FleetNode, type FleetTask, type NodeId } from '@dwcp/interface'
-import { checkNode, checkTask } from '../fleet/validate.js'
+import { checkCluster } from '../fleet/validate.js'
 import { filterNode } from '../placement/constraints.js'
 import { Geography, type GeographyOptions } from '../scoring/network-distance.js'
 import { LinearProgram, sumOf } from './linear-program.js'
@@ -34,7 +35,8 @@ export async function placeOptimally(
   nodes: readonly FleetNode[],
   options: OptimalOptions = {},
 ): Promise<OptimalPlacement> {
-  for (const node of nodes) checkNode(node)
+  checkCluster(tasks, nodes)
+  checkFields('options', options, {}, { timeoutMs: numberIn({ min: 0, max: Infinity }) })
   for (const task of tasks) checkSupported(task)
   if (tasks.length * nodes.length > MAX_PAIRS)
     throw new DwcpError(
@@ -88,7 +90,6 @@ export async function placeOptimally(
 }
 
 function checkSupported(task: FleetTask): void {
-  checkTask(task)
   if (task.near ?? task.apart ?? task.spread ?? task.gang)
     throw new DwcpError(
       'ERR_ITP_NOT_SUPPORTED',

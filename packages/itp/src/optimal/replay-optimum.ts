@@ -1,6 +1,6 @@
 import { seededRandom } from '@dwcp/base'
 import { type FleetTask, isDwcpError } from '@dwcp/interface'
-import type { ClusterReplayOptions } from '../replay/replay.js'
+import { type ClusterReplayOptions, checkReplay } from '../replay/replay.js'
 import { arrivalsOf, capacityOf, gpuMilliOf } from '../replay/task-arrivals.js'
 import { allocationBound } from './allocation-bound.js'
 import { placeOptimally } from './place-optimally.js'
@@ -19,7 +19,9 @@ export interface Optimum {
  * Computes the best possible allocation for the tasks that `replayCluster` would place, if all were known in advance. If there are too many
  * of them, it returns an upper bound. @public
  */
-export async function replayOptimum({ arrivalRatio = 1, nodes, seed = 1, tasks }: ClusterReplayOptions): Promise<Optimum> {
+export async function replayOptimum(options: ClusterReplayOptions): Promise<Optimum> {
+  checkReplay(options)
+  const { arrivalRatio = 1, nodes, seed = 1, tasks } = options
   const capacity = capacityOf(nodes)
   const arriving = arrivalsOf(tasks, capacity, arrivalRatio, seededRandom(seed))
   try {

@@ -88,7 +88,7 @@ export class NodeChooser {
 
   /** Scores a node that can take the task. */
   score(task: FleetTask, kind: TaskKind, member: Member): Chosen {
-    const candidate = this.#candidate(kind, member.state.condition, this.#lateness(member))
+    const candidate = this.#candidate(kind, member.state.condition)
     const terms = this.#objectives.explain(candidate, this.#crowding(task, member))
     return { member, choice: candidate.choice, terms, score: terms.reduce((sum, { points }) => sum + points, 0) }
   }
@@ -138,22 +138,21 @@ export class NodeChooser {
   #scoreOf(kind: TaskKind): NodeScore {
     return {
       allows: (site) => kind.verdict(site).refusal === undefined,
-      penalty: ({ condition, first }, isExact) => {
+      penalty: ({ condition }, isExact) => {
         const verdict = kind.verdict(condition.site)
         const choices = verdict.refusal === undefined ? kind.choices(condition) : []
         if (choices.length === 0) return undefined
-        const lateness = first ? this.#lateness(first) : 0
-        const candidate = { task: kind.task, verdict, before: condition, choice: choices[0], lateness }
+        const candidate = { task: kind.task, verdict, before: condition, choice: choices[0] }
         const least = this.#pickDevices(candidate, choices)
         return isExact ? this.#objectives.penalty(candidate, true) : least
       },
     }
   }
 
-  #candidate(kind: TaskKind, before: Condition, lateness: number): Candidate {
+  #candidate(kind: TaskKind, before: Condition): Candidate {
     const choices = kind.choices(before)
     if (choices.length === 0) throw new RangeError(`${kind.task.id} does not fit there`)
-    const candidate = { task: kind.task, verdict: kind.verdict(before.site), before, choice: choices[0], lateness }
+    const candidate = { task: kind.task, verdict: kind.verdict(before.site), before, choice: choices[0] }
     this.#pickDevices(candidate, choices)
     return candidate
   }
@@ -171,11 +170,6 @@ export class NodeChooser {
     }
     candidate.choice = best
     return least
-  }
-
-  /** Returns how late a node joined, as a number from 0 to 1, however many nodes have joined and left. */
-  #lateness({ order }: Member): number {
-    return order / (order + this.demand.nodeCount)
   }
 
   /** Returns the node that joined first, of those that can take the task now. If crowding counts, only the least crowded ones compete. */

@@ -40,8 +40,6 @@ export interface Candidate {
   readonly verdict: SiteVerdict
   readonly before: Condition
   readonly choice: GpuChoice | undefined
-  /** How late the node joined the fleet, from 0 to 1. */
-  readonly lateness: number
 }
 
 /** The amounts for which an objective has the value 0.5. */
@@ -59,8 +57,7 @@ export class Objectives {
 
   constructor(weights: ObjectiveWeights, utilisation: UtilisationPenalty) {
     const penalties: Readonly<Record<Objective, Penalty>> = {
-      utilisation: ({ before, choice, lateness, task }, isExact) =>
-        utilisation(task, before, choice?.after ?? before.gpus, lateness, isExact),
+      utilisation: ({ before, choice, task }, isExact) => utilisation(task, before, choice?.after ?? before.gpus, isExact),
       packing: (candidate) => 1 - usedAfter(candidate),
       balance: usedAfter,
       latency: ({ verdict }) => penaltyOf(verdict.rttMs, HALF_RTT_MS),
@@ -94,7 +91,7 @@ export class Objectives {
   }
 }
 
-const OBJECTIVES: readonly Objective[] = ['utilisation', 'packing', 'balance', 'latency', 'cost', 'carbon', 'reliability', 'spread']
+export const OBJECTIVES: readonly Objective[] = ['utilisation', 'packing', 'balance', 'latency', 'cost', 'carbon', 'reliability', 'spread']
 
 const AMOUNTS: Readonly<Partial<Record<Objective, (candidate: Candidate) => Readonly<Record<string, number>>>>> = {
   latency: ({ verdict }) => ({ rttMs: verdict.rttMs }),

@@ -1,3 +1,4 @@
+import { checkArray } from '@dwcp/base'
 import { DwcpError, type FleetTask, type NodeId } from '@dwcp/interface'
 import type { Constraint } from '../fleet/constraint.js'
 import type { FleetState } from '../fleet/fleet-state.js'
@@ -64,6 +65,7 @@ export class PlacementBatch {
   }
 
   placeAll(tasks: readonly FleetTask[]): readonly (Placement | Unschedulable)[] {
+    checkArray('tasks', tasks)
     this.#check(tasks)
     const gangs = new Map<string | FleetTask, FleetTask[]>()
     for (const task of tasks) {

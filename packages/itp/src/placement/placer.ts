@@ -1,11 +1,24 @@
+import {
+  type Check,
+  checkBoolean,
+  checkFields,
+  checkInteger,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkString,
+  listOf,
+  oneOf,
+  withMethods,
+} from '@dwcp/base'
 import { type Clock, DwcpError, type FleetNode, type FleetTask, type NodeId, systemClock } from '@dwcp/interface'
 import { FleetState } from '../fleet/fleet-state.js'
-import { checkTask } from '../fleet/validate.js'
+import { checkTask, checkTasks } from '../fleet/validate.js'
 import { autoPolicy, loadWeights } from '../scoring/load-weights.js'
 import { Geography, type GeographyOptions } from '../scoring/network-distance.js'
-import type { UtilisationPolicy } from '../scoring/utilisation.js'
+import { POLICIES, type UtilisationPolicy } from '../scoring/utilisation.js'
 import { NodeChooser } from './choose-node.js'
-import { DEFAULT_OBJECTIVES, type ObjectiveWeights } from './objectives.js'
+import { DEFAULT_OBJECTIVES, OBJECTIVES, type ObjectiveWeights } from './objectives.js'
 import { fleetOf, type Placement, PlacementBatch, type Unschedulable } from './place-tasks.js'
 import { type RebalanceOptions, type RebalancePlan, Rebalancing } from './rebalancing.js'
 
@@ -65,6 +78,14 @@ export interface Placer {
   observe(placement: Placement, outcome: TaskOutcome): void
 }
 
+const checkWeights: Check = (name, weights) => {
+  checkObject(name, weights)
+  for (const [objective, weight] of Object.entries(weights)) {
+    checkOneOf(`each key of ${name}`, objective, OBJECTIVES)
+    checkNumber(`${name}.${objective}`, weight ?? 0, { min: 0 })
+  }
+}
+
 const states = new WeakMap<Fleet, FleetState>()
 
 /**
@@ -84,7 +105,9 @@ const states = new WeakMap<Fleet, FleetState>()
  * @public
  */
 export function createPlacer(options: PlacerOptions = {}): Placer {
+  checkFields('options', options, {}, { objectives: checkWeights, policy: oneOf(['auto', ...POLICIES]), clock: withMethods('nowMs') })
   const { clock = systemClock, objectives = DEFAULT_OBJECTIVES, policy: asked = 'auto', workload = [] } = options
+  checkTasks('options.workload', workload)
   const policy = asked === 'auto' ? autoPolicy() : asked
   const geography = new Geography(options)
   const choices = new WeakMap<FleetState, NodeChooser>()
@@ -107,7 +130,11 @@ export function createPlacer(options: PlacerOptions = {}): Placer {
       return new Rebalancing(state, choice, wanted).plan(wanted.waiting ?? [])
     },
 
-    observe: (placement, { isWell }) => fleetOf(placement)?.learn(placement.node, isWell),
+    observe(placement, outcome) {
+      checkObject('placement', placement)
+      checkFields('outcome', outcome, { isWell: checkBoolean })
+      fleetOf(placement)?.learn(placement.node, outcome.isWell)
+    },
   }
 }
 
@@ -118,9 +145,14 @@ function openFleet(): Fleet {
       return state.members.size
     },
     upsert: (node) => state.upsert(node),
-    remove: (id) => state.remove(id),
+    remove(id) {
+      checkString('id', id)
+      return state.remove(id)
+    },
     assign(task, node, devices = []) {
       checkTask(task)
+      checkString('node', node)
+      listOf(checkInteger)('devices', devices)
       const member = state.members.get(node)
       if (member === undefined) throw new DwcpError('ERR_ITP_UNKNOWN_NODE', `${task.id} cannot be on ${node}: the fleet has no such node`)
       const isRight = devices.length === (task.gpu?.count ?? 0) && new Set(devices).size === devices.length
@@ -131,8 +163,14 @@ function openFleet(): Fleet {
       state.release(task.id)
       state.restore({ task, member, devices })
     },
-    release: (task) => state.release(task) !== undefined,
-    nodeOf: (task) => state.tasks.get(task)?.member.node.id,
+    release(task) {
+      checkString('the id of the task', task)
+      return state.release(task) !== undefined
+    },
+    nodeOf(task) {
+      checkString('the id of the task', task)
+      return state.tasks.get(task)?.member.node.id
+    },
   }
   states.set(fleet, state)
   return fleet

@@ -18,7 +18,7 @@ export function cheapestPreemption(task: FleetTask, priority: number, fleet: Fle
   const kind = choice.kindOf(task)
   let best: Preemption | undefined
   let sought = 0
-  for (const member of fleet.members.values()) {
+  for (const member of fleet.byName) {
     if (sought >= MAX_CHECKED_NODES) break
     if (kind.verdict(member.state.condition.site).refusal !== undefined) continue
     const lower = [...member.tasks.values()].filter((placed) => placed.task.priority < priority && canLeave(placed, task))
@@ -33,7 +33,9 @@ export function cheapestPreemption(task: FleetTask, priority: number, fleet: Fle
       choice,
     )
     if (leaving === undefined) continue
-    if (best === undefined || isCheaper(leaving, best.leaving)) best = { member, leaving }
+    // Of equals, the node that joined first wins, as in every other choice.
+    const isEarlier = best !== undefined && member.order < best.member.order && !isCheaper(best.leaving, leaving)
+    if (best === undefined || isEarlier || isCheaper(leaving, best.leaving)) best = { member, leaving }
   }
   return best
 }

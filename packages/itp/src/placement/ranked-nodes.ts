@@ -84,7 +84,7 @@ export class RankedNodes {
     else this.#fill(fleet, score, MAX_FIRST_STATES)
   }
 
-  /** Builds the ranking again, with about `most` states at most and some of each site. */
+  /** Builds the ranking again, with about `most` states at most and an equal number of each site. */
   #fill(fleet: FleetState, score: NodeScore, most: number): void {
     this.clear()
     this.#seen = fleet.changeCount
@@ -92,13 +92,8 @@ export class RankedNodes {
     const share = this.#isPartial ? Math.ceil(most / fleet.sites.size) : Number.POSITIVE_INFINITY
     for (const site of fleet.sites.values()) {
       if (!score.allows(site)) continue
-      let left = share
-      for (const state of site.states) {
-        const penalty = score.penalty(state, false)
-        if (penalty === undefined) continue
-        this.#add(state, penalty, false)
-        if (--left <= 0) break
-      }
+      const drawn = share / site.states.size
+      for (const state of site.states) if (state.lot < drawn) this.#add(state, score.penalty(state, false), false)
     }
   }
 

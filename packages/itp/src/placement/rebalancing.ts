@@ -1,6 +1,8 @@
+import { checkFields, checkFunction, checkString, listOf, numberIn, withoutUndefined } from '@dwcp/base'
 import type { FleetNode, FleetTask, NodeId } from '@dwcp/interface'
 import type { FleetState } from '../fleet/fleet-state.js'
 import type { Member, PlacedTask } from '../fleet/node-state.js'
+import { checkTasks } from '../fleet/validate.js'
 import type { NodeChooser } from './choose-node.js'
 import { canLeave, sizeOf, tasksToRemove } from './preemption.js'
 
@@ -63,10 +65,14 @@ export class Rebalancing {
   readonly #undo: (() => void)[] = []
 
   constructor(fleet: FleetState, choice: NodeChooser, options: RebalanceOptions) {
+    const limit = numberIn({ min: 0, max: Infinity })
+    const optional = { costOf: checkFunction, maxCost: limit, drain: listOf(checkString), maxMovesOfService: limit }
+    checkFields('options', options, { maxMoves: limit }, optional)
+    checkTasks('options.waiting', options.waiting ?? [])
     this.#fleet = fleet
     this.#choice = choice
     const any = { maxCost: Number.POSITIVE_INFINITY, maxMovesOfService: Number.POSITIVE_INFINITY }
-    this.#options = { costOf: ({ demand }) => demand.memoryBytes, ...any, ...options }
+    this.#options = { costOf: ({ demand }) => demand.memoryBytes, ...any, ...withoutUndefined(options), maxMoves: options.maxMoves }
     this.#drained = new Set(options.drain)
   }
 

@@ -4,6 +4,8 @@ import type { ItpErrorCode } from '../errors.js'
 
 const MEBIBYTE = 2 ** 20
 const WHOLE_MILLI = 1000
+/** Each GPU of a node is an entry of a list. */
+const MAX_GPUS = 1024
 
 /** A task of a recorded cluster, and the times at which it was created and deleted. */
 export interface RecordedTask extends FleetTask {
@@ -25,7 +27,9 @@ export function parseNodes(text: string): readonly FleetNode[] {
     lines.set(id, row.line)
     const capacity = { cpuMilli: row.number('cpu_milli'), memoryBytes: row.number('memory_mib') * MEBIBYTE }
     const device = { model: row.has('model') ? row.text('model') : '', memoryBytes: 0, freeMilli: WHOLE_MILLI }
-    const gpus = Array.from({ length: row.number('gpu') }, () => device)
+    const length = row.number('gpu')
+    if (!Number.isInteger(length) || length > MAX_GPUS) throw row.refuse(`gpu is ${length}, not a whole number up to ${MAX_GPUS}`)
+    const gpus = Array.from({ length }, () => device)
     return { id, capacity, free: capacity, gpus, architecture: 'x64', labels: {}, taints: [] }
   })
 }

@@ -1,7 +1,8 @@
-import { seededRandom } from '@dwcp/base'
+import { checkBoolean, checkFields, checkFunction, checkNumber, numberIn, seededRandom } from '@dwcp/base'
 import { DwcpError, type FleetNode, type FleetTask } from '@dwcp/interface'
 import type { ItpErrorCode } from '../errors.js'
 import { CONSTRAINTS, type Constraint } from '../fleet/constraint.js'
+import { checkCluster } from '../fleet/validate.js'
 import type { Placement, Unschedulable } from '../placement/place-tasks.js'
 import { createPlacer, type Fleet, type Placer, type PlacerOptions } from '../placement/placer.js'
 import type { RecordedTask } from './cluster-trace.js'
@@ -38,6 +39,7 @@ export interface ClusterReplay {
 
 /** Places recorded tasks on recorded nodes, like Weng et al. (USENIX ATC 2023). After all tasks, it draws more of them. @public */
 export function replayCluster(options: ClusterReplayOptions): ClusterReplay {
+  checkReplay(options)
   const { arrivalRatio = 1, departures = false, moveRatio = 0, nodes, onDecision, seed = 1, tasks } = options
   const placer = createPlacer({ workload: tasks, ...options })
   const fleet = placer.fleet()
@@ -56,6 +58,16 @@ export function replayCluster(options: ClusterReplayOptions): ClusterReplay {
     cpuAllocationRatio: (100 * allocated.cpuMilli) / capacity.cpuMilli,
     ...filling.counts,
   }
+}
+
+/** @throws `TypeError`, `RangeError` */
+export function checkReplay(options: ClusterReplayOptions): void {
+  const ratio = numberIn({ min: 0 })
+  const optional = { arrivalRatio: ratio, seed: checkNumber, departures: checkBoolean, moveRatio: ratio, onDecision: checkFunction }
+  checkFields('options', options, {}, optional)
+  checkCluster(options.tasks, options.nodes)
+  if (options.nodes.length === 0) throw new RangeError('options.nodes is empty: there is no cluster to fill')
+  for (const task of options.tasks) checkFields(task.id, task, {}, { createdS: checkNumber, deletedS: checkNumber })
 }
 
 /** Places and releases tasks at their recorded times. @returns the mean allocation over time */

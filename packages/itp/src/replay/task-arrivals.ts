@@ -6,6 +6,9 @@ export interface Amounts {
   readonly cpuMilli: number
 }
 
+/** Each task that arrives is held in memory. */
+const MAX_ARRIVALS = 2_000_000
+
 export const gpuMilliOf = ({ gpu }: FleetTask): number => (gpu ? gpu.count * gpu.milli : 0)
 
 export const capacityOf = (nodes: readonly FleetNode[]): Amounts => ({
@@ -20,6 +23,9 @@ export function arrivalsOf(tasks: readonly FleetTask[], capacity: Amounts, ratio
   const sizeOf = (task: FleetTask): number => (isGpu ? gpuMilliOf(task) : task.demand.cpuMilli)
   if (!tasks.some((task) => sizeOf(task) > 0))
     throw new RangeError('no task asks for GPUs, or for CPU if the cluster has no GPUs: there is nothing to fill it with')
+  const expected = (most * tasks.length) / tasks.reduce((sum, task) => sum + sizeOf(task), 0)
+  if (expected > MAX_ARRIVALS)
+    throw new RangeError(`it takes about ${Math.round(expected)} such tasks to fill the cluster so far, and ${MAX_ARRIVALS} are the limit`)
   const order = shuffled(tasks, random)
   const arriving: FleetTask[] = []
   // The loop is bounded by the capacity, because at least one task has a size above 0 and is drawn again and again.

@@ -31,8 +31,10 @@ export class DemandEstimate {
   readonly #counted = new Map<string, Counted>()
   #seen = 0
   #latest = ''
+  /** The most CPU that a node with GPUs had at the last estimate. */
+  largestCpuMilli: number = Number.POSITIVE_INFINITY
   /** The number of nodes at the last estimate. */
-  nodeCount = 1
+  #nodeCount = 1
   #made = 0
   #scarcity: ReadonlyMap<string, number> = new Map()
 
@@ -64,7 +66,7 @@ export class DemandEstimate {
   update(): void {
     const nodes = this.#fleet.members.size
     const isLearned = this.#seen >= (this.#isGiven ? 1 : MIN_SEEN) && this.#seen >= 2 * this.#made
-    const isOtherFleet = this.#made > 0 && (nodes > 2 * this.nodeCount || 2 * nodes < this.nodeCount)
+    const isOtherFleet = this.#made > 0 && (nodes > 2 * this.#nodeCount || 2 * nodes < this.#nodeCount)
     if (isLearned || isOtherFleet) this.#recompute()
   }
 
@@ -98,7 +100,9 @@ export class DemandEstimate {
 
   #recompute(): void {
     this.#made = this.#seen
-    this.nodeCount = Math.max(1, this.#fleet.members.size)
+    this.#nodeCount = Math.max(1, this.#fleet.members.size)
+    const withGpus = [...this.#fleet.members.values()].filter(({ node }) => node.gpus.length > 0)
+    this.largestCpuMilli = withGpus.reduce((most, { node }) => Math.max(most, node.capacity.cpuMilli), 1)
     this.version += 1
     const typical = this.#typical()
     this.fragmentation = new Fragmentation(typical)

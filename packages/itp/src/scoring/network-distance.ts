@@ -1,3 +1,4 @@
+import { checkFields, checkFunction } from '@dwcp/base'
 import type { GeoLocation } from '@dwcp/interface'
 
 const EARTH_KM = 6371
@@ -20,6 +21,7 @@ export class Geography {
   readonly #options: GeographyOptions
 
   constructor(options: GeographyOptions = {}) {
+    checkFields('options', options, {}, { rttMs: checkFunction, egressUsdPerGigabyte: checkFunction })
     this.#options = options
   }
 

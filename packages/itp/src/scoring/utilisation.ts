@@ -7,12 +7,10 @@ import type { WasteForecast } from './waste-forecast.js'
 /** The policies for the objective `utilisation`. @public */
 export type UtilisationPolicy = 'first-fit' | 'best-fit' | 'dot-product' | 'fgd' | 'fgd-coarse' | 'learned'
 
-/**
- * Returns a penalty from 0 to 1. Lower is better. If `isExact` is false, a lower bound is enough, which is cheaper.
- *
- * @param lateness - How late the node joined the fleet, from 0 to 1.
- */
-export type UtilisationPenalty = (task: FleetTask, before: Condition, after: GpuShape, lateness: number, isExact: boolean) => number
+/** Returns a penalty from 0 to 1. Lower is better. If `isExact` is false, a lower bound is enough, which is cheaper. */
+export type UtilisationPenalty = (task: FleetTask, before: Condition, after: GpuShape, isExact: boolean) => number
+
+export const POLICIES: readonly UtilisationPolicy[] = ['first-fit', 'best-fit', 'dot-product', 'fgd', 'fgd-coarse', 'learned']
 
 /**
  * Fragmentation is rounded to this many steps, as by Weng et al., and more coarsely. So the earlier of two nodes gets a task if they differ
@@ -23,9 +21,12 @@ const [STEPS, COARSE_STEPS] = [100, 10] as const
 const SIGMOID_SCALE = 1000
 /**
  * The weights besides fragmentation in the policy `learned`: the scarcity of a GPU model, the growth of the forecast waste (limited to
- * `MAX_WASTE`), and how late a node joined. The last one keeps later nodes whole for large tasks.
+ * `MAX_WASTE`), the free share of the node's GPUs, and the size of a node whose GPUs are all free. The last two keep nodes whole for large
+ * tasks, above all the largest nodes, which rare tasks need.
  */
-const [SCARCITY_SHARE, WASTE_SHARE, MAX_WASTE, LATENESS_SHARE] = [0.25, 0.2, 0.15, 0.2] as const
+const [SCARCITY_SHARE, WASTE_SHARE, MAX_WASTE, FREE_SHARE, WHOLE_SHARE] = [0.25, 0.2, 0.15, 0.02, 0.1] as const
+/** With this power, only nodes close to the largest one count as large. */
+const SIZE_POWER = 8
 
 const sigmoid = (value: number): number => 1 / (1 + Math.exp(-value))
 
@@ -37,7 +38,7 @@ export function utilisationPenalty(policy: UtilisationPolicy, demand: DemandEsti
     }
   }
   const fine = fragments(STEPS)
-  const most = 1 + SCARCITY_SHARE + 2 * WASTE_SHARE * MAX_WASTE + LATENESS_SHARE
+  const most = 1 + SCARCITY_SHARE + 2 * WASTE_SHARE * MAX_WASTE + FREE_SHARE + WHOLE_SHARE
   const policies: Readonly<Record<UtilisationPolicy, UtilisationPenalty>> = {
     'first-fit': () => 0,
     'best-fit': ({ demand: wants }, { capacity, free }, after) =>
@@ -53,9 +54,11 @@ export function utilisationPenalty(policy: UtilisationPolicy, demand: DemandEsti
         3,
     fgd: fine,
     'fgd-coarse': fragments(COARSE_STEPS),
-    learned(task, before, after, lateness, isExact) {
+    learned(task, before, after, isExact) {
       const scarcity = task.gpu ? scarcityOf(demand, before.gpus) : 0
-      const base = fine(task, before, after, lateness, isExact) + SCARCITY_SHARE * scarcity + LATENESS_SHARE * lateness
+      const free = ratio(before.gpus.freeMilli, 1000 * before.gpus.devices.length)
+      const size = free === 1 ? Math.min(1, before.free.cpuMilli / demand.largestCpuMilli) ** SIZE_POWER : 0
+      const base = fine(task, before, after, isExact) + SCARCITY_SHARE * scarcity + FREE_SHARE * free + WHOLE_SHARE * size
       const grown = isExact ? waste.grownBy(task, before, after) : waste.leastGrown(before)
       return (base + WASTE_SHARE * (MAX_WASTE + Math.max(-MAX_WASTE, Math.min(MAX_WASTE, grown)))) / most
     },

@@ -70,6 +70,32 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
     expect(await move(source, target, memory, digestOf(2))).toBeLessThan(whole / 100)
   })
 
+  test('serve where they are larger than all the memory for baselines, before and after they are written', async () => {
+    const store = await createMemoryStore()
+    const [source, target] = [create({ store: await createMemoryStore(), baselineBytes: 0 }), create({ store, baselineBytes: 0 })]
+    const whole = await move(source, target, memory, digestOf(1))
+    expect(await move(source, target, memory, digestOf(2))).toBeLessThan(whole / 100)
+    await saved(store, 1)
+    expect(await move(source, target, memory, digestOf(3))).toBeLessThan(whole / 100)
+  })
+
+  test('hold nothing of a region without an image', async () => {
+    const [source, target] = [create(), create({ baselineBytes: 1.5 * memory.length })]
+    const of = { workload: 'w', regions: [region(PAGES, PAGES), { ...region(PAGES, PAGES), image: false as const }] }
+    const contents = [memory, noise(2, memory.length)]
+    const pagesSent = []
+    for (const digest of [digestOf(1), digestOf(2)]) {
+      const [encoder, decoder] = [source.encoder({ ...of, have: target.baselines('w') }), target.decoder(of)]
+      for (const [index, content] of contents.entries()) {
+        const [chunk] = await pass(encoder, decoder, { ...pagesOf(content, range(PAGES)), region: index })
+        expect(chunk?.kind === 'pages' && Buffer.compare(chunk.bytes, content)).toBe(0)
+      }
+      pagesSent.push(encoder.stats().pages.full)
+      for (const side of [encoder, decoder]) side.close(digest)
+    }
+    expect(pagesSent).toEqual([2 * PAGES - 3, PAGES])
+  })
+
   test('that were evicted between question and use are missed by name', async () => {
     const store = await createMemoryStore()
     const source = create()

@@ -52,7 +52,7 @@ export class BaselineArchive {
   readonly #parts: ArchiveParts
   /** The images that wait to be written, by workload. */
   readonly #waiting = new Map<string, Waiting>()
-  #writing: { readonly workload: string; readonly stop: AbortController } | undefined
+  #writing: (Waiting & { readonly stop: AbortController }) | undefined
   #work: Promise<void> | undefined
   #quietAtMs = 0
   #isClosed = false
@@ -61,8 +61,17 @@ export class BaselineArchive {
     this.#parts = parts
   }
 
-  /** Returns the stored baselines of this workload, newest first. */
+  /** Returns the baselines of this workload that are stored or about to be, newest first. */
   own(workload: string): readonly Digest[] {
+    const unwritten = this.#unwritten(workload)
+    return [...new Set([...(unwritten ? [unwritten.digest] : []), ...this.#stored(workload)])].slice(0, this.#parts.perWorkload)
+  }
+
+  #unwritten(workload: string): Waiting | undefined {
+    return this.#waiting.get(workload) ?? (this.#writing?.workload === workload ? this.#writing : undefined)
+  }
+
+  #stored(workload: string): readonly Digest[] {
     const begin = nameOf(workload, '')
     const names = this.#parts.store.latest().map(({ name }) => name)
     return names.flatMap((name) => (name.startsWith(begin) ? name.slice(begin.length) : [])).filter(isDigest)
@@ -90,6 +99,8 @@ export class BaselineArchive {
   /** Reads a baseline into a new image, which the caller owns. @returns undefined if it is not there or is damaged. */
   async load(workload: string, digest: Digest): Promise<PageImage | undefined> {
     const { store, logger } = this.#parts
+    const unwritten = this.#unwritten(workload)
+    if (unwritten?.digest === digest) return unwritten.image.fork(unwritten.image.regions)
     const [held] = store.latest(nameOf(workload, digest))
     if (held === undefined) return undefined
     try {
@@ -120,7 +131,7 @@ export class BaselineArchive {
       const { workload, digest, image } = next
       this.#waiting.delete(workload)
       const stop = new AbortController()
-      this.#writing = { workload, stop }
+      this.#writing = { ...next, stop }
       try {
         await this.#write(next, stop.signal)
       } catch (error) {
@@ -136,7 +147,7 @@ export class BaselineArchive {
   async #write({ workload, digest, image }: Waiting, signal: AbortSignal): Promise<void> {
     const { store, perWorkload } = this.#parts
     await store.put(this.#partsOf(image, signal), { name: nameOf(workload, digest), chunks: 'pages', signal })
-    for (const former of this.own(workload).slice(perWorkload)) {
+    for (const former of this.#stored(workload).slice(perWorkload)) {
       for (const { digest: object } of store.latest(nameOf(workload, former))) await store.delete(object)
     }
   }

@@ -59,7 +59,8 @@ export interface CodecOptions {
   readonly siblingBaselines?: number
   /**
    * A store in which baselines survive eviction from memory and the end of this process. Each is written in the background, and is read
-   * when it is needed and no longer in memory. `baselinesPerWorkload` holds here too. The caller closes the store, after the codec.
+   * when it is needed and no longer in memory. One that is larger than `baselineBytes` stays in memory only until it is written.
+   * `baselinesPerWorkload` holds here too. The caller closes the store, after the codec.
    * @defaultValue none
    */
   readonly store?: BaselineStore
@@ -132,11 +133,12 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     options.store &&
     new BaselineArchive({ store: options.store, images: async () => (await kernels()).images, perWorkload: baselinesPerWorkload, logger })
   const active = (): void => archive?.defer()
-  /** Loads a baseline into memory if it is only in the store. */
-  const fetch = async (workload: string, digest: Digest): Promise<void> => {
-    if (archive === undefined || baselines.has(workload, digest)) return
-    const image = await archive.load(workload, digest)
-    if (image !== undefined && !baselines.keep(workload, digest, image)) image.close()
+  /** Returns a copy of a baseline, which the caller closes. One that is only in the store stays in memory afterwards, if it fits. */
+  const fetch = async (workload: string, digest: Digest): Promise<PageImage | undefined> => {
+    const loaded = baselines.has(workload, digest) ? undefined : await archive?.load(workload, digest)
+    if (loaded !== undefined && !baselines.keep(workload, digest, loaded)) return loaded
+    const image = baselines.find(workload, digest)
+    return image?.fork(image.regions)
   }
   const ownOf = (workload: string): readonly Digest[] => [...new Set([...baselines.own(workload), ...(archive?.own(workload) ?? [])])]
   const close = async (): Promise<void> => {
@@ -144,36 +146,36 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     baselines.close()
   }
   const keeper = (workload: string) => (digest: Digest, image: PageImage | undefined, whole: boolean) => {
-    const kept = whole && image !== undefined && baselines.keep(workload, digest, image)
-    if (kept) return archive?.save(workload, digest, image)
+    if (whole && image !== undefined) archive?.save(workload, digest, image)
+    if (whole && image !== undefined && baselines.keep(workload, digest, image)) return
     image?.close()
     const why = !whole
       ? 'the transfer did not succeed'
       : image === undefined
         ? 'this profile keeps no image'
         : 'it is larger than baselineBytes'
-    logger.debug({ workload, digest, why }, 'no baseline of this transfer was kept')
+    logger.debug({ workload, digest, why }, 'no baseline of this transfer was kept in memory')
   }
   return {
     baselines: (workload) => [...new Set([...ownOf(workload), ...baselines.list(workload)])],
-    encoder({ workload, regions, link, have = [] }) {
+    encoder({ workload, regions, link, have = [], keepsImage = false }) {
       const chosen = profileNamed(profile(link))
       const layout = numberPages(regions)
       // `have` lists the newest baseline first, and so does this list.
       const common = have.filter((digest) => ownOf(workload).includes(digest))
-      const hasImage = chosen.image || common.length > 0
+      const hasImage = keepsImage || chosen.image || common.length > 0
       const candidates = async (): Promise<Candidates> => {
-        const held = (digests: readonly Digest[]): readonly Candidate[] =>
-          digests.flatMap((digest) => {
-            const image = baselines.find(workload, digest)
-            return image === undefined ? [] : [{ digest, image }]
-          })
-        const [newest] = common
-        if (newest !== undefined) await fetch(workload, newest)
-        const own = held(common).find(({ image }) => fitsRegions(image, layout))
-        const all = own === undefined ? siblingsThatFit(layout, held(have.slice(0, MAX_SIBLINGS))) : [own]
-        const forks = all.map(({ digest, image }) => ({ digest, image: image.fork(image.regions) }))
-        return { all: forks, own: own && forks[0] }
+        for (const digest of common) {
+          const image = await fetch(workload, digest)
+          if (image !== undefined && fitsRegions(image, layout)) return { all: [{ digest, image }], own: { digest, image } }
+          image?.close()
+        }
+        const held = have.slice(0, MAX_SIBLINGS).flatMap((digest) => {
+          const image = baselines.find(workload, digest)
+          return image === undefined ? [] : [{ digest, image }]
+        })
+        const all = siblingsThatFit(layout, held).map(({ digest, image }) => ({ digest, image: image.fork(image.regions) }))
+        return { all, own: undefined }
       }
       return new StateEncoder({
         kernels,

@@ -20,8 +20,8 @@ export interface DecoderParts {
   readonly layout: readonly PageRegion[]
   readonly limits: DecodeLimits
   readonly findBaseline: (digest: Digest) => PageImage | undefined
-  /** Loads a baseline from the store into memory, where `findBaseline` finds it. */
-  readonly fetchBaseline: (digest: Digest) => Promise<void>
+  /** Returns a copy of a baseline, from memory or from the store. The decoder closes it. */
+  readonly fetchBaseline: (digest: Digest) => Promise<PageImage | undefined>
   readonly baselines: () => readonly Digest[]
   /** Takes the image over on close, and keeps it as a baseline if `whole` says that every frame was decoded. */
   readonly keep: (digest: Digest, image: PageImage | undefined, whole: boolean) => void
@@ -132,20 +132,22 @@ export class StateDecoder implements PageDecoder {
     const { layout, limits } = this.#parts
     const { image, baseline, siblings } = readStart(frame.reader, layout)
     verifyWhole(frame)
-    if (baseline !== undefined) await this.#parts.fetchBaseline(baseline)
-    this.#guard.throwIfClosed()
-    const others = siblings.map((digest) => this.#baseline(digest, () => true))
-    if (!fitsPageNumbers(layout, others)) throw corrupt('more pages than page numbers can name')
-    const baseImage = baseline === undefined ? undefined : this.#baseline(baseline, (found) => fitsRegions(found, layout))
-    if (image) this.#image = beginImage(kernels.images, layout, baseImage, others)
+    const baseImage = baseline === undefined ? undefined : await this.#parts.fetchBaseline(baseline)
+    try {
+      this.#guard.throwIfClosed()
+      const others = siblings.map((digest) => this.#parts.findBaseline(digest) ?? this.#throwMissing(digest, 'is not here'))
+      if (!fitsPageNumbers(layout, others)) throw corrupt('more pages than page numbers can name')
+      if (baseline !== undefined && !(baseImage && fitsRegions(baseImage, layout)))
+        this.#throwMissing(baseline, baseImage ? 'does not fit the regions' : 'is not here')
+      if (image) this.#image = beginImage(kernels.images, layout, baseImage, others)
+    } finally {
+      baseImage?.close()
+    }
     this.#pagesDecoder = new PagesDecoder(kernels, layout, this.#image, limits.chunkBytes)
   }
 
-  #baseline(digest: Digest, fits: (image: PageImage) => boolean): PageImage {
-    const { workload, findBaseline, baselines } = this.#parts
-    const found = findBaseline(digest)
-    if (found !== undefined && fits(found)) return found
-    const why = found === undefined ? 'is not here' : 'does not fit the regions'
+  #throwMissing(digest: Digest, why: string): never {
+    const { workload, baselines } = this.#parts
     const text = `the frames need baseline ${digest} of ${workload}, which ${why}: encode again without \`have\``
     throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: { digest, workload, held: baselines() } })
   }

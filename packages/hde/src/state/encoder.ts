@@ -1,17 +1,17 @@
 import type { Digest, Encoder, StateChunk } from '@dwcp/interface'
-import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage } from '@dwcp/native-rdma/codec'
 import { limitExceeded } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { type Candidates, chooseBaseImage } from './baseline-choice.js'
 import { CallGuard } from './call-guard.js'
 import { EncoderCounters, type PageEncoderStats } from './encoder-counters.js'
 import { beginFrame, FRAME_KINDS, sealFrame } from './frame.js'
-import { beginImage } from './layout.js'
+import { beginImage, type LaidOutRegion } from './layout.js'
 import { DEFAULT_DECODE_LIMITS } from './limits.js'
 import { encodeOpaque } from './opaque-frame.js'
 import { PagesEncoder } from './pages-encoder.js'
 import type { CostBasedChoice } from './payload-choice.js'
-import type { Profile } from './profiles.js'
+import { type Profile, withImage } from './profiles.js'
 import { writeStart } from './start-frame.js'
 
 const NOTHING = new Uint8Array(0)
@@ -23,7 +23,7 @@ export interface EncoderParts {
   readonly profile: () => Profile
   /** Chooses methods by their measured costs. Without it the profile alone decides. */
   readonly costChoice: CostBasedChoice | undefined
-  readonly layout: readonly PageRegion[]
+  readonly layout: readonly LaidOutRegion[]
   readonly onFastLink: boolean
   /** Whether the encoder keeps an image of the pages that the other side holds. */
   readonly hasImage: boolean
@@ -51,7 +51,8 @@ export class StateEncoder implements PageEncoder {
   #siblings: readonly Digest[] = []
   #image: PageImage | undefined
   #kernels: Kernels | undefined
-  #pagesEncoder: PagesEncoder | undefined
+  /** The encoders of pages, by the image that they use. */
+  readonly #pagesEncoders = new Map<PageImage | undefined, PagesEncoder>()
   #sequence = 0
 
   constructor(parts: EncoderParts) {
@@ -97,8 +98,8 @@ export class StateEncoder implements PageEncoder {
     const whole = this.#guard.close()
     const image = this.#image
     this.#image = undefined
-    this.#pagesEncoder?.close()
-    this.#pagesEncoder = undefined
+    for (const encoder of this.#pagesEncoders.values()) encoder.close()
+    this.#pagesEncoders.clear()
     if (keepAs !== undefined) this.#parts.keep(keepAs, image, whole)
     else image?.close()
   }
@@ -127,16 +128,19 @@ export class StateEncoder implements PageEncoder {
   }
 
   async #pages(kernels: Kernels, chunk: Extract<StateChunk, { kind: 'pages' }>): Promise<readonly Uint8Array[]> {
-    const { layout, profile, costChoice } = this.#parts
+    const { layout, costChoice } = this.#parts
     const pageBytes = layout[chunk.region]?.pageBytes ?? 1
-    this.#pagesEncoder ??= new PagesEncoder({ kernels, profile, image: this.#image, counters: this.#counters, costChoice })
+    const image = layout[chunk.region]?.image === false ? undefined : this.#image
+    const profile = (): Profile => withImage(this.#parts.profile(), image !== undefined)
+    const encoder = this.#pagesEncoders.get(image) ?? new PagesEncoder({ kernels, profile, image, counters: this.#counters, costChoice })
+    this.#pagesEncoders.set(image, encoder)
     this.#counters.rawBytes += chunk.pages.length * pageBytes
-    if (chunk.copy !== undefined) return [await this.#pagesEncoder.encodeCopy(chunk.region, chunk.pages, chunk.copy, this.#sequence++)]
+    if (chunk.copy !== undefined) return [await encoder.encodeCopy(chunk.region, chunk.pages, chunk.copy, this.#sequence++)]
     const frames: Uint8Array[] = []
     for (let first = 0; first < chunk.pages.length; ) {
       const pages = chunk.pages.subarray(first)
       const list = { region: chunk.region, pageBytes, pages, bytes: chunk.bytes.subarray(first * pageBytes) }
-      const { frame, count } = await this.#pagesEncoder.encode(list, this.#sequence++)
+      const { frame, count } = await encoder.encode(list, this.#sequence++)
       frames.push(frame)
       // The loop ends because each frame takes at least one page.
       first += count
@@ -164,7 +168,7 @@ export class StateEncoder implements PageEncoder {
 }
 
 /** Reports a driver that breaks the contract of `StateChunk` on its own machine, instead of by the decoder on another one. */
-function checkChunk(chunk: StateChunk, layout: readonly PageRegion[]): void {
+function checkChunk(chunk: StateChunk, layout: readonly LaidOutRegion[]): void {
   if (chunk.kind === 'opaque' && chunk.bytes.length > DEFAULT_DECODE_LIMITS.chunkBytes) {
     throw limitExceeded('the length of opaque state', chunk.bytes.length, DEFAULT_DECODE_LIMITS.chunkBytes, 'emit it in several chunks')
   }

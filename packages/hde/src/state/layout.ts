@@ -9,6 +9,9 @@ const REGIONS_MAX = 1024
 /** Page numbers are sent and indexed as unsigned 32-bit integers. */
 const PAGES_MAX = 2 ** 32 - 2
 
+/** A region with the numbers of its pages. One with `image: false` is encoded as in a stream without an image. */
+export type LaidOutRegion = PageRegion & Pick<Region, 'image'>
+
 /** Returns the memory of a region, at least `lengthBytes` long, or undefined if the pages are to be returned instead. */
 export type MemoryOf = (region: number, lengthBytes: number) => Uint8Array | Promise<LentMemory | undefined>
 
@@ -17,17 +20,17 @@ export type MemoryOf = (region: number, lengthBytes: number) => Uint8Array | Pro
  *
  * @throws `ERR_HDE_LIMIT` for regions that this format cannot describe.
  */
-export function numberPages(regions: readonly Region[]): readonly PageRegion[] {
+export function numberPages(regions: readonly Region[]): readonly LaidOutRegion[] {
   if (regions.length > REGIONS_MAX) throw limitExceeded('the number of regions', regions.length, REGIONS_MAX, 'use fewer, larger regions')
   let firstPage = 0
-  return regions.map(({ pageBytes, maxLengthBytes }) => {
+  return regions.map(({ pageBytes, maxLengthBytes, image }) => {
     if (!isPageLength(pageBytes)) {
       throw badRegion(`pageBytes is ${pageBytes}: it must be a power of two from ${PAGE_BYTES_MIN} to ${PAGE_BYTES_MAX}`)
     }
     if (!Number.isSafeInteger(maxLengthBytes) || maxLengthBytes < 0) {
       throw badRegion(`maxLengthBytes is ${maxLengthBytes}: it must be a whole number up to 2^53 - 1`)
     }
-    const shape = { pageBytes, maxPages: Math.floor(maxLengthBytes / pageBytes), firstPage }
+    const shape = { pageBytes, maxPages: Math.floor(maxLengthBytes / pageBytes), firstPage, ...(image === false && { image }) }
     firstPage += shape.maxPages
     if (firstPage > PAGES_MAX) throw limitExceeded('the number of pages of all regions', firstPage, PAGES_MAX, 'use larger pages')
     return shape

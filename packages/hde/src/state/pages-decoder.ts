@@ -1,11 +1,11 @@
 import { isUint8Array } from 'node:util/types'
 import { isDwcpError, type LentMemory } from '@dwcp/interface'
-import type { PageFrame, PageImage, PageReader, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageFrame, PageImage, PageReader } from '@dwcp/native-rdma/codec'
 import { corrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { checkMethod, PAGE_DELTA } from '../packing.js'
 import type { OpenFrame } from './frame.js'
-import type { MemoryOf } from './layout.js'
+import type { LaidOutRegion, MemoryOf } from './layout.js'
 import { OUTCOMES, type PagesHead, readPagesHead } from './pages-frame.js'
 
 const NOTHING = new Uint8Array(0)
@@ -21,39 +21,41 @@ export interface DecodedPages {
 
 /** Decodes frames of kind `pages`. One job off this thread decodes and verifies each, and updates the image. */
 export class PagesDecoder {
-  readonly #layout: readonly PageRegion[]
-  readonly #hasImage: boolean
+  readonly #layout: readonly LaidOutRegion[]
   readonly #bounds: { readonly endNumber: number; readonly chunkBytes: number }
-  readonly #reader: PageReader
+  readonly #imageReader: PageReader | undefined
+  readonly #plainReader: PageReader
 
-  constructor(kernels: Kernels, layout: readonly PageRegion[], image: PageImage | undefined, chunkBytes: number) {
+  constructor(kernels: Kernels, layout: readonly LaidOutRegion[], image: PageImage | undefined, chunkBytes: number) {
     this.#layout = layout
-    this.#hasImage = image !== undefined
     this.#bounds = { endNumber: image?.endNumber ?? 0, chunkBytes }
-    this.#reader = kernels.images.reader(image)
+    this.#imageReader = image && kernels.images.reader(image)
+    this.#plainReader = kernels.images.reader(undefined)
   }
 
   async decode(frame: OpenFrame, memoryOf: MemoryOf | undefined): Promise<DecodedPages> {
     const { reader, check } = frame
     const read = readPagesHead(reader, this.#layout, this.#bounds)
     const head = frame.head(reader.offset)
-    checkUse(read, this.#hasImage)
     const { region, pages } = read
+    const imageReader = this.#layout[region]?.image === false ? undefined : this.#imageReader
+    checkUse(read, imageReader !== undefined)
     const pageBytes = this.#layout[region]?.pageBytes ?? 0
     const memory = pages.length === 0 ? undefined : await memoryOf?.(region, ((pages.at(-1) ?? 0) + 1) * pageBytes)
-    const bytes = await this.#read({ ...read, pageBytes, payload: reader.rest(), head, check }, memory)
+    const bytes = await this.#read(imageReader ?? this.#plainReader, { ...read, pageBytes, payload: reader.rest(), head, check }, memory)
     const isPlaced = memory !== undefined && !isUint8Array(memory)
     return isPlaced ? { region, pages, bytes: NOTHING, placed: bytes } : { region, pages, bytes }
   }
 
   /** Stops a job that is running. */
   close(): void {
-    this.#reader.close()
+    this.#imageReader?.close()
+    this.#plainReader.close()
   }
 
-  async #read(frame: PageFrame, memory: Uint8Array | LentMemory | undefined): Promise<Uint8Array> {
+  async #read(reader: PageReader, frame: PageFrame, memory: Uint8Array | LentMemory | undefined): Promise<Uint8Array> {
     try {
-      return await this.#reader.read(frame, memory)
+      return await reader.read(frame, memory)
     } catch (error) {
       throw isDwcpError(error, 'ERR_NATIVE_CORRUPT')
         ? corrupt('a frame whose pages cannot be decoded, or do not match its check', {}, error)

@@ -7,7 +7,15 @@ export type {
 export type { Arrival, DurableArrivalTarget } from './live/incoming-migrations.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './live/migration-context.js'
 export type { Whereabouts } from './live/migration-messages.js'
-export type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './live/migration-report.js'
+export type {
+  MigrateOptions,
+  MigrationPhase,
+  MigrationProgress,
+  MigrationReport,
+  MigrationRound,
+  PrefetchOptions,
+  PrefetchReport,
+} from './live/migration-report.js'
 export { createMigrator, type Migrator, type MigratorOptions } from './live/migrator.js'
 export {
   createPrecopyPolicy,

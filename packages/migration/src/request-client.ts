@@ -1,5 +1,5 @@
 import { LinkedAbort, messageOf, sleep } from '@dwcp/base'
-import { type Clock, DwcpError, decodeBounded, isDwcpError, type MessageTransport, type NodeId } from '@dwcp/interface'
+import { type Clock, DwcpError, decodeBounded, isDwcpError, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { parserOf, Reason } from './parser.js'
@@ -19,7 +19,7 @@ export interface RequestClientOptions {
   readonly channel: string
   readonly clock: Clock
   /** Answers a peer's question; what it throws reaches the peer as `ERR_MIGRATION_REFUSED`. */
-  readonly answer: (from: NodeId, question: unknown) => Promise<unknown>
+  readonly answer: (from: NodeId, question: unknown, principal: Principal) => Promise<unknown>
   /** How long to wait for an answer before a question is sent again. Each further wait is twice as long, up to 1 s. @defaultValue 200 */
   readonly resendMs?: number
   /**
@@ -77,7 +77,8 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
     return false
   }
 
-  const reply = async (from: NodeId, id: string, body: unknown): Promise<void> => {
+  const reply = async (principal: Principal, id: string, body: unknown): Promise<void> => {
+    const from = principal.nodeId
     const key = JSON.stringify([from, id])
     if (answers.has(key)) {
       const known = answers.get(key)
@@ -88,7 +89,7 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
     if ((answering.get(from) ?? 0) >= maxAnsweringPerPeer || !makeRoom()) return
     answers.set(key, undefined)
     count(from, 1)
-    const envelope = await answer(from, body).then(
+    const envelope = await answer(from, body, principal).then(
       (value): Envelope => ({ kind: 'answer', id, body: value }),
       (error: unknown) => refusal(id, error),
     )
@@ -104,7 +105,7 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
     if (from.nodeId === transport.self) return
     const envelope = parseEnvelope(decodeBounded(payload, decode))
     if (envelope === undefined) return
-    if (envelope.kind === 'ask') return void reply(from.nodeId, envelope.id, envelope.body)
+    if (envelope.kind === 'ask') return void reply(from, envelope.id, envelope.body)
     const pending = waiting.get(envelope.id)
     if (pending === undefined || pending.to !== from.nodeId) return
     if (envelope.kind === 'answer') pending.resolve(envelope.body)

@@ -14,7 +14,7 @@ import {
 } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
-import { formerStateEntry, isDurable, MAX_BASELINES, type Outcome, parseStreamHeader } from './migration-messages.js'
+import { isDurable, type Outcome, parseStreamHeader, statesHeld } from './migration-messages.js'
 import { readFrames } from './state-framing.js'
 
 /** A workload that has begun to run on this node. */
@@ -76,9 +76,11 @@ export class IncomingMigration {
 
   /** The states of the workload that this node has already. Sources that do not know the entry for a former state ignore it. */
   get baselines(): readonly string[] {
-    const { former } = this.#target
-    const baselines = this.#context.codec.baselines(this.workload)
-    return former === undefined ? baselines.slice(0, MAX_BASELINES) : [...baselines.slice(0, MAX_BASELINES - 1), formerStateEntry(former)]
+    return statesHeld(this.#context.codec.baselines(this.workload), this.#target.former)
+  }
+
+  get takenFrames(): number {
+    return this.#takenFrames
   }
 
   /** Restarts the idle timeout, since something came from the source. */
@@ -135,6 +137,7 @@ export class IncomingMigration {
         yield chunk
       }
       this.#takenFrames++
+      this.heard()
       this.#progress.notify()
     }
   }
@@ -249,13 +252,16 @@ function reasonOf(error: unknown): string {
 /** The longest first frame, which holds the name of the migration. */
 const MAX_HEADER_BYTES = 256
 
+/** What a state stream is passed to. */
+export type StateReceiver = Pick<IncomingMigration, 'heard' | 'receive'>
+
 /** Passes an incoming state stream to the migration that its first frame names. */
 export async function openStateStream(
   object: IncomingObject,
   maxFrameBytes: number,
-  find: (migration: string) => IncomingMigration,
+  find: (migration: string) => StateReceiver,
 ): Promise<void> {
-  const found: IncomingMigration[] = []
+  const found: StateReceiver[] = []
   const pieces = withCallback(object.stream, () => found[0]?.heard())
   const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES)
   const first = await frames.next()
@@ -265,9 +271,11 @@ export async function openStateStream(
   await migration.receive(frames)
 }
 
+/** A reader that fails does not close the stream, since the source would then hear only that, and not the failure. */
 async function* withCallback(stream: AsyncIterable<Uint8Array>, onPiece: () => void): AsyncGenerator<Uint8Array, void, undefined> {
-  for await (const piece of stream) {
+  const pieces = stream[Symbol.asyncIterator]()
+  for (let next = await pieces.next(); !next.done; next = await pieces.next()) {
     onPiece()
-    yield piece
+    yield next.value
   }
 }

@@ -1,6 +1,16 @@
 import { LinkedAbort, onAbort } from '@dwcp/base'
-import { DwcpError, type Grant, type NodeId, type WorkloadId, type WorkloadManifest, type WorkloadTarget } from '@dwcp/interface'
-import { IncomingMigration, type IncomingWorkload } from './incoming-migration.js'
+import {
+  DwcpError,
+  type Grant,
+  type NodeId,
+  type Principal,
+  type WorkloadDriver,
+  type WorkloadId,
+  type WorkloadManifest,
+  type WorkloadTarget,
+} from '@dwcp/interface'
+import { IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
+import { IncomingPrefetch } from './incoming-prefetch.js'
 import type { MigrationContext } from './migration-context.js'
 import {
   isDurable,
@@ -23,6 +33,7 @@ export interface DurableArrivalTarget extends WorkloadTarget {
 export interface Arrival {
   readonly manifest: WorkloadManifest
   readonly isPrefetch: boolean
+  readonly principal: Principal
 }
 
 export interface IncomingMigrationsOptions {
@@ -46,6 +57,7 @@ export class IncomingMigrations {
   readonly #options: IncomingMigrationsOptions
   readonly #incoming = new Map<WorkloadId, IncomingMigration>()
   readonly #preparing = new Map<WorkloadId, Preparing>()
+  readonly #prefetches = new Map<WorkloadId, IncomingPrefetch>()
   readonly #uninformed: UninformedSources
 
   constructor(context: MigrationContext, options: IncomingMigrationsOptions) {
@@ -64,19 +76,24 @@ export class IncomingMigrations {
   }
 
   /** @throws `ERR_MIGRATION_CANCELLED` if there is no such migration any more */
-  find(from: NodeId, migration: string): IncomingMigration {
-    for (const each of this.#incoming.values()) if (each.migration === migration && each.from === from) return each
-    throw new DwcpError('ERR_MIGRATION_CANCELLED', `this node has no incoming migration ${migration}; it was cancelled, or has ended`)
+  find(from: NodeId, migration: string): StateReceiver {
+    return findIn<IncomingMigration | IncomingPrefetch>([...this.#incoming.values(), ...this.#prefetches.values()], from, migration)
   }
 
-  async answer(from: NodeId, value: unknown): Promise<unknown> {
+  async answer(principal: Principal, value: unknown): Promise<unknown> {
+    const from = principal.nodeId
     const question = parseMigrationQuestion(value)
     switch (question?.question) {
       case 'prepare':
         this.#context.closing.throwIfAborted()
-        return this.#prepare(from, question)
+        return this.#prepare(principal, question)
+      case 'prefetch':
+        this.#context.closing.throwIfAborted()
+        return this.#prefetch(principal, question)
+      case 'taken':
+        return findIn(this.#incoming.values(), from, question.migration).takenFrames
       case 'sync':
-        await this.find(from, question.migration).sync(question.frames)
+        await findIn(this.#incoming.values(), from, question.migration).sync(question.frames)
         return {}
       case 'outcome':
         return this.#outcome(from, question)
@@ -85,7 +102,7 @@ export class IncomingMigrations {
         return this.#whereaboutsFor(from, question.workload)
       case 'cancel':
         this.#uninformed.confirm({ from, migration: question.migration })
-        for (const each of [...this.#incoming.values(), ...this.#preparing.values()])
+        for (const each of [...this.#incoming.values(), ...this.#preparing.values(), ...this.#prefetches.values()])
           if (each.migration === question.migration && each.from === from)
             each.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} gave the migration up`))
         return {}
@@ -96,15 +113,15 @@ export class IncomingMigrations {
 
   /** Cancels what can still be cancelled. Resolves when all sources know the outcome, or when they had time to ask for it. */
   async close(reason: unknown): Promise<void> {
-    const incoming = [...this.#incoming.values()]
+    const incoming = [...this.#incoming.values(), ...this.#prefetches.values()]
     for (const each of incoming) each.cancel(reason)
     await Promise.all(incoming.map((each) => each.finished))
     await this.#uninformed.wait()
   }
 
-  async #prepare(from: NodeId, question: Extract<MigrationQuestion, { question: 'prepare' }>): Promise<unknown> {
+  async #prepare(principal: Principal, question: Extract<MigrationQuestion, { question: 'prepare' }>): Promise<unknown> {
     const { migration, epoch, manifest } = question
-    const { closing, drivers, ownership, limits, self } = this.#context
+    const from = principal.nodeId
     const { workload } = manifest
     const older = this.#incoming.get(workload)
     if (older?.from === from && older.migration === migration) return { have: older.baselines }
@@ -112,6 +129,38 @@ export class IncomingMigrations {
       older.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} begins again`))
       await older.finished
     }
+    return this.#admit(migration, { manifest, isPrefetch: false, principal }, async (driver, signal) => {
+      const { durableTarget } = this.#options
+      const target: DurableArrivalTarget =
+        durableTarget && isDurable(manifest) ? await durableTarget({ workload, epoch, owner: from, active: true }) : driver.target()
+      await prepareTarget(target, manifest, signal)
+      const incoming = new IncomingMigration(this.#context, { migration, from, epoch, manifest, target }, this.#options.onIncoming)
+      onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
+      this.#incoming.set(workload, incoming)
+      this.#uninformed.add(incoming)
+      void incoming.finished.then(() => this.#incoming.get(workload) === incoming && this.#incoming.delete(workload))
+      return { have: incoming.baselines }
+    })
+  }
+
+  #prefetch(principal: Principal, { manifest, migration, name }: Extract<MigrationQuestion, { question: 'prefetch' }>): Promise<unknown> {
+    const { workload } = manifest
+    return this.#admit(migration, { manifest, isPrefetch: true, principal }, async (driver, signal) => {
+      const made = driver.target()
+      const target = made.store && made
+      if (target !== undefined) await prepareTarget(target, manifest, signal)
+      const prefetch = new IncomingPrefetch(this.#context, { migration, from: principal.nodeId, name, manifest, target })
+      this.#prefetches.set(workload, prefetch)
+      void prefetch.finished.then(() => this.#prefetches.delete(workload))
+      return { have: prefetch.baselines }
+    })
+  }
+
+  /** Checks that this node may receive a workload, and keeps others of its name out while `prepare` runs. */
+  async #admit<T>(migration: string, arrival: Arrival, prepare: (driver: WorkloadDriver, signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { closing, drivers, ownership, limits, self } = this.#context
+    const { kind, workload } = arrival.manifest
+    const from = arrival.principal.nodeId
     // An outgoing migration that is not settled still has its paused copy here. That one must be gone before the workload may come
     // back.
     if (this.#options.isLeaving(workload))
@@ -120,39 +169,28 @@ export class IncomingMigrations {
       })
     if (this.#incoming.has(workload) || this.#preparing.has(workload))
       throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already arriving here`)
-    if (this.#incoming.size + this.#preparing.size >= limits.maxArrivals)
+    if (this.#incoming.size + this.#preparing.size + this.#prefetches.size >= limits.maxArrivals)
       throw new DwcpError('ERR_MIGRATION_BUSY', `${limits.maxArrivals} workloads are migrating to this node already; try again later`, {
         retryable: true,
       })
     using abort = new LinkedAbort(closing)
-    const { signal } = abort
     this.#preparing.set(workload, { migration, from, cancel: (reason) => abort.abort(reason) })
     try {
-      const driver = drivers.get(manifest.kind)
+      const driver = drivers.get(kind)
       if (driver === undefined)
         throw new DwcpError(
           'ERR_MIGRATION_UNSUPPORTED',
-          `this node runs no workloads of kind ${manifest.kind}, only ${[...drivers.keys()].join(', ')}`,
+          `this node runs no workloads of kind ${kind}, only ${[...drivers.keys()].join(', ')}`,
         )
       const grant = await ownership.current(workload)
       if (grant?.owner === self && grant.ended === undefined)
         throw new DwcpError('ERR_OWNERSHIP_EPOCH', `this node already owns a workload named ${workload}`)
-      await this.#options.admit?.(workload, from, { manifest, isPrefetch: false })
-      signal.throwIfAborted()
-      const { durableTarget } = this.#options
-      const target: DurableArrivalTarget =
-        durableTarget && isDurable(manifest) ? await durableTarget({ workload, epoch, owner: from, active: true }) : driver.target()
-      await target.prepare(manifest)
-      if (signal.aborted) {
-        await target.discard()
-        throw signal.reason
-      }
-      const incoming = new IncomingMigration(this.#context, { migration, from, epoch, manifest, target }, this.#options.onIncoming)
-      onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
-      this.#incoming.set(workload, incoming)
-      this.#uninformed.add(incoming)
-      void incoming.finished.then(() => this.#incoming.get(workload) === incoming && this.#incoming.delete(workload))
-      return { have: incoming.baselines }
+      await this.#options.admit?.(workload, from, arrival)
+      const prefetch = this.#prefetches.get(workload)
+      prefetch?.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} sends ${workload} anew`))
+      await prefetch?.finished
+      abort.signal.throwIfAborted()
+      return await prepare(driver, abort.signal)
     } finally {
       this.#preparing.delete(workload)
     }
@@ -176,4 +214,16 @@ export class IncomingMigrations {
     if (grant === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `this node has no record of ${question.workload}`)
     return outcomeOf(grant, { epoch: question.epoch, from, to: self })
   }
+}
+
+async function prepareTarget(target: WorkloadTarget, manifest: WorkloadManifest, signal: AbortSignal): Promise<void> {
+  await target.prepare(manifest)
+  if (!signal.aborted) return
+  await target.discard()
+  throw signal.reason
+}
+
+function findIn<T extends Omit<Preparing, 'cancel'>>(all: Iterable<T>, from: NodeId, migration: string): T {
+  for (const each of all) if (each.migration === migration && each.from === from) return each
+  throw new DwcpError('ERR_MIGRATION_CANCELLED', `this node has no incoming migration ${migration}; it was cancelled, or has ended`)
 }

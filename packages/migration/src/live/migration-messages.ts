@@ -5,7 +5,11 @@ import { Count, Name, type Parser, parserOf, Reason } from '../parser.js'
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
   | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
-  /** The target of a durable workload answers when so many frames of the state are on its disk. */
+  /** The same for a prefetch. The target keeps what it gets as the baseline `name`. */
+  | { readonly question: 'prefetch'; readonly migration: string; readonly name: Digest; readonly manifest: WorkloadManifest }
+  /** The answer is the number of frames that the target has taken so far. */
+  | { readonly question: 'taken'; readonly migration: string }
+  /** The target answers when so many frames of the state are in place: for a durable workload, on its disk. */
   | { readonly question: 'sync'; readonly migration: string; readonly frames: number }
   /** The target answers when it runs the workload, or when it is certain that it will not. */
   | { readonly question: 'outcome'; readonly workload: WorkloadId; readonly epoch: number }
@@ -19,7 +23,7 @@ export function isDurable({ requires }: WorkloadManifest): boolean {
 }
 
 /** The most baselines that a target names to a source. */
-export const MAX_BASELINES = 64
+const MAX_BASELINES = 64
 
 export interface Prepared {
   /**
@@ -32,13 +36,18 @@ export interface Prepared {
 const FORMER = 'former-'
 
 /** The entry by which a target says, among its baselines, that it still has the memory of the workload as it was when it left. */
-export function formerStateEntry(digest: Digest): string {
+function formerStateEntry(digest: Digest): string {
   return `${FORMER}${digest}`
 }
 
 export function hasFormerState({ have }: Prepared, digest: Digest): boolean {
   const name = formerStateEntry(digest)
   return have.some((each) => each === name)
+}
+
+/** What a target names to a source: its baselines of a workload, and the entry for its former state. */
+export function statesHeld(baselines: readonly Digest[], former: Digest | undefined): readonly string[] {
+  return former === undefined ? baselines.slice(0, MAX_BASELINES) : [...baselines.slice(0, MAX_BASELINES - 1), formerStateEntry(former)]
 }
 
 /** The baselines without the entry of {@link formerStateEntry}. */
@@ -94,7 +103,7 @@ const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
   regions: v.pipe(
     v.array(
       v.pipe(
-        v.strictObject({ pageBytes: Pages, lengthBytes: Count, maxLengthBytes: Count }),
+        v.strictObject({ pageBytes: Pages, lengthBytes: Count, maxLengthBytes: Count, image: v.exactOptional(v.literal(false)) }),
         v.check(
           (region) => region.lengthBytes <= region.maxLengthBytes && region.lengthBytes % region.pageBytes === 0,
           'whole pages within the bound',
@@ -112,6 +121,8 @@ const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
 export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
   v.variant('question', [
     v.strictObject({ question: v.literal('prepare'), migration: Name, epoch: Count, manifest: Manifest }),
+    v.strictObject({ question: v.literal('prefetch'), migration: Name, name: DigestSchema, manifest: Manifest }),
+    v.strictObject({ question: v.literal('taken'), migration: Name }),
     v.strictObject({ question: v.literal('sync'), migration: Name, frames: Count }),
     v.strictObject({ question: v.literal('outcome'), workload: Name, epoch: Count }),
     v.strictObject({ question: v.literal('heard'), workload: Name }),

@@ -70,3 +70,9 @@ export interface MigrationReport {
   /** How its pages were encoded, and by which codecs. */
   readonly encoding: EncoderStats
 }
+
+/** How to follow and how to cancel a prefetch. */
+export type PrefetchOptions = Pick<MigrateOptions, 'signal' | 'onProgress'>
+
+/** The result of a prefetch. */
+export type PrefetchReport = Pick<MigrationReport, 'workload' | 'from' | 'to' | 'totalMs' | 'rawBytes' | 'wireBytes'>

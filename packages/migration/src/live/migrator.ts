@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { onAbort } from '@dwcp/base'
+import { LinkedAbort, onAbort } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -22,9 +22,10 @@ import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './i
 import { InterruptedMigration } from './interrupted-migration.js'
 import { MIGRATION_LIMITS, type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
-import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
+import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, PrefetchReport } from './migration-report.js'
 import { TurnsByTarget } from './migration-turns.js'
 import { OutgoingMigration } from './outgoing-migration.js'
+import { sendPrefetch } from './outgoing-prefetch.js'
 import { askWhereabouts } from './workload-location.js'
 
 /** The transport, codec, ownership and drivers that a migrator works with, and its limits. */
@@ -73,6 +74,12 @@ export interface Migrator extends AsyncDisposable {
    */
   migrate(workload: Workload, to: NodeId, options?: MigrateOptions): Promise<MigrationReport>
   /**
+   * Gives `to` a baseline of `workload`, with the share of the link that other traffic leaves. The workload runs on, and a migration
+   * of it cancels the prefetch.
+   * @throws `ERR_MIGRATION_IN_PROGRESS`, `ERR_MIGRATION_CANCELLED`, `ERR_MIGRATION_REFUSED`, the transport's errors, `signal.reason`.
+   */
+  prefetch(workload: Workload, to: NodeId, options?: PrefetchOptions): Promise<PrefetchReport>
+  /**
    * Decides by the ownership record what becomes of a workload that has outlived an earlier process of this node, and resumes, releases
    * or closes it. Until then its phase is `settling`. One that was given away is kept until its new owner runs it, or is taken back.
    * @throws `ERR_MIGRATION_CLOSED`, in which case the workload is as it was.
@@ -104,6 +111,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const { transport, codec, ownership, drivers, advisor, linkNamed, clock = systemClock, logger = silentLogger } = options
   const { self } = transport
   const outgoing = new Map<WorkloadId, OutgoingMigration | InterruptedMigration>()
+  const prefetches = new Map<WorkloadId, { readonly abort: AbortController; readonly settled: Promise<unknown> }>()
   const turns = new TurnsByTarget()
   const closing = new AbortController()
   // Each migration and each question adds a listener, so that any number of them is right.
@@ -112,7 +120,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     transport,
     channel: 'migration',
     clock,
-    answer: (from, question) => incoming.answer(from, question),
+    answer: (_, question, principal) => incoming.answer(principal, question),
   })
   const context: MigrationContext = {
     self,
@@ -155,7 +163,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const closeAll = async (): Promise<void> => {
     const reason = new DwcpError('ERR_MIGRATION_CLOSED', 'this node is closing')
     closing.abort(reason)
-    await Promise.allSettled([incoming.close(reason), ...[...outgoing.values()].map(({ settled }) => settled)])
+    await Promise.allSettled([incoming.close(reason), ...[...outgoing.values(), ...prefetches.values()].map(({ settled }) => settled)])
     receiver[Symbol.dispose]()
     requestClient[Symbol.dispose]()
   }
@@ -181,7 +189,10 @@ export function createMigrator(options: MigratorOptions): Migrator {
           report(id, phase)
           giveUp()
         }
-        const migration = new OutgoingMigration(context, { workload, to, options: migrateOptions, turns: turns.to(to), onPhase })
+        const prefetch = prefetches.get(id)
+        prefetch?.abort.abort(new DwcpError('ERR_MIGRATION_CANCELLED', `the prefetch has ended, since ${id} is migrating to ${to}`))
+        const parts = { workload, to, options: migrateOptions, turns: turns.to(to), onPhase, formerExport: prefetch?.settled }
+        const migration = new OutgoingMigration(context, parts)
         outgoing.set(id, migration)
         report(id, migration.phase)
         const listener = onAbort(signal, giveUp)
@@ -192,6 +203,19 @@ export function createMigrator(options: MigratorOptions): Migrator {
         }
         migration.settled.finally(leave).then(resolve, reject)
       })
+    },
+    async prefetch(workload, to, prefetchOptions = {}) {
+      const { id } = workload
+      if (to === self) throw new RangeError(`${id} is on ${to} already`)
+      requireIdle(id)
+      if (prefetches.has(id))
+        throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${id} is being prefetched already; wait until that has ended`, {
+          details: { workload: id },
+        })
+      using abort = new LinkedAbort(prefetchOptions.signal, closing.signal)
+      const sent = sendPrefetch(context, workload, to, { ...prefetchOptions, signal: abort.signal }).finally(() => prefetches.delete(id))
+      prefetches.set(id, { abort, settled: sent.catch(() => undefined) })
+      return await sent
     },
     async recover(workload) {
       const { id } = workload

@@ -1,10 +1,12 @@
 import { LinkedAbort, reportThrown } from '@dwcp/base'
-import { type Digest, DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
 import { Handover } from './handover.js'
-import { type MigrationContext, OUTCOME_TIMEOUT_MS, STATE_CHANNEL } from './migration-context.js'
-import { baselinesOf, hasFormerState, isDurable, parsePrepared } from './migration-messages.js'
+import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
+import { isDurable } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
 import type { MigrationTurns } from './migration-turns.js'
+import { cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
+import { watchForStall } from './stall-watch.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
 import { TargetLink } from './target-link.js'
 
@@ -16,6 +18,8 @@ export interface OutgoingMigrationParts {
   readonly to: NodeId
   readonly options: MigrateOptions
   readonly turns: MigrationTurns
+  /** Settles when the prefetch that this migration has cancelled is over, since a workload has one export at a time. */
+  readonly formerExport?: Promise<unknown> | undefined
   readonly onPhase: (phase: MigrationPhase) => void
 }
 
@@ -39,13 +43,14 @@ export class OutgoingMigration {
     this.to = to
     this.#handover = new Handover(context, workload, to, (phase) => this.#notify(phase))
     this.#startedMs = context.clock.monotonicMs()
-    this.#downtimeMs = options.downtimeMs ?? 100
+    this.#downtimeMs = options.downtimeMs ?? workload.timing?.downtimeMs ?? 100
     this.settled = this.#run()
   }
 
   async #run(): Promise<MigrationReport> {
     using _turns = this.#parts.turns
     using ending = new LinkedAbort(this.#parts.options.signal, this.#context.closing)
+    if (this.#parts.formerExport) await this.#parts.formerExport
     await this.#parts.turns.waitToBegin(ending.signal)
     ending.signal.throwIfAborted()
     const { state, wireBytes, moved, movedMs, target } = await this.#sendState(await this.#requireOwnership(), ending.signal)
@@ -77,7 +82,7 @@ export class OutgoingMigration {
       await this.#handover.leaveDurable(moved)
     } catch (error) {
       // If a keeper took over before the transfer, the target still waits for its grant.
-      this.#cancel(target.migration)
+      cancelTarget(this.#context, this.to, target.migration)
       throw error
     }
   }
@@ -111,20 +116,20 @@ export class OutgoingMigration {
 
   async #prepare(grant: Grant, signal: AbortSignal): Promise<PreparedTarget> {
     this.#notify('preparing')
-    const { requestClient, limits } = this.#context
     const manifest = await this.#parts.workload.describe()
     const migration = crypto.randomUUID()
     const question = { question: 'prepare', migration, epoch: grant.epoch, manifest }
     try {
-      const answer = parsePrepared(await requestClient.request(this.to, question, { timeoutMs: limits.prepareTimeoutMs, signal }))
-      if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${this.to} sent an answer that this version does not know`)
-      const { arrivedAs } = this.#parts.workload
-      const since = arrivedAs !== undefined && hasFormerState(answer, arrivedAs) ? arrivedAs : undefined
-      return { migration, baselines: baselinesOf(answer), regions: manifest.regions, since, isDurable: isDurable(manifest) }
+      const held = await prepareTarget(this.#context, this.to, { workload: this.#parts.workload, question, signal })
+      return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest) }
     } catch (error) {
-      // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
-      this.#cancel(migration)
-      if (!isDwcpError(error, 'ERR_MIGRATION_REFUSED') || !error.message.includes('it requires durable')) throw error
+      // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
+      if (
+        !isDwcpError(error) ||
+        error.details['peerCode'] !== 'ERR_MIGRATION_UNSUPPORTED' ||
+        !error.message.includes('it requires durable')
+      )
+        throw error
       const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
       throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
     }
@@ -132,14 +137,16 @@ export class OutgoingMigration {
 
   async #attempt(grant: Grant, target: PreparedTarget, signal: AbortSignal): Promise<CompletedTransfer> {
     const { clock, closing, ownership, transport } = this.#context
-    const { downtimeMs = 100, maxRounds = 30, exceedDowntime = false } = this.#parts.options
+    const { workload } = this.#parts
+    const downtimeMs = this.#downtimeMs
+    const { maxRounds = 30, exceedDowntime = false } = this.#parts.options
     const { encoder, since, mayReturn } = this.#encoderFor(target)
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
     using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
     const sender = new StateSender({
       context: this.#context,
-      workload: this.#parts.workload,
+      workload,
       encoder,
       options: { downtimeMs, maxRounds, exceedDowntime },
       link,
@@ -148,7 +155,8 @@ export class OutgoingMigration {
       migration: target.migration,
       since,
       mayReturn,
-      sync: target.isDurable ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
+      sync: target.isDurable || workload.timing ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
+      isDurable: target.isDurable,
     })
     this.#sender = sender
     const receipt = transport.sendObject(
@@ -165,19 +173,23 @@ export class OutgoingMigration {
       },
     )
     receipt.catch((error: unknown) => abort.abort(error))
-    using _watch = this.#abortWhenStalled(sender, abort)
+    using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, abort })
     let sent: CompletedTransfer
+    let isOffered = false
     try {
       const state = await sender.finished
       if (!ownership.targetConsents) await receipt
+      isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)
       sent = { target, moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
     } catch (error) {
       abort.abort(error)
       await sender.finished.catch(() => undefined)
       encoder.close()
-      this.#cancel(target.migration)
-      if (sender.stopped && !closing.aborted && !isDwcpError(error, 'ERR_MIGRATION_LOST')) await this.#parts.workload.resume()
+      cancelTarget(this.#context, this.to, target.migration)
+      // A closing node ends its workloads, except those that outlive it.
+      const runsOn = !closing.aborted || ('detach' in workload && !isOffered)
+      if (sender.stopped && runsOn && !isDwcpError(error, 'ERR_MIGRATION_LOST')) await workload.resume()
       throw await rejectionOf(error, receipt)
     }
     // If this throws, the workload must not be resumed: it belongs to the target now.
@@ -189,7 +201,7 @@ export class OutgoingMigration {
    * Pages that the target still has are left out only for an encoder that keeps no image of the target's memory. One with a baseline or
    * for a slow link keeps an image, and needs all pages.
    */
-  #encoderFor({ baselines, regions, since }: PreparedTarget): Pick<StateSenderOptions, 'encoder' | 'since' | 'mayReturn'> {
+  #encoderFor({ baselines, regions, since, knownState }: PreparedTarget): Pick<StateSenderOptions, 'encoder' | 'since' | 'mayReturn'> {
     const { codec } = this.#context
     const options = { workload: this.#parts.workload.id, regions, link: this.to }
     if (since !== undefined) {
@@ -198,41 +210,15 @@ export class OutgoingMigration {
       encoder.close()
     }
     const encoder = codec.encoder({ ...options, have: baselines })
-    return { encoder, since: undefined, mayReturn: encoder.onFastLink === true }
-  }
-
-  /** Aborts the migration if the target makes no progress. Once the workload is stopped, nothing else would end the wait. */
-  #abortWhenStalled(sender: StateSender, abort: AbortController): Disposable {
-    const { clock, limits } = this.#context
-    let taken = -1
-    let timer: Disposable
-    const look = (): void => {
-      const { ackedBytes, wireBytes } = sender.progress
-      if (ackedBytes === taken && wireBytes > ackedBytes) {
-        const message = `${this.to} has accepted no data for ${limits.stallTimeoutMs} ms, with ${wireBytes - ackedBytes} bytes on their way to it`
-        abort.abort(
-          new DwcpError('ERR_MIGRATION_STALLED', message, { retryable: true, details: { workload: this.#parts.workload.id, to: this.to } }),
-        )
-      }
-      taken = ackedBytes
-      timer = clock.after(limits.stallTimeoutMs, look)
-    }
-    look()
-    return { [Symbol.dispose]: () => timer[Symbol.dispose]() }
+    return { encoder, since: knownState, mayReturn: encoder.onFastLink === true }
   }
 
   /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
   async #sync(migration: string, frames: number, signal: AbortSignal): Promise<void> {
     const { limits, requestClient } = this.#context
     const question = { question: 'sync', migration, frames }
-    await requestClient.request(this.to, question, { timeoutMs: limits.stallTimeoutMs, signal }).catch(() => undefined)
-  }
-
-  #cancel(migration: string): void {
-    const { requestClient, logger } = this.#context
-    void requestClient
-      .request(this.to, { question: 'cancel', migration }, { timeoutMs: OUTCOME_TIMEOUT_MS })
-      .catch((cause: unknown) => logger.debug({ cause }, 'a cancelled target did not answer'))
+    const timeoutMs = limits.stallTimeoutMs * (this.#parts.workload.timing?.patience ?? 1)
+    await requestClient.request(this.to, question, { timeoutMs, signal }).catch(() => undefined)
   }
 
   #notify(phase: MigrationPhase): void {
@@ -251,13 +237,10 @@ export class OutgoingMigration {
   }
 }
 
-interface PreparedTarget {
+interface PreparedTarget extends HeldStates {
   readonly isDurable: boolean
   readonly migration: string
-  readonly baselines: readonly Digest[]
   readonly regions: WorkloadManifest['regions']
-  /** The state in which the workload arrived here, if the target still has it in memory. */
-  readonly since: Digest | undefined
 }
 
 interface CompletedTransfer {

@@ -22,6 +22,8 @@ export interface PrecopyPolicyOptions {
   readonly downtimeMs: number
   readonly maxRounds: number
   readonly exceedDowntime: boolean
+  /** How long a pause takes if nothing is left to send. @defaultValue 3 */
+  readonly fixedPauseMs?: number
 }
 
 /** An assumed minimum for the stop, the last scan, the journals and the first slice. The report's `pause` has the measured times. */
@@ -51,6 +53,7 @@ const PATIENT_ROUNDS = 10
  * Pre-copy: Clark et al., "Live Migration of Virtual Machines", NSDI 2005; throttling as QEMU's auto-converge.
  */
 export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: RoundMeasurements) => PrecopyDecision {
+  const { fixedPauseMs = FIXED_DOWNTIME_MS } = options
   let rounds = 0
   let msPerByte = 0
   let extra = 0
@@ -66,9 +69,9 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
     const carryMs = measurable
       ? facts.rttMs + facts.remainingBytes * msPerByte
       : facts.roundMs + Math.max(0, facts.remainingBytes - MEASURABLE_BYTES) * (msPerByte || facts.roundMs / MEASURABLE_BYTES)
-    const downtimeMsPredicted = FIXED_DOWNTIME_MS + carryMs
+    const downtimeMsPredicted = fixedPauseMs + carryMs
     const fits = downtimeMsPredicted <= options.downtimeMs
-    const latencyMs = FIXED_DOWNTIME_MS + (1 + FURTHER_ROUND_TRIPS) * facts.rttMs
+    const latencyMs = fixedPauseMs + (1 + FURTHER_ROUND_TRIPS) * facts.rttMs
     // If latency alone exceeds the downtime, more rounds do not help.
     const canBeSure = facts.remainingBytes > 0 && latencyMs < options.downtimeMs
     const isSure = !canBeSure || latencyMs + (carryMs - facts.rttMs) * facts.slowerRatio <= options.downtimeMs

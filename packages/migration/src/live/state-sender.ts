@@ -40,8 +40,9 @@ export interface StateSenderOptions {
   /** `since` and `mayReturn` have the meaning that they have in `ExportControl`. */
   readonly since?: Digest | undefined
   readonly mayReturn: boolean
-  /** Waits until the target has so many frames on its disk. Only a durable workload has this. */
+  /** Waits until the target has so many frames in place. Only a durable workload and one with a `timing` have this. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
+  readonly isDurable?: boolean
 }
 
 /** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
@@ -58,7 +59,7 @@ export class StateSender {
   readonly #queue: AsyncQueue<Uint8Array>
   /** Resolves when the last frame is queued. Rejects with what ended the export. */
   readonly finished: Promise<SentState>
-  /** Whether the workload has been asked to stop. Only `resume` then lets it run on here. */
+  /** Whether the workload has been asked to stop, or has stopped by itself. Only `resume` then lets it run on here. */
   stopped = false
   readonly #parts: StateSenderOptions
   readonly #stop = new AbortController()
@@ -98,6 +99,7 @@ export class StateSender {
       roundRawBytes: this.#roundRawBytes,
       wireBytes: this.#wireBytes,
       ackedBytes: this.#ackedBytes,
+      ...withoutUndefined({ pendingBytes: this.#parts.workload.pendingBytes }),
     }
   }
 
@@ -108,14 +110,14 @@ export class StateSender {
   }
 
   async #run(): Promise<SentState> {
-    const { migration, since, mayReturn } = this.#parts
+    const { migration, since, mayReturn, options, workload } = this.#parts
     using _abort = onAbort(this.#parts.signal, () => {
       this.#queue.fail(this.#parts.signal.reason)
       this.#onAcked?.()
     })
     this.#parts.signal.throwIfAborted()
     await this.#push(streamHeader(migration))
-    const decide = createPrecopyPolicy(this.#parts.options)
+    const decide = createPrecopyPolicy({ ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }), ...options })
     const steering = (): ExportSteering => this.#steering
     const control = {
       get steering(): ExportSteering {
@@ -128,9 +130,10 @@ export class StateSender {
       ...withoutUndefined({ since }),
     }
     let stoppedMs = 0
-    for await (const chunk of this.#parts.workload.export(control)) {
+    for await (const chunk of workload.export(control)) {
       if (chunk.kind === 'round') await this.#endRound(chunk, decide)
       else if (chunk.kind === 'stopped') {
+        this.stopped = true
         stoppedMs = this.#parts.context.clock.monotonicMs()
         this.#startRound()
         this.#parts.notify('stopped')
@@ -225,8 +228,8 @@ export class StateSender {
 
   /** Syncs take very different times, so the next round of a durable workload may leave less although the last ones did not. */
   #isWorthRepeating({ downtimeMsPredicted }: MigrationRound, remainingBytes: number): boolean {
-    const { options, sync } = this.#parts
-    if (sync === undefined || this.#repeatedRounds >= MAX_REPEATED_ROUNDS || this.#rounds.length >= options.maxRounds) return false
+    const { options, isDurable } = this.#parts
+    if (!isDurable || this.#repeatedRounds >= MAX_REPEATED_ROUNDS || this.#rounds.length >= options.maxRounds) return false
     // A downtime that only just fits may not fit again.
     return remainingBytes > SMALL_ROUND_BYTES && 2 * downtimeMsPredicted < options.downtimeMs
   }

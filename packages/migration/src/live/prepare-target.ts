@@ -1,0 +1,39 @@
+import { type Digest, DwcpError, type NodeId, type Workload } from '@dwcp/interface'
+import { type MigrationContext, OUTCOME_TIMEOUT_MS } from './migration-context.js'
+import { baselinesOf, hasFormerState, parsePrepared } from './migration-messages.js'
+
+/** What a target has of a workload already. */
+export interface HeldStates {
+  readonly baselines: readonly Digest[]
+  /** The state in which the workload arrived here, if the target still has it in memory. */
+  readonly since: Digest | undefined
+  /** The one of the workload's `knownStates` that the target has. */
+  readonly knownState: Digest | undefined
+}
+
+/** Asks a target to prepare for a migration or a prefetch. */
+export async function prepareTarget(
+  context: MigrationContext,
+  to: NodeId,
+  { workload, question, signal }: { readonly workload: Workload; readonly question: { migration: string }; readonly signal: AbortSignal },
+): Promise<HeldStates> {
+  const timeoutMs = context.limits.prepareTimeoutMs * (workload.timing?.patience ?? 1)
+  try {
+    const answer = parsePrepared(await context.requestClient.request(to, question, { timeoutMs, signal }))
+    if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} sent an answer that this version does not know`)
+    const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && hasFormerState(answer, digest)
+    const { arrivedAs, knownStates } = workload
+    return { baselines: baselinesOf(answer), since: isHeld(arrivedAs) ? arrivedAs : undefined, knownState: knownStates?.find(isHeld) }
+  } catch (error) {
+    // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
+    cancelTarget(context, to, question.migration)
+    throw error
+  }
+}
+
+/** Tells a target to free what it has prepared, without waiting for its answer. */
+export function cancelTarget({ logger, requestClient }: MigrationContext, to: NodeId, migration: string): void {
+  void requestClient
+    .request(to, { question: 'cancel', migration }, { timeoutMs: OUTCOME_TIMEOUT_MS })
+    .catch((cause: unknown) => logger.debug({ cause }, 'a cancelled target did not answer'))
+}

@@ -1,0 +1,158 @@
+// Nodes with real QEMU machines whose guest is a firmware of a few instructions, so that it needs no time to boot.
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { promisify } from 'node:util'
+import type { HostingDriver, HostingTarget } from '@dwcp/interface'
+import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/migration/qemu'
+import { expect, onTestFinished } from 'vitest'
+import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
+
+export const host: MachineHost = await inspectHost()
+export const qemuImg = async (...words: string[]): Promise<string> => (await promisify(execFile)('qemu-img', words)).stdout
+const MEMORY_BYTES = (16 << 20) + 8192
+
+/** Writes a rising number into one page after the other from 1 to 5 MiB, for ever. */
+function firmware(): Buffer {
+  const code = [
+    'fa 2e0f01168000 0f20c0 0c01 0f22c0 b80800 8ed8', // protected mode, with all memory as the data segment
+    '66bb00001000', // top: ebx = 1 MiB
+    '6640 67668903 6681c300100000', // next: [ebx] = ++eax; ebx += 4096
+    '66b900010000 67e2fd', // wait
+    '6681fb00005000 72e1 ebd9', // to next below 5 MiB, or else to top
+  ]
+  const rom = Buffer.alloc(65536)
+  rom.write(code.join('').replaceAll(' ', ''), 'hex')
+  rom.write('0f0090000f00', 0x80, 'hex')
+  rom.write('ffff00000093cf00', 0x98, 'hex')
+  rom.write('e90d00', 0xfff0, 'hex')
+  return rom
+}
+
+export interface Site {
+  node: DwcpNode
+  readonly definitions: string
+  readonly directory: string
+  readonly disk: string
+  readonly hooks: { wrap?: (target: HostingTarget) => Partial<HostingTarget> }
+  define(definition: NonNullable<SiteOptions['definition']>): Promise<void>
+  monitor(execute: string, values?: object): Promise<unknown>
+  /** The process of its QEMU, or 0. */
+  pid(): Promise<number>
+  memory(): Promise<Buffer>
+  status(): Promise<string>
+  /** Does to the first disk what a guest's driver would, by a command of qemu-io. */
+  onDisk(command: string): Promise<unknown>
+  run(): Promise<unknown>
+  expectRunning(): Promise<void>
+  expectNothing(): Promise<void>
+  restart(): Promise<void>
+}
+
+interface SiteOptions {
+  readonly definition?: Record<string, unknown> & { args?: string[] }
+  readonly node?: Partial<NodeOptions>
+}
+
+/** A node whose definition `vm` is that guest. The test talks to its QEMU through a monitor of its own, as a user could. */
+export async function openSite(id: string, { definition = {}, node: options }: SiteOptions = {}): Promise<Site> {
+  const root = await mkdtemp(join(tmpdir(), 'dwcp-vm-'))
+  const [definitions, machines] = [join(root, 'definitions'), join(root, `a name, with a comma${', and long'.repeat(10)}`)]
+  await mkdir(definitions)
+  await writeFile(join(definitions, 'rom'), firmware())
+  const define = ({ args = [], ...keys }: NonNullable<SiteOptions['definition']>) => {
+    const all = ['-nodefaults', '-bios', 'rom', '-qmp', 'unix:user.sock,server=on,wait=off', ...args]
+    return writeFile(
+      join(definitions, 'vm.json'),
+      JSON.stringify({ memory: `${MEMORY_BYTES / 1024}KiB`, accelerator: 'tcg', ...keys, args: all }),
+    )
+  }
+  await define(definition)
+  const hooks: Site['hooks'] = {}
+  const start = () => {
+    const plain = createQemuDriver({ definitions, directory: machines })
+    const driver: HostingDriver = {
+      ...plain,
+      target() {
+        const target = plain.target()
+        const own = hooks.wrap?.(target) ?? {}
+        const valueOf = (key: keyof HostingTarget) =>
+          own[key] ?? (typeof target[key] === 'function' ? target[key].bind(target) : target[key])
+        return new Proxy(target, { get: (_, key) => valueOf(key as keyof HostingTarget) })
+      },
+    }
+    return startNode({ id, dataDirectory: join(root, 'data'), plaintext: true, drivers: [driver], ...options })
+  }
+  const directory = machineDirectory(machines, 'vm')
+  const monitor = async (execute: string, values?: object): Promise<unknown> => {
+    const socket = connect(join(definitions, 'user.sock'))
+    await once(socket, 'connect')
+    socket.write(`{"execute":"qmp_capabilities"}${JSON.stringify({ execute, arguments: values, id: 1 })}`)
+    try {
+      for await (const line of createInterface({ input: socket })) {
+        const { id: answered, error, return: result } = JSON.parse(line)
+        if (answered === 1) return error ? Promise.reject(new Error(error.desc)) : result
+      }
+    } finally {
+      socket.destroy()
+    }
+  }
+  const read = async (val: number, size: number) => {
+    await monitor('pmemsave', { val, size, filename: join(root, 'memory') })
+    return readFile(join(root, 'memory'))
+  }
+  const pid = async () => Number(await readFile(join(directory, 'pid'), 'utf8').catch(() => 0))
+  const site: Site = {
+    node: await start(),
+    definitions,
+    directory,
+    disk: join(directory, 'disk-0.qcow2'),
+    define,
+    hooks,
+    monitor,
+    pid,
+    memory: () => read(0, MEMORY_BYTES),
+    status: async () => ((await monitor('query-status')) as { status: string }).status,
+    onDisk: (command: string) =>
+      monitor('human-monitor-command', { 'command-line': `qemu-io -d /machine/peripheral-anon/device[0]/virtio-backend "${command}"` }),
+    run: () => site.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'vm' }),
+    async expectRunning() {
+      const before = await read(1 << 20, 4)
+      await expect.poll(async () => (await read(1 << 20, 4)).equals(before), { timeout: 10_000 }).toBe(false)
+    },
+    expectNothing: () => expect.poll(() => readdir(machines), { timeout: 10_000 }).toEqual([]),
+    async restart() {
+      await site.node.close()
+      site.node = await start()
+    },
+  }
+  onTestFinished(async () => {
+    await site.node.close()
+    const left = await pid()
+    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
+    await rm(root, { recursive: true, force: true, maxRetries: 3 })
+  })
+  return site
+}
+
+/** Moves the machine, and compares memory and disk while both guests are paused. */
+export async function moveChecked(from: Site, to: Site, options: Parameters<DwcpNode['migrate']>[2] = {}): ReturnType<DwcpNode['migrate']> {
+  let comparisons = 0
+  to.hooks.wrap = (target) => ({
+    async import(chunks) {
+      const digest = await target.import(chunks)
+      expect((await to.memory()).equals(await from.memory())).toBe(true)
+      if (existsSync(from.disk)) expect(await qemuImg('compare', '-U', from.disk, to.disk)).toContain('identical')
+      comparisons++
+      return digest
+    },
+  })
+  const report = await from.node.migrate('vm', to.node.address, { downtimeMs: 10_000, ...options })
+  expect(comparisons).toBe(1)
+  return report
+}

@@ -1,0 +1,59 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { readDefinition } from './definition.ts'
+
+const folder = await mkdtemp(join(tmpdir(), 'dwcp-definitions-'))
+afterAll(() => rm(folder, { recursive: true }))
+
+async function read(content: string | object) {
+  await writeFile(join(folder, 'db.json'), typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content))
+  return readDefinition(folder, 'db')
+}
+
+test('fills in defaults, and takes paths from the folder of the definition', async () => {
+  expect(await read({ memory: '1.5GiB', disks: [{ size: '10 gb', base: 'images/base.qcow2' }] })).toEqual({
+    name: 'db',
+    file: join(folder, 'db.json'),
+    memory: 1536 << 20,
+    cpus: 1,
+    type: 'pc',
+    cpu: 'qemu64',
+    accelerator: 'auto',
+    disks: [{ size: 10 * 2 ** 30, base: join(folder, 'images/base.qcow2') }],
+    args: [],
+  })
+})
+
+test.each(['utf8', 'utf16le'] as const)('reads a file that Windows has saved as %s', async (encoding) => {
+  expect(await read(Buffer.from('\uFEFF{\r\n  "memory": "512M"\r\n}\r\n', encoding))).toMatchObject({ memory: 512 << 20 })
+})
+
+test.each([
+  [{ memroy: '1G' }, 'db.json: there is no key "memroy"; did you mean "memory"?'],
+  [{ Memory: '1G' }, 'did you mean "memory"?'],
+  [{ memory: '1G', disks: [{ size: '1G', bse: 'x' }] }, 'there is no key "disks[0].bse"; did you mean "base"?'],
+  [{}, '"memory" is missing'],
+  [{ memory: 512 }, '"memory" must be a size with its unit'],
+  [{ memory: '0G' }, '"memory" must be more than 0'],
+  [{ memory: '1G', cpus: 1.5 }, '"cpus" must be a whole number'],
+  [{ memory: '1G', disks: [{}] }, '"disks[0].size" is missing'],
+  [{ memory: '1G', disks: [{ size: '16T' }] }, '"disks" may have 15 TiB in all at most'],
+  [{ memory: '1G', disks: [{ size: '1G', base: 'a', from: 'b' }] }, 'but not both'],
+  [{ memory: '1G', args: '-nodefaults' }, '"args" must be a list of strings'],
+  [{ memory: '1G', args: ['-m', '2G'] }, '"args[0]" is -m: use the key "memory"'],
+  ['null', 'the file must be an object'],
+  ['{\n"memory": "1G",\n}', 'is not JSON'],
+  [' '.repeat(2 << 20), 'larger than the limit of 1 MiB'],
+])('refuses a mistake with its cause (%#)', async (content, message) => {
+  await expect(read(content)).rejects.toMatchObject({ code: 'ERR_MACHINE_DEFINITION', message: expect.stringContaining(message) })
+})
+
+test('names the nearest definition, and takes no name that leads out of the folder', async () => {
+  await read({ memory: '1G' })
+  await expect(readDefinition(folder, 'bd')).rejects.toThrow('did you mean "db"?')
+  await expect(readDefinition(join(folder, 'nowhere'), 'db')).rejects.toThrow('does not exist')
+  for (const name of ['../db', join(folder, 'db'), '', 7])
+    await expect(readDefinition(folder, name)).rejects.toThrow('is named as its definition')
+})

@@ -1,0 +1,105 @@
+import type { Digest } from '@dwcp/interface'
+import type { MachineDefinition } from './definition.js'
+import { addBitmap, BITMAP, type DiskStatus, readDisks } from './disk-bitmaps.js'
+import type { QemuProcess } from './qemu-process.js'
+import { type DiskRange, NbdClient } from './stream/nbd-client.js'
+import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'
+
+/** Which parts of a disk a pass sends: those whose flags in a context of NBD pass a test. */
+interface Selection {
+  readonly context: string
+  readonly isSent: (flags: number) => boolean
+}
+
+const WITH_DATA: Selection = { context: 'base:allocation', isSent: (flags) => (flags & 2) === 0 }
+const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth) => depth === 1 }
+const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
+
+export const DISK_SOCKET = 'disks.sock'
+const CHUNK_BYTES = 1 << 20
+const STATUS_BYTES = 1 << 30
+
+/**
+ * Reads the disks of a running guest in passes, each with what was written since the one before began. It reads through QEMU's NBD server
+ * only as fast as the link carries, so the guest never waits for the link and no disk is held in memory.
+ */
+export class DiskExport {
+  readonly #qemu: QemuProcess
+  readonly #definition: MachineDefinition
+  readonly #signal: AbortSignal
+  /** The engine encodes one while the other is read. */
+  #buffers: readonly [Buffer, Buffer] = [Buffer.allocUnsafeSlow(CHUNK_BYTES), Buffer.allocUnsafeSlow(CHUNK_BYTES)]
+
+  constructor(qemu: QemuProcess, definition: MachineDefinition, signal: AbortSignal) {
+    this.#qemu = qemu
+    this.#definition = definition
+    this.#signal = signal
+  }
+
+  /** Yields all that the target lacks: what was written since its state, or else what the disks have beyond their bases. */
+  async *firstPass(since: Digest | undefined): AsyncGenerator<PagesChunk, void, undefined> {
+    await addBitmap(this.#qemu.qmp, this.#definition, BITMAP.live)
+    await addBitmap(this.#qemu.qmp, this.#definition, BITMAP.pass, true)
+    yield* this.#pass(since)
+  }
+
+  nextPass(): AsyncGenerator<PagesChunk, void, undefined> {
+    return this.#pass(BITMAP.live)
+  }
+
+  /** How many bytes the next pass would send now. */
+  async writtenBytes(): Promise<number> {
+    const disks = await readDisks(this.#qemu.qmp, this.#definition)
+    return disks.reduce((sum, { writtenBytes }) => sum + (writtenBytes.get(BITMAP.live) ?? 0), 0)
+  }
+
+  async *#pass(bitmap: string | undefined): AsyncGenerator<PagesChunk, void, undefined> {
+    const { qmp } = this.#qemu
+    for (const [index, disk] of (await readDisks(qmp, this.#definition)).entries()) {
+      if (bitmap !== undefined && disk.writtenBytes.get(bitmap) === 0) continue
+      const { node } = disk
+      const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
+      const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: BITMAP.pass, bitmaps: [bitmap] } }
+      const shown = bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [BITMAP.pass] }
+      // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
+      await Promise.all([
+        bitmap !== undefined && qmp.call('transaction', { actions: [clear(BITMAP.pass), merge, clear(BITMAP.live)] }),
+        qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: this.#qemu.pathOf(DISK_SOCKET) } } }),
+        qmp.call('block-export-add', { type: 'nbd', id: node, 'node-name': node, ...shown }),
+      ])
+      yield* this.#read(index + 1, disk, bitmap !== undefined ? WRITTEN : disk.base === undefined ? WITH_DATA : ABOVE_BASE)
+      await qmp.call('nbd-server-stop')
+    }
+  }
+
+  async *#read(region: number, { node, sizeBytes }: DiskStatus, selection: Selection): AsyncGenerator<PagesChunk, void, undefined> {
+    using client = await NbdClient.open(await this.#qemu.connect(DISK_SOCKET, this.#signal), node, selection.context)
+    let ranges: DiskRange[] = []
+    let pages: number[] = []
+    const readChunk = async (): Promise<PagesChunk> => {
+      const [buffer, other] = this.#buffers
+      this.#buffers = [other, buffer]
+      await client.read(ranges, buffer)
+      const chunk = { kind: 'pages', region, pages: Uint32Array.from(pages), bytes: buffer.subarray(0, pages.length * PAGE_BYTES) } as const
+      ranges = []
+      pages = []
+      return chunk
+    }
+    let nextPage = 0
+    for (let describedBytes = 0; describedBytes < sizeBytes; ) {
+      const asked = { offsetBytes: describedBytes, lengthBytes: Math.min(STATUS_BYTES, sizeBytes - describedBytes) }
+      for (const { flags, lengthBytes, offsetBytes } of await client.extents(asked)) {
+        describedBytes = Math.min(sizeBytes, offsetBytes + lengthBytes)
+        if (!selection.isSent(flags)) continue
+        const endPage = Math.ceil(describedBytes / PAGE_BYTES)
+        for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage; ) {
+          const count = Math.min(endPage - nextPage, CHUNK_BYTES / PAGE_BYTES - pages.length)
+          ranges.push({ offsetBytes: nextPage * PAGE_BYTES, lengthBytes: count * PAGE_BYTES })
+          for (let left = count; left > 0; left--) pages.push(nextPage++)
+          if (pages.length * PAGE_BYTES === CHUNK_BYTES) yield await readChunk()
+        }
+      }
+    }
+    if (pages.length > 0) yield await readChunk()
+  }
+}

@@ -1,0 +1,80 @@
+import { createReadStream, existsSync } from 'node:fs'
+import { rename, rm, stat } from 'node:fs/promises'
+import { messageOf } from '@dwcp/base'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import * as v from 'valibot'
+import type { MachineDefinition } from './definition.js'
+import { machineError, sizeText } from './errors.js'
+import { runTool } from './host.js'
+import type { MachineFiles } from './machine-files.js'
+
+const Image = v.object({ filename: v.string(), format: v.string(), 'virtual-size': v.number() })
+
+/** The digests of base images, each with the state of the file that it was computed for. */
+const digests = new Map<string, { readonly stamp: string; readonly digest: Promise<string> }>()
+
+/** Creates the disks that are missing. A disk that arrives gets its content from the source, so its `from` is not needed. */
+export async function createDisks(files: MachineFiles, definition: MachineDefinition, isIncoming: boolean): Promise<void> {
+  for (const [index, { base, from, size }] of definition.disks.entries()) {
+    if (existsSync(files.disk(index))) continue
+    const path = base ?? (isIncoming ? undefined : from)
+    const [image] = path === undefined ? [] : await chainOf(path, definition)
+    if (image !== undefined && image['virtual-size'] > size) {
+      const message = `"disks[${index}].size" is ${sizeText(size)}, which is less than the ${sizeText(image['virtual-size'])} of ${path}`
+      throw machineError('ERR_MACHINE_DEFINITION', `${definition.file}: ${message}`)
+    }
+    // A disk gets its name only when it is whole, since one that has it is never made again.
+    const part = `${files.disk(index)}.part`
+    try {
+      const backing = base !== undefined && image !== undefined ? ['-b', base, '-F', image.format] : []
+      await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, part, `${size}`])
+      if (base === undefined && image !== undefined)
+        await runTool('qemu-img', [
+          'convert',
+          '-n',
+          '--target-is-zero',
+          '-t',
+          'writeback',
+          '-f',
+          image.format,
+          '-O',
+          'qcow2',
+          image.filename,
+          part,
+        ])
+      await rename(part, files.disk(index))
+    } finally {
+      await rm(part, { force: true })
+    }
+  }
+}
+
+/** A digest of the bytes of a base image and of those that it builds on. Each file is read again only when it has changed. */
+export async function digestOfBase(path: string, definition: MachineDefinition): Promise<string> {
+  const files = (await chainOf(path, definition)).map(({ filename }) => filename)
+  return (await Promise.all(files.map(digestOfFile))).join(' over ')
+}
+
+async function digestOfFile(path: string): Promise<string> {
+  const { ctimeMs, ino, size } = await stat(path)
+  const stamp = `${ino} ${size} ${ctimeMs}`
+  const known = digests.get(path)
+  if (known?.stamp === stamp) return known.digest
+  const read = async (): Promise<string> => {
+    const stream = (await loadHash()).stream()
+    for await (const bytes of createReadStream(path, { highWaterMark: 1 << 20 })) stream.update(bytes)
+    return `xxh3-128:${Buffer.from(stream.digest()).toString('hex')}`
+  }
+  const digest = read()
+  digests.set(path, { stamp, digest })
+  digest.catch(() => digests.delete(path))
+  return digest
+}
+
+async function chainOf(path: string, { file }: MachineDefinition): Promise<readonly v.InferOutput<typeof Image>[]> {
+  if (!existsSync(path)) throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which is missing on this node`)
+  const text = await runTool('qemu-img', ['info', '--force-share', '--backing-chain', '--output=json', path]).catch((error: unknown) => {
+    throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which cannot be read: ${messageOf(error)}`, error)
+  })
+  return v.parse(v.array(Image), JSON.parse(text))
+}

@@ -1,0 +1,75 @@
+import { SerialQueue } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import type { MachineDefinition } from './definition.js'
+import { DISK_SOCKET } from './disk-export.js'
+import { diskNode, type QemuProcess } from './qemu-process.js'
+import { type DiskRange, NbdClient } from './stream/nbd-client.js'
+import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'
+
+/** qcow2 takes room in clusters, so only whole clusters of zeros are worth telling apart. */
+const CLUSTER_PAGES = 16
+const ZERO_CLUSTER = Buffer.alloc(CLUSTER_PAGES * PAGE_BYTES)
+/** Disks are flushed after this much, so that no single flush keeps the source waiting for long. */
+const FLUSH_BYTES = 256 << 20
+
+/** Writes arriving pages to the disks of a QEMU that waits for its guest. Thin disks stay thin. */
+export class DiskImport {
+  readonly #qemu: QemuProcess
+  readonly #clients: readonly NbdClient[]
+  /** A flush after a round may be asked for while a chunk is written. */
+  readonly #turns = new SerialQueue()
+  #unflushedBytes = 0
+
+  private constructor(qemu: QemuProcess, clients: readonly NbdClient[]) {
+    this.#qemu = qemu
+    this.#clients = clients
+  }
+
+  /** The connections end with `signal`. */
+  static async open(qemu: QemuProcess, { disks }: MachineDefinition, signal: AbortSignal): Promise<DiskImport> {
+    if (disks.length > 0) await qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
+    const clients: NbdClient[] = []
+    for (const node of disks.map((_, index) => diskNode(index))) {
+      await qemu.qmp.call('block-export-add', { type: 'nbd', id: node, 'node-name': node, writable: true })
+      clients.push(await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), node))
+    }
+    return new DiskImport(qemu, clients)
+  }
+
+  async write({ bytes, pages, region }: PagesChunk): Promise<void> {
+    const client = this.#clients[region - 1]
+    if (client === undefined) throw new DwcpError('ERR_MIGRATION_STATE_INVALID', `the machine has no region ${region}`)
+    const isZeroCluster = (index: number): boolean => {
+      const page = pages[index] ?? 1
+      if (page % CLUSTER_PAGES !== 0 || pages[index + CLUSTER_PAGES - 1] !== page + CLUSTER_PAGES - 1) return false
+      return ZERO_CLUSTER.equals(bytes.subarray(index * PAGE_BYTES, (index + CLUSTER_PAGES) * PAGE_BYTES))
+    }
+    const ranges: (DiskRange & { readonly bytes?: Uint8Array })[] = []
+    for (let first = 0, end = 0; first < pages.length; first = end) {
+      const page = pages[first] ?? 0
+      const isZeros = isZeroCluster(first)
+      do end += isZeros ? CLUSTER_PAGES : 1
+      while (pages[end] === page + end - first && isZeroCluster(end) === isZeros)
+      const range = { offsetBytes: page * PAGE_BYTES, lengthBytes: (end - first) * PAGE_BYTES }
+      ranges.push(isZeros ? range : { ...range, bytes: bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES) })
+    }
+    await this.#turns.run(async () => {
+      await client.write(ranges)
+      this.#unflushedBytes += bytes.length
+    })
+    if (this.#unflushedBytes >= FLUSH_BYTES) await this.flush()
+  }
+
+  flush(): Promise<void> {
+    return this.#turns.run(async () => {
+      if (this.#unflushedBytes > 0) await Promise.all(this.#clients.map((client) => client.flush()))
+      this.#unflushedBytes = 0
+    })
+  }
+
+  /** Flushes the disks, and leaves them to the guest. */
+  async finish(): Promise<void> {
+    await this.flush()
+    if (this.#clients.length > 0) await this.#qemu.qmp.call('nbd-server-stop')
+  }
+}

@@ -1,0 +1,20 @@
+import { DwcpError } from '@dwcp/interface'
+
+/** What goes wrong with a virtual machine; causes and remedies are in this package's README. */
+export type MachineErrorCode =
+  | 'ERR_MACHINE_DEFINITION'
+  | 'ERR_MACHINE_DIFFERS'
+  | 'ERR_MACHINE_DISKS'
+  | 'ERR_MACHINE_HOST'
+  | 'ERR_MACHINE_NO_ROOM'
+  | 'ERR_MACHINE_QEMU'
+
+export function machineError(code: MachineErrorCode, message: string, cause?: unknown): DwcpError<MachineErrorCode> {
+  return new DwcpError(code, message, cause === undefined ? {} : { cause })
+}
+
+/** Writes a size exactly, in the largest unit that it is a multiple of. */
+export function sizeText(bytes: number): string {
+  const power = [4, 3, 2, 1].find((each) => bytes > 0 && bytes % 1024 ** each === 0) ?? 0
+  return `${bytes / 1024 ** power} ${['bytes', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`
+}

@@ -1,0 +1,243 @@
+import { statfs } from 'node:fs/promises'
+import { freemem } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { messageOf } from '@dwcp/base'
+import {
+  type Digest,
+  DwcpError,
+  type HostedWorkload,
+  type HostingTarget,
+  isDwcpError,
+  type Region,
+  type StateChunk,
+  type WorkloadManifest,
+} from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import type { MachineDefinition } from './definition.js'
+import { addBitmap } from './disk-bitmaps.js'
+import { createDisks } from './disk-images.js'
+import { DiskImport } from './disk-import.js'
+import { machineError } from './errors.js'
+import { startGuest } from './guest-pause.js'
+import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
+import type { MachineFiles, MachineRecord } from './machine-files.js'
+import type { MachineSite } from './machine-site.js'
+import { QemuProcess } from './qemu-process.js'
+import { readHardware, requireSameDefinition, requireSameHardware } from './requirements.js'
+import { PAGE_BYTES } from './stream/stream-format.js'
+import { StreamWriter } from './stream/stream-writer.js'
+import { createTransferDigest } from './stream/transfer-digest.js'
+
+interface Prepared {
+  readonly record: MachineRecord
+  readonly qemu: QemuProcess
+  readonly disks: DiskImport
+  readonly memory: Region
+}
+
+const MEMORY_SOCKET = 'in.sock'
+/** How long a QEMU that has refused the stream gets to say why and to end. */
+const LAST_WORDS_MS = 1_000
+
+/** Receives one machine into a QEMU that waits with its guest paused. Whatever can fail does so before ownership moves. */
+export class MachineTarget implements HostingTarget {
+  /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
+  former: Digest | undefined
+  readonly #site: MachineSite
+  readonly #connections = new AbortController()
+  #claim: Disposable | undefined
+  /** Set once the directory holds nothing but a copy. */
+  #files: MachineFiles | undefined
+  #qemu: QemuProcess | undefined
+  #prepared: Prepared | undefined
+  #writer: StreamWriter | undefined
+  #isToRun = true
+  #importing: Promise<unknown> | undefined
+
+  constructor(site: MachineSite) {
+    this.#site = site
+  }
+
+  async prepare(manifest: WorkloadManifest): Promise<void> {
+    try {
+      await this.#prepare(manifest)
+    } catch (error) {
+      await this.discard()
+      throw error
+    }
+  }
+
+  import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    return this.#receive(() => this.#import(chunks))
+  }
+
+  store(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void> {
+    return this.#receive(async () => {
+      const { disks } = this.#require()
+      for await (const chunk of this.#afterOpening(chunks)) if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
+      await disks.finish()
+      if (this.#files?.hasDisks) this.former = name
+    })
+  }
+
+  async sync(): Promise<void> {
+    await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained()])
+  }
+
+  async start(): Promise<HostedWorkload> {
+    const { qemu, record } = this.#require()
+    const files = this.#site.filesOf(record.id)
+    // From here on the disks are the machine's own, whatever fails.
+    this.#files = undefined
+    const machine = new Machine(record, files, qemu)
+    if (this.#isToRun) await startGuest(qemu.qmp)
+    await files.removeMark()
+    this.#qemu = undefined
+    await this.discard()
+    return machine
+  }
+
+  async discard(): Promise<void> {
+    this.#connections.abort()
+    const [qemu, files] = [this.#qemu, this.#files]
+    this.#qemu = undefined
+    this.#files = undefined
+    try {
+      await qemu?.end()
+      await this.#importing?.catch(() => undefined)
+      await files?.abandonArrival(this.former)
+    } finally {
+      this.#claim?.[Symbol.dispose]()
+    }
+  }
+
+  async detach(): Promise<void> {
+    this.#qemu?.disconnect()
+    this.#qemu = undefined
+    this.#files = undefined
+    await this.discard()
+  }
+
+  async #prepare({ regions, requires, version, workload: id }: WorkloadManifest): Promise<void> {
+    if (version !== FORMAT_VERSION)
+      throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `this node knows machines of version ${FORMAT_VERSION}, not ${version}: upgrade it`)
+    const launch = await this.#site.plan(requires['definition'], requires)
+    const { definition } = launch
+    await requireSameDefinition(definition, requires)
+    this.#claim = this.#site.claim(id)
+    const files = this.#site.filesOf(id)
+    const mark = await files.readMark()
+    if (files.hasDisks && mark?.disks !== 'copy') {
+      const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
+      throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
+    }
+    if (files.hasDisks && isDigest(mark?.state) && `room ${mark.state}` in requires) this.former = mark.state
+    await requireRoom(this.#site.directory, definition, Number(requires[`room ${this.former ?? 'whole'}`]))
+    this.#files = files
+    if (this.former === undefined) await files.remove()
+    await files.create()
+    await files.writeMark({ disks: 'copy', state: this.former })
+    const record = { id, definition }
+    await Promise.all([files.writeRecord(record), createDisks(files, definition, true)])
+    const qemu = await QemuProcess.launch(files, launch)
+    this.#qemu = qemu
+    const hardware = await readHardware(qemu.qmp, definition)
+    requireSameHardware(hardware, requires, definition)
+    const memory = memoryOf(regions, definition, hardware.memoryBytes)
+    await qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true })
+    await qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` })
+    this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
+  }
+
+  async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    const { disks, memory, qemu, record } = this.#require()
+    const digest = createTransferDigest(await loadHash())
+    const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
+    let isWhole = false
+    for await (const chunk of this.#afterOpening(chunks, digest.add)) {
+      if (chunk.kind !== 'pages' && chunk.kind !== 'opaque') continue
+      if (isWhole) throw invalid('there is more after the state of the devices')
+      if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
+      else if (this.#writer === undefined) {
+        if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
+        const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
+        const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
+        this.#writer = await StreamWriter.open(socket, chunk.bytes, { region: memory, isNew })
+      } else if (chunk.kind === 'pages') await this.#writer.pages(chunk.pages, chunk.bytes)
+      else {
+        isWhole = true
+        this.#isToRun = chunk.bytes[0] === 1
+        // The devices find the disks as the guest has left them.
+        await Promise.all([
+          disks.finish().then(() => this.#writer?.end(chunk.bytes.subarray(1))),
+          this.#files?.writeMark({ disks: 'arrived', state: this.former, isToRun: this.#isToRun }),
+        ])
+      }
+    }
+    if (!isWhole) throw invalid('it ends before the state of the devices')
+    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value())])
+    return digest.value()
+  }
+
+  /** Checks the first chunk, which names the state that the source builds on, and yields the others. */
+  async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
+    let isFirst = true
+    for await (const chunk of chunks) {
+      onChunk?.(chunk)
+      if (!isFirst) yield chunk
+      else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
+        throw invalid('it builds on other disks than this node has')
+      isFirst = false
+    }
+  }
+
+  /** Runs an import, and gives its failure the words of a QEMU that has ended over it. */
+  async #receive<T>(work: () => Promise<T>): Promise<T> {
+    const { qemu, record } = this.#require()
+    const result = work()
+    this.#importing = result
+    try {
+      return await result
+    } catch (error) {
+      if (this.#connections.signal.aborted || (isDwcpError(error) && error.code !== 'ERR_MACHINE_QEMU')) throw error
+      await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
+      throw machineError(
+        'ERR_MACHINE_QEMU',
+        `${record.id} could not be loaded on its target: ${messageOf(qemu.qmp.closed.reason ?? error)}`,
+        error,
+      )
+    }
+  }
+
+  #require(): Prepared {
+    if (this.#prepared === undefined) throw new Error('the target of a machine has not been prepared')
+    return this.#prepared
+  }
+}
+
+/** Returns the region of the memory, if all regions are those of the definition. */
+function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownMemoryBytes: number): Region {
+  const [memory, ...others] = regions
+  const fits = ({ image, maxLengthBytes, pageBytes }: Region, index: number): boolean =>
+    pageBytes === PAGE_BYTES && image === false && maxLengthBytes === disks[index]?.size
+  if (memory?.pageBytes !== PAGE_BYTES || memory.maxLengthBytes > ownMemoryBytes + 2 * MEMORY_STEP_BYTES)
+    throw invalid('its memory is too large')
+  if (others.length !== disks.length || !others.every(fits)) throw invalid('its disks are not those of the definition')
+  return memory
+}
+
+async function requireRoom(directory: string, { memory, name }: MachineDefinition, diskBytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory)
+  const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
+  const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
+  if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)}, and ${mib(bavail * bsize)} are free in ${directory}`)
+  if (memory > freemem()) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freemem())} are available`)
+}
+
+function isDigest(text: string | undefined): text is Digest {
+  return text?.includes(':') === true
+}
+
+function invalid(reason: string): DwcpError {
+  return new DwcpError('ERR_MIGRATION_STATE_INVALID', `the arriving machine is refused: ${reason}`)
+}

@@ -1,0 +1,202 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Deferred, LinkedAbort, messageOf, onAbort } from '@dwcp/base'
+import {
+  type Digest,
+  type ExportControl,
+  type HostedEnd,
+  type HostedWorkload,
+  isDwcpError,
+  type Region,
+  type StateChunk,
+  type WorkloadId,
+  type WorkloadManifest,
+  type WorkloadTiming,
+} from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import type { MachineDefinition } from './definition.js'
+import { addBitmap, BITMAP, firstPassBytes, knownStates, readDisks, removeBitmaps, requireDefinedDisks } from './disk-bitmaps.js'
+import { machineError } from './errors.js'
+import { GuestPause, letGuestRun, startGuest } from './guest-pause.js'
+import { exportMachine } from './machine-export.js'
+import type { MachineFiles, MachineRecord } from './machine-files.js'
+import type { QemuProcess } from './qemu-process.js'
+import { hardwareRequirements, readHardware, requireMovable, requirementsOf } from './requirements.js'
+import { readAhead } from './stream/read-ahead.js'
+import { PAGE_BYTES, regionOf } from './stream/stream-format.js'
+import { createTransferDigest } from './stream/transfer-digest.js'
+
+export const KIND = 'qemu'
+export const FORMAT_VERSION = 1
+/** The region of the memory is rounded up to this, so that another version of the firmware's tables leaves baselines usable. */
+export const MEMORY_STEP_BYTES: number = 64 << 20
+/** Each known state costs a bitmap for each disk, which every write of the guest updates. */
+const MAX_KNOWN_STATES = 4
+
+/** A QEMU virtual machine on this node. */
+export class Machine implements HostedWorkload {
+  readonly id: WorkloadId
+  /** The default downtime is QEMU's own. */
+  readonly timing: WorkloadTiming = { fixedPauseMs: 30, downtimeMs: 300, patience: 6 }
+  readonly finished: Promise<HostedEnd>
+  knownStates: readonly Digest[] = []
+  pendingBytes: number | undefined
+  readonly #definition: MachineDefinition
+  readonly #files: MachineFiles
+  readonly #qemu: QemuProcess
+  readonly #end = new Deferred<HostedEnd>()
+  #memory: Region = regionOf(0)
+  /** The digest of the export that the guest is paused after. */
+  #leftAs: Digest | undefined
+  #letGo: Promise<void> | undefined
+
+  constructor({ definition, id }: MachineRecord, files: MachineFiles, qemu: QemuProcess) {
+    this.id = id
+    this.#definition = definition
+    this.#files = files
+    this.#qemu = qemu
+    this.finished = this.#end.promise
+    const { closed, events } = qemu.qmp
+    let reason: string | undefined
+    events.on('SHUTDOWN', ({ guest }) => (reason = guest === true ? 'the guest has shut down' : 'QEMU was told to end'))
+    onAbort(closed, () => {
+      const error = machineError('ERR_MACHINE_QEMU', messageOf(closed.reason))
+      void this.#leave(reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }, () => qemu.end())
+    })
+  }
+
+  async start(): Promise<void> {
+    // The arguments may have QEMU load a saved machine.
+    while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
+    await startGuest(this.#qemu.qmp)
+  }
+
+  async stats(): Promise<{ readonly memoryBytes: number; readonly pid: number; readonly directory: string }> {
+    return { memoryBytes: this.#definition.memory, pid: this.#qemu.pid, directory: this.#files.directory }
+  }
+
+  async describe(): Promise<WorkloadManifest> {
+    const { qmp } = this.#qemu
+    const definition = this.#definition
+    const [hardware, defined, disks] = await Promise.all([
+      readHardware(qmp, definition),
+      requirementsOf(definition),
+      readDisks(qmp, definition),
+      requireMovable(qmp, definition),
+    ])
+    requireDefinedDisks(disks, this.#files, definition)
+    this.knownStates = knownStates(disks)
+    this.#memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
+    const regions = [this.#memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
+    const room = [undefined, ...this.knownStates].map((state) => [`room ${state ?? 'whole'}`, `${firstPassBytes(disks, state)}`])
+    const requires = { definition: definition.name, ...defined, ...hardwareRequirements(hardware), ...Object.fromEntries(room) }
+    return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
+  }
+
+  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    const qemu = this.#qemu
+    const definition = this.#definition
+    const { prefetchAs, since } = control
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed)
+    const hash = await loadHash()
+    const digest = createTransferDigest(hash)
+    const pause = new GuestPause(qemu.qmp, this.#files)
+    let unusedState = prefetchAs
+    try {
+      over.signal.throwIfAborted()
+      if (prefetchAs !== undefined) {
+        await removeBitmaps(
+          qemu.qmp,
+          definition,
+          this.knownStates.slice(MAX_KNOWN_STATES - 1).filter((state) => state !== since),
+        )
+        await addBitmap(qemu.qmp, definition, prefetchAs)
+      }
+      this.pendingBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since) + Math.min(definition.memory, qemu.residentBytes)
+      const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, hash, signal: over.signal }, control)
+      for await (const chunk of readAhead(chunks, () => over.abort())) {
+        digest.add(chunk)
+        if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
+        if (chunk.kind === 'round') [this.pendingBytes, unusedState] = [chunk.remainingBytes, undefined]
+        yield chunk
+        control.signal.throwIfAborted()
+      }
+      this.#leftAs = digest.value()
+      yield { kind: 'final', digest: this.#leftAs }
+    } catch (error) {
+      control.signal.throwIfAborted()
+      throw await this.#causeOf(error)
+    } finally {
+      this.pendingBytes = undefined
+      await pause.endThrottle()
+      if (this.#leftAs === undefined) await this.#undoExport(unusedState === undefined ? [] : [unusedState])
+    }
+  }
+
+  resume(): Promise<void> {
+    this.#leftAs = undefined
+    return this.#undoExport([])
+  }
+
+  release(): Promise<void> {
+    return this.#leave({ kind: 'moved' }, async () => {
+      await this.#qemu.end()
+      if (this.#files.hasDisks) await this.#files.writeMark({ disks: 'copy', state: this.#leftAs })
+      else await this.#files.remove()
+    })
+  }
+
+  close(): Promise<void> {
+    return this.#leave({ kind: 'closed' }, async () => {
+      const mark = await this.#files.readMark()
+      const isArriving =
+        mark?.disks === 'copy' || (mark?.disks === 'arrived' && (await this.#qemu.qmp.status().catch(() => '')) === 'paused')
+      await this.#qemu.end()
+      if (isArriving) await this.#files.abandonArrival(mark.state)
+    })
+  }
+
+  detach(): Promise<void> {
+    return this.#leave({ kind: 'closed' }, async () => this.#qemu.disconnect())
+  }
+
+  /** Only the first way of leaving counts. */
+  #leave(end: HostedEnd, work: () => Promise<void>): Promise<void> {
+    this.#letGo ??= work().finally(() => this.#end.resolve(end))
+    return this.#letGo
+  }
+
+  /** Leaves QEMU as it was before an export, also one of an earlier process. The machine belongs to this node. */
+  async #undoExport(states: readonly Digest[]): Promise<void> {
+    const { qmp } = this.#qemu
+    try {
+      await letGuestRun(qmp, this.#files)
+      // This is refused if no server runs.
+      await qmp.call('nbd-server-stop').catch(() => undefined)
+      await removeBitmaps(qmp, this.#definition, [BITMAP.live, BITMAP.pass, ...states])
+    } catch (error) {
+      // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
+      if (!qmp.closed.aborted) throw error
+      if (this.#qemu.isAlive) return
+    }
+    await this.#files.removeMark()
+  }
+
+  /** A socket that ends says little. QEMU knows why, or has ended itself. */
+  async #causeOf(error: unknown): Promise<unknown> {
+    const reason = await this.#qemu.qmp.call('query-migrate').then(
+      (answer) => (typeof answer === 'object' && answer !== null && 'error-desc' in answer ? answer['error-desc'] : undefined),
+      () => undefined,
+    )
+    if (this.#qemu.qmp.closed.aborted) {
+      const end = await this.finished
+      const why = end.kind === 'exited' ? end.reason : end.kind === 'failed' ? end.error.message : 'it was ended'
+      return machineError('ERR_MACHINE_QEMU', `${this.id} has ended while it was moving: ${why}`, error)
+    }
+    if (isDwcpError(error)) return error
+    return machineError(
+      'ERR_MACHINE_QEMU',
+      `${this.id} could not be read, and runs on here: ${typeof reason === 'string' ? reason : messageOf(error)}`,
+      error,
+    )
+  }
+}

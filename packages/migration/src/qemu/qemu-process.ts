@@ -1,0 +1,228 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSync } from 'node:fs'
+import { connect, createServer, type Socket } from 'node:net'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { onAbort, unlessAborted } from '@dwcp/base'
+import type { MachineDefinition } from './definition.js'
+import { machineError } from './errors.js'
+import { QEMU } from './host.js'
+import type { MachineFiles } from './machine-files.js'
+import { Qmp } from './qmp.js'
+
+/** How a definition is run on this host. */
+export interface Launch {
+  readonly definition: MachineDefinition
+  readonly type: string
+  readonly accelerator: string
+  readonly isIncoming: boolean
+}
+
+/**
+ * QEMU inherits its directory under this path. The path of a socket may have only 107 bytes, and a comma in it would begin another
+ * option, so both sides reach the directory through a descriptor.
+ */
+const INHERITED = '/proc/self/fd/3'
+const POLL_MS = 4
+const ANSWER_TIMEOUT_MS = 30_000
+/** How long QEMU may take to write its disks out before it is killed. */
+const QUIT_TIMEOUT_MS = 10_000
+const LOG_TAIL_BYTES = 1500
+
+/** The name of a disk within QEMU. */
+export function diskNode(index: number): string {
+  return `disk${index}`
+}
+
+/** A running QEMU. It is detached from this process, and outlives it. */
+export class QemuProcess {
+  readonly pid: number
+  readonly qmp: Qmp
+  readonly #files: MachineFiles
+  #descriptor: number | undefined
+
+  private constructor(files: MachineFiles, pid: number, descriptor: number, socket: Socket) {
+    this.#files = files
+    this.pid = pid
+    this.#descriptor = descriptor
+    this.qmp = new Qmp(socket, () => endedError(files))
+  }
+
+  /** Starts QEMU with its guest paused. */
+  static async launch(files: MachineFiles, launch: Launch): Promise<QemuProcess> {
+    rmSync(join(files.directory, 'qmp.sock'), { force: true })
+    const [log, directory] = [openSync(join(files.directory, 'qemu.log'), 'w'), openSync(files.directory, 'r')]
+    const child = spawn(QEMU, argumentsOf(files, launch), {
+      cwd: dirname(launch.definition.file),
+      detached: true,
+      stdio: ['ignore', log, log, directory],
+    })
+    for (const descriptor of [log, directory]) closeSync(descriptor)
+    await once(child, 'spawn').catch((error: unknown) => {
+      throw machineError('ERR_MACHINE_HOST', `${QEMU} cannot be started: is QEMU installed?`, error)
+    })
+    child.unref()
+    try {
+      return await QemuProcess.#open(files, child.pid ?? 0)
+    } catch (error) {
+      child.kill('SIGKILL')
+      throw error
+    }
+  }
+
+  /** Connects to the QEMU that an earlier process has started, if it still lives. */
+  static async find(files: MachineFiles): Promise<QemuProcess | undefined> {
+    const pid = livingPid(files)
+    if (pid === undefined) return undefined
+    return QemuProcess.#open(files, pid).catch((error: unknown) => {
+      if (isAlive(files, pid)) throw error
+      return undefined
+    })
+  }
+
+  static async #open(files: MachineFiles, pid: number): Promise<QemuProcess> {
+    const descriptor = openSync(files.directory, 'r')
+    const late = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
+    let socket: Socket | undefined
+    try {
+      while (socket === undefined) {
+        late.throwIfAborted()
+        if (!isAlive(files, pid)) throw endedError(files)
+        socket = await connectTo(`/proc/self/fd/${descriptor}/qmp.sock`).catch(() => sleep(POLL_MS, undefined))
+      }
+      const qemu = new QemuProcess(files, pid, descriptor, socket)
+      // This byte resets QEMU's parser, in which a killed process may have left half a command.
+      socket.write(Uint8Array.of(0xff))
+      await unlessAborted(late, qemu.qmp.call('qmp_capabilities'))
+      return qemu
+    } catch (error) {
+      socket?.destroy()
+      closeSync(descriptor)
+      if (!late.aborted) throw error
+      throw machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${files.directory}) has not answered for ${ANSWER_TIMEOUT_MS} ms`)
+    }
+  }
+
+  /** The path under which QEMU finds a socket of its directory. */
+  pathOf(name: string): string {
+    return `${INHERITED}/${name}`
+  }
+
+  /** Connects to a socket on which QEMU listens. The connection ends with `signal`. */
+  async connect(name: string, signal: AbortSignal): Promise<Socket> {
+    return endWith(signal, await connectTo(this.#ownPathOf(name)))
+  }
+
+  /** Listens on a socket, and returns the connection that `makeConnect` causes. It ends with `signal`. */
+  async accept(name: string, signal: AbortSignal, makeConnect: () => Promise<unknown>): Promise<Socket> {
+    rmSync(this.#ownPathOf(name), { force: true })
+    const server = createServer().listen(this.#ownPathOf(name))
+    const accepted = new Promise<Socket>((resolve) => server.once('connection', (socket) => resolve(endWith(signal, socket))))
+    try {
+      await once(server, 'listening')
+      await makeConnect()
+      return await unlessAborted(signal, accepted)
+    } finally {
+      server.close()
+    }
+  }
+
+  get isAlive(): boolean {
+    return isAlive(this.#files, this.pid)
+  }
+
+  /** How much memory the process holds now. */
+  get residentBytes(): number {
+    return Number(readFileSync(`/proc/${this.pid}/statm`, 'utf8').split(' ')[1]) * 4096
+  }
+
+  /** Ends QEMU, which writes its disks out first. */
+  async end(): Promise<void> {
+    this.qmp.call('quit').catch(() => undefined)
+    const killAtMs = performance.now() + QUIT_TIMEOUT_MS
+    while (this.isAlive) {
+      if (performance.now() > killAtMs) process.kill(this.pid, 'SIGKILL')
+      await sleep(POLL_MS)
+    }
+    this.disconnect()
+  }
+
+  disconnect(): void {
+    this.qmp.close()
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor)
+    this.#descriptor = undefined
+  }
+
+  #ownPathOf(name: string): string {
+    if (this.#descriptor === undefined) throw endedError(this.#files)
+    return `/proc/self/fd/${this.#descriptor}/${name}`
+  }
+}
+
+/** The process of the QEMU that runs in this directory, if there is one. */
+export function livingPid(files: MachineFiles): number | undefined {
+  try {
+    const pid = Number(readFileSync(join(files.directory, 'pid'), 'utf8'))
+    return isAlive(files, pid) ? pid : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** A number may have been given to another process since, but only this QEMU has the directory as its descriptor 3. */
+function isAlive({ directory }: MachineFiles, pid: number): boolean {
+  try {
+    const [held, own] = [statSync(`/proc/${pid}/fd/3`), statSync(directory)]
+    return held.ino === own.ino && held.dev === own.dev
+  } catch {
+    return false
+  }
+}
+
+function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
+  const { args, cpu, cpus, disks, memory } = definition
+  const unlessGiven = (option: string, value: string, ...others: string[]): string[] =>
+    [option, ...others].some((each) => args.includes(each)) ? [] : [option, value]
+  const diskArguments = disks.flatMap((_, index) => {
+    const file = { driver: 'file', filename: files.disk(index) }
+    const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', file }
+    return ['-blockdev', JSON.stringify(node), '-device', `virtio-blk-pci,drive=${diskNode(index)}`]
+  })
+  return [
+    ['-machine', `${type},suppress-vmdesc=on`, '-accel', accelerator, '-cpu', cpu, '-smp', `${cpus}`, '-m', `${memory / 1024}K`],
+    // The lock on the pid file keeps a second QEMU out of the directory.
+    ['-S', '-no-user-config', '-pidfile', `${files.directory}/pid`, '-qmp', `unix:${INHERITED}/qmp.sock,server=on,wait=off`],
+    unlessGiven('-display', 'none'),
+    unlessGiven('-serial', `file:${INHERITED}/console.log`, '-nographic'),
+    diskArguments,
+    args,
+    isIncoming ? ['-incoming', 'defer'] : [],
+  ].flat()
+}
+
+/** QEMU says why it ends only on its standard error. */
+function endedError({ directory }: MachineFiles): Error {
+  let tail = ''
+  try {
+    const log = openSync(join(directory, 'qemu.log'), 'r')
+    const bytes = Buffer.alloc(LOG_TAIL_BYTES)
+    const length = readSync(log, bytes, 0, bytes.length, Math.max(0, fstatSync(log).size - bytes.length))
+    closeSync(log)
+    tail = bytes.toString('utf8', 0, length).replaceAll(`${QEMU}: `, '').trim().split('\n').slice(-4).join('; ')
+  } catch {
+    // The directory of a machine that did not arrive is gone with its log.
+  }
+  return machineError('ERR_MACHINE_QEMU', tail === '' ? 'QEMU has ended' : `QEMU has ended: ${tail}`)
+}
+
+async function connectTo(path: string): Promise<Socket> {
+  const socket = connect(path)
+  await once(socket, 'connect')
+  return socket.on('error', () => undefined)
+}
+
+function endWith(signal: AbortSignal, socket: Socket): Socket {
+  const listener = onAbort(signal, () => socket.destroy())
+  return socket.on('error', () => undefined).on('close', () => listener[Symbol.dispose]())
+}

@@ -1,0 +1,105 @@
+import { EventEmitter } from 'node:events'
+import type { Socket } from 'node:net'
+import { createInterface } from 'node:readline'
+import { Deferred, unlessAborted } from '@dwcp/base'
+import * as v from 'valibot'
+import { machineError } from './errors.js'
+
+const Message = v.object({
+  id: v.optional(v.string()),
+  event: v.optional(v.string()),
+  data: v.optional(v.record(v.string(), v.unknown()), {}),
+  return: v.optional(v.unknown()),
+  error: v.optional(v.object({ desc: v.string() })),
+})
+
+/** A client of the QEMU Machine Protocol. Commands are carried out in the order of their calls. */
+export class Qmp {
+  readonly events: EventEmitter<Record<string, [data: Readonly<Record<string, unknown>>]>> = new EventEmitter()
+  readonly #socket: Socket
+  readonly #closing = new AbortController()
+  readonly #asked = new Map<string, Deferred<v.InferOutput<typeof Message>>>()
+  /** QEMU may still answer a command of this node's former process, so each connection has its own ids. */
+  readonly #prefix = crypto.randomUUID().slice(0, 4)
+  #commands = 0
+
+  /** @param describeEnd - Makes the error of commands that QEMU can no longer answer. */
+  constructor(socket: Socket, describeEnd: () => Error) {
+    this.#socket = socket
+    socket.on('close', () => {
+      this.#closing.abort(describeEnd())
+      for (const answer of this.#asked.values()) answer.reject(this.closed.reason)
+    })
+    const lines = createInterface({ input: socket })
+    lines.on('error', () => undefined).on('line', (line) => this.#receive(line))
+  }
+
+  /** Aborted when QEMU has ended, or after `close`. */
+  get closed(): AbortSignal {
+    return this.#closing.signal
+  }
+
+  async call(execute: string, values?: object): Promise<unknown> {
+    this.closed.throwIfAborted()
+    const id = `${this.#prefix}${this.#commands++}`
+    const answer = new Deferred<v.InferOutput<typeof Message>>()
+    this.#asked.set(id, answer)
+    this.#socket.write(JSON.stringify({ execute, arguments: values, id }))
+    const { error, return: result } = await answer.promise
+    if (error) throw machineError('ERR_MACHINE_QEMU', `QEMU refuses ${execute}: ${error.desc}`)
+    return result
+  }
+
+  async query<Schema extends v.GenericSchema>(schema: Schema, execute: string, values?: object): Promise<v.InferOutput<Schema>> {
+    return v.parse(schema, await this.call(execute, values))
+  }
+
+  /** What the guest does, such as `running`, `paused` or `inmigrate`. */
+  async status(): Promise<string> {
+    return (await this.query(v.object({ status: v.string() }), 'query-status')).status
+  }
+
+  setCapabilities(states: Readonly<Record<string, boolean>>): Promise<unknown> {
+    const capabilities = Object.entries(states).map(([capability, state]) => ({ capability, state }))
+    return this.call('migrate-set-capabilities', { capabilities })
+  }
+
+  /** Resolves when the migration reaches `status`, and rejects if it fails first. Nobody has to wait for the result. */
+  migrationReaches(status: string, signal?: AbortSignal): Promise<void> {
+    const reached = new Deferred()
+    const look = (data: Readonly<Record<string, unknown>>): void => {
+      if (data['status'] === status) reached.resolve()
+      if (data['status'] === 'failed' || data['status'] === 'cancelled')
+        reached.reject(
+          machineError(
+            'ERR_MACHINE_QEMU',
+            `QEMU reports that the migration has ${data['status'] === 'failed' ? 'failed' : 'been cancelled'}`,
+          ),
+        )
+    }
+    this.events.on('MIGRATION', look)
+    const result = unlessAborted(signal, unlessAborted(this.closed, reached.promise)).finally(() => {
+      this.events.off('MIGRATION', look)
+      reached.resolve()
+    })
+    result.catch(() => undefined)
+    return result
+  }
+
+  close(): void {
+    this.#socket.destroy()
+  }
+
+  #receive(line: string): void {
+    let message: v.InferOutput<typeof Message>
+    try {
+      message = v.parse(Message, JSON.parse(line))
+    } catch {
+      // A QEMU that is killed may leave half a line. The connection ends with it.
+      return
+    }
+    if (message.event !== undefined) this.events.emit(message.event, message.data)
+    this.#asked.get(message.id ?? '')?.resolve(message)
+    this.#asked.delete(message.id ?? '')
+  }
+}

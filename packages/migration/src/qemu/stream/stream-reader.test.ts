@@ -1,0 +1,92 @@
+import type { Socket } from 'node:net'
+import { PassThrough, Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { PAGE_BYTES, regionOf } from './stream-format.ts'
+import { StreamReader } from './stream-reader.ts'
+import { StreamWriter } from './stream-writer.ts'
+
+const BLOCKS = { 'pc.ram': 600, 'pc.bios': 4 }
+const region = regionOf(604 * PAGE_BYTES)
+const hex = (text: string) => Buffer.from(text.replaceAll(' ', ''), 'hex')
+const u64 = (value: number) => hex(value.toString(16).padStart(16, '0'))
+const named = (name: string) => Buffer.concat([Buffer.of(name.length), Buffer.from(name)])
+const END = hex('0000000000000010 7e00000002')
+
+/** The stream of a QEMU that makes these passes. Each write is a page and the byte that fills it. */
+function streamOf(passes: readonly (readonly (readonly [number, number])[])[]): Buffer {
+  const blocks = Object.entries(BLOCKS).flatMap(([name, pages]) => [named(name), u64(pages * PAGE_BYTES)])
+  const head = [hex('5145564d00000003 0700000002 7063 0800010000 0100000002'), named('ram'), hex('00000000 00000004')]
+  const sections = passes.flatMap((writes, index) => [
+    hex(index === passes.length - 1 ? '08000b0000 0300000002' : '0200000002'),
+    ...writes.flatMap(([page, fill]) => [
+      u64((page % 600) * PAGE_BYTES + (fill === 0 ? 2 : 8)),
+      named(page < 600 ? 'pc.ram' : 'pc.bios'),
+      Buffer.alloc(fill === 0 ? 1 : PAGE_BYTES, fill),
+    ]),
+    END,
+  ])
+  return Buffer.concat([...head, u64(region.lengthBytes + 4), ...blocks, END, ...sections, Buffer.from('devices')])
+}
+
+/** Reads a stream that comes in pieces of this length, and writes it again. */
+async function pass(stream: Buffer, pieceBytes: number, copies: boolean) {
+  const pieces = Array.from({ length: Math.ceil(stream.length / pieceBytes) }, (_, at) =>
+    stream.subarray(at * pieceBytes, (at + 1) * pieceBytes),
+  )
+  const reader = await StreamReader.open(Readable.from(pieces) as Socket, region, copies ? await loadHash() : undefined)
+  const out = new PassThrough({ transform: (bytes, _, done) => done(null, Buffer.from(bytes)) })
+  const written = buffer(out)
+  const writer = await StreamWriter.open(out as unknown as Socket, reader.head, { region, isNew: true })
+  const fills = new Uint8Array(604)
+  async function* chunks() {
+    while (!reader.isAtDevices) yield* reader.section()
+    yield* reader.flush()
+  }
+  for await (const { pages, copy, bytes: plain } of chunks()) {
+    const bytes = copy?.buffer.subarray(copy.offsetBytes, copy.offsetBytes + copy.lengthBytes) ?? plain
+    expect([...pages]).toEqual([...new Set(pages)].sort((one, other) => one - other))
+    for (const [index, page] of pages.entries()) fills[page] = bytes[(index + 1) * PAGE_BYTES - 1] ?? 0
+    await writer.pages(pages, bytes)
+    copy?.release()
+  }
+  await writer.end(await reader.devices())
+  return { fills, written: await written }
+}
+
+test('gives the last content of each page, and writes a stream that means the same', async () => {
+  const write = fc.tuple(fc.nat(603), fc.nat(3))
+  const passes = fc.array(fc.array(write, { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
+  await fc.assert(
+    fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), fc.boolean(), async (all, pieceBytes, copies) => {
+      const expected = new Uint8Array(604)
+      for (const [page, fill] of all.flat()) expected[page] = fill
+      const first = await pass(streamOf(all), pieceBytes, copies)
+      expect(first.fills).toEqual(expected)
+      expect(first.written.subarray(-7).toString()).toBe('devices')
+      expect((await pass(first.written, pieceBytes, false)).fills).toEqual(expected)
+    }),
+    { numRuns: 10 },
+  )
+})
+
+test('refuses a stream that is cut anywhere before its devices', async () => {
+  const stream = streamOf([[[1, 0]], [[601, 0]]])
+  for (let length = 0; length < stream.length - 'devices'.length; length++)
+    await expect(pass(stream.subarray(0, length), 3, false)).rejects.toThrow('ended early')
+})
+
+test.each([
+  ['5145564d00000003', '5145564d00000004', 'a beginning'],
+  ['0200000002', '0400000002', 'a section of type 4'],
+  ['0000000000001002', '0000000000001040', 'a page with the flags 64'],
+  ['0000000000001002', '0000000100001002', 'a page outside of its blocks'],
+  ['7e0000000208', '7f0000000208', 'a section without its footer'],
+  ['000000000025c004', '000000000025d004', 'more memory than'],
+])('refuses a stream in which %s is %s', async (right, wrong, what) => {
+  const stream = streamOf([[[1, 0]], []])
+  stream.set(hex(wrong), stream.lastIndexOf(hex(right)))
+  await expect(pass(stream, 64, false)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
+})

@@ -1,0 +1,121 @@
+import type { Socket } from 'node:net'
+import { DwcpError, type Region } from '@dwcp/interface'
+import { PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
+
+/** Pages are written in sections of this size, so that QEMU loads one while the next is put together. */
+const SECTION_PAGES = 256
+/** The address, the longest name of a block, and the content. */
+const MAX_RECORD_BYTES = 8 + 256 + PAGE_BYTES
+const ZERO_RECORD_BYTES = 9
+/** The block that QEMU makes of `-m`. */
+const MAIN_BLOCK = 'pc.ram'
+
+/** Turns chunks into a migration stream that means the same as the source's: `open` with the head, then `pages`, then `end`. */
+export class StreamWriter {
+  readonly #socket: Socket
+  readonly #head: StreamHead
+  /** One is on its way while the other is filled. */
+  #buffers: readonly [Buffer, Buffer] = [newSection(), newSection()]
+  #written: Promise<void> = Promise.resolve()
+
+  private constructor(socket: Socket, head: StreamHead) {
+    this.#socket = socket
+    this.#head = head
+  }
+
+  /**
+   * The source leaves zeros out, so this clears the blocks first: QEMU has loaded firmware into some of them.
+   *
+   * @param isNew - Whether the main memory is known to hold only zeros. That is not so if it is a file.
+   */
+  static async open(socket: Socket, headBytes: Uint8Array, { region, isNew }: { region: Region; isNew: boolean }): Promise<StreamWriter> {
+    const bytes = Buffer.from(headBytes)
+    let at = 0
+    const head = await readHead(async (length) => {
+      at += length
+      if (at > bytes.length) throw new DwcpError('ERR_MIGRATION_STATE_INVALID', 'the list of memory blocks is cut off')
+      return bytes.subarray(at - length, at)
+    }, region)
+    const writer = new StreamWriter(socket, head)
+    await writer.#write(head.bytes)
+    for (const block of head.blocks) if (!isNew || block.name !== MAIN_BLOCK) await writer.#clear(block)
+    return writer
+  }
+
+  /** `bytes` is no longer read when this resolves. */
+  async pages(pages: Uint32Array, bytes: Uint8Array): Promise<void> {
+    for (let first = 0; first < pages.length; first += SECTION_PAGES) {
+      await this.#section((out, start) => {
+        let at = start
+        let block: RamBlock | undefined
+        for (let index = first; index < Math.min(pages.length, first + SECTION_PAGES); index++) {
+          const page = pages[index] ?? 0
+          const isSame = block !== undefined && page < block.firstPage + block.pages
+          if (block === undefined || !isSame) block = this.#blockOf(page)
+          at = writeAddress(out, at, block, page - block.firstPage, PAGE_FLAG.full | (isSame ? PAGE_FLAG.sameBlock : 0))
+          out.set(bytes.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES), at)
+          at += PAGE_BYTES
+        }
+        return at
+      })
+    }
+  }
+
+  /** Resolves when the socket has taken all pages so far. */
+  drained(): Promise<void> {
+    return this.#written
+  }
+
+  /** Writes the state of the devices, which ends the stream. */
+  async end(devices: Uint8Array): Promise<void> {
+    await this.#write(devices)
+    await this.#written
+    this.#socket.end()
+  }
+
+  async #clear(block: RamBlock): Promise<void> {
+    const most = Math.floor((SECTION_PAGES * PAGE_BYTES) / ZERO_RECORD_BYTES)
+    for (let first = 0; first < block.pages; first += most) {
+      await this.#section((out, start) => {
+        let at = start
+        for (let index = first; index < Math.min(block.pages, first + most); index++)
+          at = out.writeUInt8(0, writeAddress(out, at, block, index, PAGE_FLAG.zero | (index > first ? PAGE_FLAG.sameBlock : 0)))
+        return at
+      })
+    }
+  }
+
+  /** @param fill - Writes the records from `start` on, and returns their end. */
+  #section(fill: (out: Buffer, start: number) => number): Promise<void> {
+    const [out, other] = this.#buffers
+    this.#buffers = [other, out]
+    const [before, after] = sectionAround(SECTION.part, this.#head.sectionId)
+    const end = fill(out, before.copy(out))
+    return this.#write(out.subarray(0, end + after.copy(out, end)))
+  }
+
+  /** Resolves when the write before this one is done. */
+  #write(bytes: Uint8Array): Promise<void> {
+    const former = this.#written
+    this.#written = new Promise((resolve, reject) => this.#socket.write(bytes, (error) => (error ? reject(error) : resolve())))
+    // The next call reports a failure.
+    this.#written.catch(() => undefined)
+    return former
+  }
+
+  #blockOf(page: number): RamBlock {
+    const found = this.#head.blocks.find((block) => page < block.firstPage + block.pages)
+    if (found === undefined) throw new DwcpError('ERR_MIGRATION_STATE_INVALID', `page ${page} lies outside of the memory blocks`)
+    return found
+  }
+}
+
+function newSection(): Buffer {
+  return Buffer.allocUnsafeSlow((SECTION_PAGES + 1) * MAX_RECORD_BYTES)
+}
+
+function writeAddress(out: Buffer, at: number, block: RamBlock, index: number, flags: number): number {
+  const end = out.writeUInt32BE((index % 2 ** 20) * PAGE_BYTES + flags, out.writeUInt32BE(Math.floor(index / 2 ** 20), at))
+  if (flags & PAGE_FLAG.sameBlock) return end
+  return end + 1 + out.write(block.name, out.writeUInt8(block.name.length, end), 'latin1')
+}

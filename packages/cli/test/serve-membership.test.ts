@@ -5,6 +5,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { enroll, installBundle, openIdentity } from '@dwcp/core/security'
+import { systemClock } from '@dwcp/interface'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 
@@ -69,4 +71,34 @@ test('a server says that its certificate ends, has the next from a caller, and h
   await sendAsOperator()
   await server.event('broke-off', 'a')
   expect(await ended).toEqual([1, null])
+})
+
+test('a second holder of the authority renews certificates that have expired, by a command and before a transfer', {
+  timeout: 60_000,
+}, async () => {
+  await run('trust', 'init', '--cluster', 'other', '--node-id', 'first', ...at('first'))
+  for (const [nodeId, daysAgo] of [
+    ['late', 8],
+    ['later', 9],
+    ['holder', 0],
+  ] as const) {
+    const clock = { ...systemClock, nowMs: () => Date.now() - daysAgo * DAY_MS }
+    using identity = await openIdentity(join(home, nodeId), { nodeId })
+    await installBundle(join(home, nodeId), (await enroll(join(home, 'first'), await identity.request(), { clock })).bundle, { clock })
+  }
+  await writeFile(join(home, 'shared'), String(lastObject(await run('trust', 'share', 'holder', '--json', ...at('first')))['authority']))
+  expect(lastObject(await run('trust', 'add', join(home, 'shared'), '--json', ...at('holder')))).toEqual({ holdsAuthority: true })
+  await mkdir(join(home, 'held'))
+  const server = start('serve', '--dir', join(home, 'held'), '--port', '0', ...at('holder'))
+  const { address } = (await server.event('listening')) as { readonly address: { readonly port: number } }
+  expect(await run('identity', 'renew', `127.0.0.1:${address.port}`, ...at('late'))).toMatchObject({ status: 0 })
+  expect(await run('send', join(home, 'shared'), `dwcp://127.0.0.1:${address.port}`, ...at('later'))).toMatchObject({ status: 0 })
+
+  // Commands that are refused leave no identity and no member.
+  const members = async (): Promise<unknown> => lastObject(await run('trust', 'list', '--json', ...at('first')))['members']
+  const before = await members()
+  expect((await run('identity', 'request', '--node-id', 'typo', '--token', 'cut short', ...at('new'))).status).not.toBe(0)
+  expect(await run('identity', 'request', '--node-id', 'new', '-o', join(home, 'new.req'), ...at('new'))).toMatchObject({ status: 0 })
+  expect((await run('trust', 'add', join(home, 'new.req'), '-o', join(home, 'nowhere', 'bundle'), ...at('first'))).status).not.toBe(0)
+  expect(await members()).toEqual(before)
 })

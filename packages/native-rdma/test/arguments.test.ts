@@ -128,6 +128,7 @@ test('the functions on sockets and files refuse them too', async () => {
     setMaxPacingRate: [n.setMaxPacingRate, fd, 1e6],
     setNotSentLowWater: [n.setNotSentLowWater, fd, 4096],
     tcpInfo: [n.tcpInfo, fd],
+    lockDirectory: [async (x, y) => (await n.lockDirectory(x, y))[Symbol.asyncDispose](), directory, 'ERR_LOCKED'],
     'openFrameStream socket': [async (x) => (await n.openFrameStream(x, options)).destroy(), await dial()],
     openFrameStream: [
       async (x) => (await n.openFrameStream(await dial(), x)).destroy(),

@@ -1,4 +1,6 @@
-import { withoutUndefined } from '@dwcp/base'
+import { access, constants, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { messageOf, withoutUndefined } from '@dwcp/base'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
@@ -44,9 +46,9 @@ export function addTrustCommand(program: Command): void {
     .action(joinByToken)
   withRights(withCommon(trust.command('add')))
     .description(
-      'Admits a node by its request, and prints the bundle that the node must install. It also accepts statements that the authority has signed.',
+      'Admits a node by its request, and prints the bundle that the node must install. It also accepts statements that the authority has signed, and a shared authority.',
     )
-    .argument('<file>', 'the output of "dwcp identity request" or "dwcp trust export", or - for standard input')
+    .argument('<file>', 'the output of "dwcp identity request", "dwcp trust export" or "dwcp trust share", or - for standard input')
     .addOption(lifetime('how long the certificate is valid', { least: '1min', most: '366d', usual: '7d' }))
     .option('-o, --output <file>', 'the file for the bundle (default: standard output)')
     .action(add)
@@ -62,6 +64,12 @@ export function addTrustCommand(program: Command): void {
       'Gives the authority of the cluster a new key. Existing certificates stay valid until they expire. Wait for at least their lifetime before the next rotation.',
     )
     .action(rotate)
+  withCommon(trust.command('share'))
+    .description(
+      'Prints the keys of the authority, encrypted for one member. After "dwcp trust add" there, that machine renews, admits and revokes too. This cannot be taken back.',
+    )
+    .argument('<node>', 'the name or key id of a member of the trusted domain')
+    .action(share)
   withCommon(trust.command('export'))
     .description('Prints the signed list of admitted and revoked nodes, for "dwcp trust add" on other nodes.')
     .action(exportStatements)
@@ -110,10 +118,16 @@ async function joinByToken(given: string, address: string, flags: Flags & { read
 
 async function add(source: string, flags: RightsFlags & { readonly output?: string }): Promise<void> {
   const { role, domain, lifetime: lifetimeMs, output: path } = flags
-  const { enroll, isStatement, openTrustStore } = await import('@dwcp/core')
+  const { acceptAuthority, enroll, isSharedAuthority, isStatement, openTrustStore } = await import('@dwcp/core')
   const output = outputFor(flags.json)
   const directory = identityDirectory(flags)
   const text = await readText(source, '<file>')
+  if (isSharedAuthority(text)) {
+    await acceptAuthority(directory, text)
+    output.line(`this machine holds the authority now: keep ${directory} safe`)
+    output.record({ holdsAuthority: true })
+    return
+  }
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   if (lines.length > 0 && lines.every(isStatement)) {
     using trust = await openTrustStore(directory)
@@ -123,6 +137,7 @@ async function add(source: string, flags: RightsFlags & { readonly output?: stri
     output.record({ statements: lines.length, refused: refused.map(({ code, message }) => ({ code, message })) })
     return
   }
+  if (path !== undefined) await requireWritable(path)
   const { member, notAfterMs, bundle } = await enroll(directory, text, {
     ...(role.length === 0 ? {} : { roles: role }),
     ...withoutUndefined({ domain, lifetimeMs }),
@@ -172,6 +187,23 @@ async function revoke(who: string, flags: Flags): Promise<void> {
 async function rotate(flags: Flags): Promise<void> {
   const { rotateAuthority } = await import('@dwcp/core')
   tellStatements(flags, { statements: await rotateAuthority(identityDirectory(flags)) })
+}
+
+async function share(who: string, flags: Flags): Promise<void> {
+  const { shareAuthority } = await import('@dwcp/core')
+  const output = outputFor(flags.json)
+  const authority = await shareAuthority(identityDirectory(flags), who)
+  output.line(authority)
+  output.record({ sharedWith: who, authority })
+}
+
+/** A node must not be admitted by a command that then fails to write its bundle. */
+async function requireWritable(path: string): Promise<void> {
+  const found = await stat(path).catch(() => undefined)
+  if (found?.isDirectory()) throw usageError(`--output ${path}: this is a directory`)
+  await access(found ? path : dirname(path), constants.W_OK).catch((cause: unknown) => {
+    throw usageError(`--output ${path}: ${messageOf(cause)}`, cause)
+  })
 }
 
 async function exportStatements(flags: Flags): Promise<void> {

@@ -50,7 +50,7 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
     host,
     port,
     limits: LIMITS,
-    ...withoutUndefined({ rateBytesPerSecond: rate, addresses, enroll: invitation?.enroll }),
+    ...withoutUndefined({ rateBytesPerSecond: rate, addresses, enroll: membership?.enroll(invitation?.enroll) }),
   })
   const { signal } = interruption
   signal.addEventListener('abort', () => void server.close(), { once: true })

@@ -58,7 +58,6 @@ export function startGossip({ network, metadata, region, signer, reputation, own
     // A node without gossip connects only for work, and probes the link from its side anyway.
     if (theirs === undefined) return links.use(peer)
     if (theirs !== fleet) return warnOnce(`${peer} is in the fleet ${JSON.stringify(theirs)}, and fleets of different names never merge`)
-    if (advertised.isGuess) warnOnce(`this node announces ${address}, which is a guess: set "advertise" if others cannot reach it there`)
     if (membership.member(peer)?.state !== 'alive') membership.join(peer)
   })
   return membership

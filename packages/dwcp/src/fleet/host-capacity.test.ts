@@ -33,15 +33,15 @@ test.each([
 ])('the capacity in %s', (_, cgroup, limits, cpuMilli, mebibytes) => {
   const root = mkdtempSync(join(tmpdir(), 'dwcp-cgroup-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
-  const files = [
+  const files: (readonly [string, unknown])[] = [
     ['proc/self/cgroup', cgroup],
     ['proc/self/status', 'Name:\tnode\nCpus_allowed_list:\t0-3,8,100-127\nMems_allowed_list:\t0'],
     ['sys/devices/system/cpu/online', '0-63'],
-    ...Object.entries(limits).map(([name, limit]) => [`sys/fs/cgroup/${name}`, limit]),
+    ...Object.entries(limits).map(([name, limit]) => [`sys/fs/cgroup/${name}`, limit] as const),
   ]
   for (const [name, text] of files) {
     mkdirSync(dirname(join(root, name)), { recursive: true })
-    writeFileSync(join(root, name), `${text}\n`)
+    writeFileSync(join(root, name), `${String(text)}\n`)
   }
   expect(hostCapacity(root)).toEqual({ cpuMilli, memoryBytes: mebibytes * MIB })
 })

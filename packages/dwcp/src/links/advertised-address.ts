@@ -5,7 +5,7 @@ import { unlessAborted } from '@dwcp/base'
 import { type Address, DwcpError } from '@dwcp/interface'
 import { formatAddress, parseAddress } from './peer-directory.js'
 
-type Host = Pick<Address, 'host'>
+type Host = Address | Pick<Address, 'host'>
 type Interface = Pick<NetworkInterfaceInfo, 'address' | 'cidr' | 'internal'>
 
 /** The address that the fleet is told. */

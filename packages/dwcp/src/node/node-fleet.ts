@@ -140,10 +140,10 @@ function durableOf({ durable, reason }: WorkloadStatus): FleetWorkload['durable'
   return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX) }) }
 }
 
-function warningsHere({ group }: NodeContext, flags: FlagsFile, state: State): readonly Warning[] {
+function warningsHere({ group, warnings }: NodeContext, flags: FlagsFile, state: State): readonly Warning[] {
   const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
-  return Object.entries(problems).flatMap(([kind, message]) =>
-    message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }],
+  return [...Object.entries(problems), ...warnings.list().map(({ kind, message }) => [kind, message] as const)].flatMap(
+    ([kind, message]) => (message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }]),
   )
 }
 

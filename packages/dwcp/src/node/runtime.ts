@@ -35,6 +35,7 @@ import { WorkloadTable } from '../workloads/workload-table.js'
 import { settleFormerRun } from './former-run.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
+import type { NodeWarnings } from './node-warnings.js'
 import type { Survivors } from './survivors.js'
 
 /** What all parts of a node are started with. */
@@ -47,6 +48,7 @@ export interface NodeContext {
   readonly rights: Rights
   readonly room: Room
   readonly survivors: Survivors
+  readonly warnings: NodeWarnings
   readonly changes: Broadcast<NodeChange>
   /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
   readonly closing: AbortSignal

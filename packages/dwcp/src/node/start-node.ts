@@ -1,8 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Enroll } from '@dwcp/amst'
 import { disposable, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
+import { type Address, DwcpError, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
@@ -19,7 +20,7 @@ import { PeerDomains } from '../links/peer-domains.js'
 import { loadDispatcher } from '../load-operations.js'
 import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
-import { keepMembership } from '../membership/sync-membership.js'
+import { keepMembership, type Membership } from '../membership/sync-membership.js'
 import { type Own, Owned } from '../owned.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
@@ -29,6 +30,7 @@ import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { serveRequests } from './node-requests.js'
+import { watchWarnings } from './node-warnings.js'
 import { openRuntime } from './runtime.js'
 import { Survivors } from './survivors.js'
 
@@ -93,7 +95,11 @@ async function openParts(
   const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)
 
   const addresses = own(await openAddressBook(ownershipDirectory, logger))
-  const network = await openNetwork(options, {
+  let certificates: Membership | undefined
+  // The listener opens before the part that renews certificates, which needs its transport.
+  const enroll: Enroll = (...call) =>
+    certificates?.enroll(options.listen?.enroll)(...call) ?? Promise.reject(new DwcpError('ERR_AMST_REFUSED', 'this node is starting'))
+  const network = await openNetwork(options.membership === undefined ? options : { ...options, listen: { ...options.listen, enroll } }, {
     fleet: name,
     security: { ...withoutUndefined({ tls, trust, plaintext }), ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}) },
     addresses,
@@ -106,7 +112,10 @@ async function openParts(
   const { peers, transport } = network
   changes.follow(({ kind }) => kind === 'flags' && network.links.applyModes())
   const domains = own(new PeerDomains(network, options, clock))
-  if (options.membership !== undefined) own(await keepMembership({ directory: options.membership, transport, clock, logger }))
+  const contacts = (): readonly Address[] => [...network.seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]
+  if (options.membership !== undefined)
+    certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, clock, logger }))
+  const warnings = own(watchWarnings(options, network, { clock, logger }))
   const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
   const group = options.group && own(await openNodeGroup(options.group, place))
   const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
@@ -122,7 +131,7 @@ async function openParts(
     isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
     requireMember: (peer) => group?.requireMember(peer),
   })
-  const context = { options, network, domains, group, kinds, rights, room, survivors, changes, closing, isV1, own, clock, logger }
+  const context = { options, network, domains, group, kinds, rights, room, survivors, warnings, changes, closing, isV1, own, clock, logger }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
   if (group) void reportEvidence(group.group, reputation)

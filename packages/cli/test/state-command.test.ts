@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { type NodeOptions, startNode } from '@dwcp/core'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { callNode } from '../src/control/control-socket.ts'
+import { textOf } from '../src/state/typed-value.ts'
 import { lastObject, run } from './command-line.ts'
 
 function newDirectory(): string {
@@ -45,6 +46,28 @@ test('writes, reads, lists and deletes', async () => {
   expect(await state('get', 'm', 'k')).toMatchObject({ status: 1, stderr: expect.stringContaining('ERR_CLI_NO_KEY') })
   for (let key = 0; key < 20; key += 1) node.state.map('large').set(`${key}`, 'x'.repeat(50_000))
   expect((await printed('list', 'large')).split('\n')).toHaveLength(20)
+})
+
+test('stores a value as it was given, or refuses it with the reason', async () => {
+  const { directory, node, state } = await start('a')
+  const nested = (levels: number): string => `${'['.repeat(levels)}1${']'.repeat(levels)}`
+  for (const [typed, reason] of [
+    ['{"id":12345678901234567890}', 'would become 12345678901234567000'],
+    ['[1e999]', 'would become Infinity'],
+    ['[1e-999]', 'would become 0'],
+    [nested(33), '32 levels'],
+    [nested(20_000), '32 levels'],
+    ['"\\ud800"', 'surrogate'],
+  ] as const)
+    expect((await state('set', 'm', 'k', typed)).stderr).toMatch(new RegExp(`ERR_CLI_USAGE[^]*${reason}|${reason}[^]*ERR_CLI_USAGE`))
+  expect(() => textOf(Buffer.from('caf\u00e9', 'latin1'))).toThrow('not UTF-8')
+  expect(node.state.maps()).toEqual([])
+  await state('set', 'm', 'json', '\uFEFF[1.10, 1e2, 0.10000000000000001, -0.5e-7, "\\"1e999"]')
+  expect(node.state.map('m').get('json')).toEqual([1.1, 100, 0.1, -5e-8, '"1e999'])
+  const text = '"\u0001'.repeat(500_000)
+  const caller = await callNode(directory)
+  await caller.call('state.write', { map: 'm', key: 'text', value: text }).finally(() => caller.close())
+  expect(lastObject(await state('get', 'm', 'text', '--json'))['value'] === text).toBe(true)
 })
 
 test('explains conflicts, and takes strong calls to a member of the group', async () => {

@@ -6,6 +6,7 @@ import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { readInput } from '../security/text-files.js'
+import { refuseAlteredArguments } from '../state/typed-value.js'
 import { asText } from '../text-of-bytes.js'
 import { parseDuration } from '../units.js'
 import { runLocked } from './lock-command.js'
@@ -31,6 +32,7 @@ export function addKvCommand(program: Command): void {
     .command('kv')
     .summary('use the key-value store of a replicated group')
     .description('Reads and writes the key-value store of a replicated group, through the running nodes of this user.')
+    .hook('preAction', refuseAlteredArguments)
   const withPrefix = (command: Command): Command => addMemberFlags(command).option('--prefix', 'use all keys with this prefix')
   withPrefix(kv.command('get'))
     .description('Prints the value of a key as text, or in hexadecimal if it is not text.')

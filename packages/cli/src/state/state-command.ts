@@ -13,6 +13,7 @@ import { readInput } from '../security/text-files.js'
 import { type ReachedNode, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatDuration, parseDuration } from '../units.js'
+import { parseValue, refuseAlteredArguments, textOf } from './typed-value.js'
 
 interface StateFlags {
   readonly dir: readonly string[]
@@ -34,6 +35,7 @@ export function addStateCommand(program: Command): void {
     .command('state')
     .summary('use the maps that the nodes of a fleet share')
     .description('Reads and writes the maps that the nodes of a fleet share, through a running node of this user.')
+    .hook('preAction', refuseAlteredArguments)
   const plain = (usage: string, description: string): Command =>
     addDirectoryFlag(state.command(usage)).description(description).option('--json', 'print one JSON object on each line')
   const timed = (usage: string, description: string): Command =>
@@ -49,7 +51,7 @@ export function addStateCommand(program: Command): void {
     .argument('<value>', 'JSON or plain text, or - to read it from standard input')
     .option('--text', 'store the value as text, even if it looks like JSON')
     .action(async (map: string, key: string, typed: string, flags: StateFlags) => {
-      const text = typed === '-' ? Buffer.from(await readInput(VALUE_BYTES_MAX)).toString() : typed
+      const text = typed === '-' ? textOf(await readInput(VALUE_BYTES_MAX)) : typed
       await write({ map, key, value: flags.text ? text : parseValue(text) }, flags)
     })
   strong('get <map> <key>', 'Prints a value: a text as it is, and anything else as JSON.').action(get)
@@ -143,17 +145,6 @@ function print({ json }: StateFlags, lines: readonly string[], record: object): 
   const output = outputFor(json)
   for (const line of lines) output.line(line)
   output.record(record)
-}
-
-function parseValue(text: string): unknown {
-  try {
-    const value: unknown = JSON.parse(text)
-    // A version such as 1.10, or a long id, would not come back as it was typed.
-    return typeof value === 'number' && String(value) !== text.trim() ? text : value
-  } catch (cause) {
-    if (/^\s*[[{]/.test(text)) throw usageError('the value begins like JSON and is not: mend it, or store it as it is with --text', cause)
-    return text
-  }
 }
 
 const valueText = (value: unknown): string => (value === undefined ? '(deleted)' : JSON.stringify(value))

@@ -1,5 +1,5 @@
-import { checkFunction, checkObject, checkPositive, checkString, disposable } from '@dwcp/base'
-import { type Clock, type Evidence, type EvidenceSink, type NodeId, systemClock } from '@dwcp/interface'
+import { checkFunction, checkObject, checkPositive, checkString, Listeners, reportThrown } from '@dwcp/base'
+import { type Clock, type Evidence, type EvidenceSink, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 
 /** Options of {@link createReputation}. */
 export interface ReputationOptions {
@@ -47,7 +47,7 @@ export function createReputation(options: ReputationOptions = {}): Reputation {
   checkObject('clock', clock, 'monotonicMs')
   const suspicions = new Map<NodeId, { readonly weight: number; readonly atMs: number }>()
   const proofs = new Map<NodeId, Evidence>()
-  const listeners = new Set<(evidence: Evidence) => void>()
+  const listeners = new Listeners<[Evidence]>((error) => reportThrown(silentLogger, { error }, 'a listener for excluded nodes has thrown'))
   const weightOf = (node: NodeId): number => {
     const last = suspicions.get(node)
     return last ? last.weight * 0.5 ** ((clock.monotonicMs() - last.atMs) / halfLifeMs) : 0
@@ -58,7 +58,7 @@ export function createReputation(options: ReputationOptions = {}): Reputation {
       checkString('evidence.accused', evidence.accused)
       if (proofs.has(evidence.accused)) return
       proofs.set(evidence.accused, evidence)
-      for (const listener of listeners) listener(evidence)
+      listeners.emit(evidence)
     },
     suspect(node, weight = 1) {
       checkString('node', node)
@@ -73,8 +73,7 @@ export function createReputation(options: ReputationOptions = {}): Reputation {
     evidence: () => [...proofs.values()],
     onExcluded(listener) {
       checkFunction('listener', listener)
-      listeners.add(listener)
-      return disposable(() => listeners.delete(listener))
+      return listeners.add(listener)
     },
   }
 }

@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Address, IncomingObject, NodeId, Principal } from '@dwcp/interface'
 import { hasAuthority, installBundle, type NodeIdentity, type NodeTrust } from '@dwcp/security'
 import type { CertificateIssuer } from './certificate-issuer.js'
@@ -91,7 +91,11 @@ export class CertificateRenewal {
         // The first failure is not reported: the peer with the authority may be about to connect.
         if (failures > 1 && overdue !== serial) {
           overdue = serial
-          this.#parts.onOverdue(notAfterMs)
+          try {
+            this.#parts.onOverdue(notAfterMs)
+          } catch (thrown) {
+            reportThrown(logger, { error: thrown }, 'onOverdue has thrown')
+          }
         }
         const leftMs = this.#isOutOfDate() ? 0 : notAfterMs - clock.nowMs()
         waitMs = Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MAX_MS, Math.max(LOOK_MS, leftMs / 4))

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { LinkedAbort, messageOf, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
@@ -150,7 +150,7 @@ export class Drain {
     try {
       this.#options.onProgress?.({ ...this.#report(), total: this.#seen.size, moving: [...this.#moving.values()] })
     } catch (error) {
-      this.#parts.logger.error({ error }, 'a progress callback threw')
+      reportThrown(this.#parts.logger, { error }, 'a progress callback threw')
     }
   }
 }

@@ -196,3 +196,41 @@ test('a service has sessions with any number of callers of one name, also of its
   await using ordinary = await call('app', 'other')
   expect([ordinary.stats().services, node.sessionStats('app')?.peer]).toEqual([['echo'], 'app'])
 })
+
+test('an idle session closes only if both ends agree, stays closed, and loses nothing that is sent meanwhile', async () => {
+  const directory = book()
+  const allows = { a: true, b: false }
+  const asked = { a: 0, b: 0 }
+  const start = (self: 'a' | 'b') =>
+    open(self, directory, { listen: {}, idle: { afterMs: 8, mayClose: () => ++asked[self] > 0 && allows[self] } })
+  const [a, b] = await Promise.all([start('a'), start('b')])
+  const got: string[] = []
+  for (const node of [a, b]) {
+    if (node.address) directory.entries.set(node.self, [node.address])
+    node.receive('x', (from, payload) => got.push(`${from.nodeId} ${payload[0]}`))
+  }
+  b.receiveObject('x', async (_from, { stream }) => {
+    for await (const _ of stream);
+  })
+  const ends: string[] = []
+  void (async () => {
+    for await (const change of a.peers()) if (change.kind === 'down') ends.push(change.reason)
+  })()
+  a.send('b', 'y', new Uint8Array(0))
+  await until(() => asked.a > 3 && asked.b > 3)
+  expect(ends).toEqual([])
+  allows.b = true
+  const numbers = Array.from({ length: 60 }, (_, number) => number)
+  for (const number of numbers) {
+    // The pauses meet each step of the agreement.
+    await new Promise((resolve) => setTimeout(resolve, 6 + (number % 12)))
+    ;(number % 2 === 0 ? a : b).send(number % 2 === 0 ? 'b' : 'a', 'x', Uint8Array.of(number))
+    if (number % 10 === 0) await a.sendObject('b', 'x', new Uint8Array(1), { class: 'bulk' })
+  }
+  await until(() => got.length === numbers.length && a.sessionStats('b') === undefined && b.sessionStats('a') === undefined)
+  expect(got.map((line) => Number(line.slice(2))).sort((one, other) => one - other)).toEqual(numbers)
+  expect(new Set(ends)).toEqual(new Set(['idle']))
+  const count = ends.length
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  expect([ends.length, a.sessionStats('b')]).toEqual([count, undefined])
+})

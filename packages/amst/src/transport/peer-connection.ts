@@ -3,6 +3,7 @@ import { type Address, type Clock, isDwcpError, type Logger, type NodeId, type P
 import type { OpenedSession } from '../connect/open-session.js'
 import { type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
+import { IdleRelease } from './idle-release.js'
 import { type PendingMessage, PendingMessages } from './pending-messages.js'
 import { destroyWhenSilent } from './silent-peer.js'
 
@@ -13,6 +14,7 @@ export interface PeerConnectionEnvironment {
   readonly pendingMessages: { readonly messages: number; readonly bytes: number }
   /** How long to keep dialling after a session was lost or a message was sent. */
   readonly redialMs: number
+  readonly mayCloseIdle: () => boolean
   readonly addresses: () => readonly Address[]
   readonly dial: (address: Address, previous: Uint8Array, beforeHello: () => void, signal: AbortSignal) => Promise<OpenedSession>
   readonly up: (session: TcpSession) => void
@@ -37,6 +39,8 @@ const RIVALRY_MS = 3000
 
 /** Keeps the one session with one peer. Dials when a session is needed and missing, and accepts the peer's own; there are never two. */
 export class PeerConnection {
+  /** Belongs to the present session. */
+  idle: IdleRelease | undefined
   readonly #peer: NodeId
   readonly #environment: PeerConnectionEnvironment
   readonly #pendingMessages: PendingMessages
@@ -68,7 +72,7 @@ export class PeerConnection {
   }
 
   send(message: PendingMessage): boolean {
-    const session = this.session
+    const session = this.#use()
     if (session) return session.notify(message.channel, message.payload, message)
     return this.#requestSession() && this.#pendingMessages.push(message)
   }
@@ -77,7 +81,8 @@ export class PeerConnection {
    * Resolves to the session as soon as there is one. Rejects with `ERR_AMST_UNREACHABLE` after `timeoutMs`, or with the signal's reason.
    */
   async open(timeoutMs: number, signal: AbortSignal | undefined): Promise<TcpSession> {
-    if (this.session) return this.session
+    const session = this.#use()
+    if (session) return session
     if (!this.#requestSession()) throw this.#unreachable('it has no address in the directory and has not connected')
     using limit = new LinkedAbort(signal).abortAfter(this.#environment.clock, timeoutMs, () =>
       this.#unreachable(`no session within ${timeoutMs} ms`),
@@ -129,15 +134,28 @@ export class PeerConnection {
     this.#previous = opened.tag
     this.#refusedAs = undefined
     this.#backoff.reset()
+    const idle = new IdleRelease({ session, mayClose: this.#environment.mayCloseIdle, resume: () => this.#sendWaiting(session) })
+    this.idle = idle
     this.#environment.up(session)
-    for (const message of this.#pendingMessages.drain()) session.notify(message.channel, message.payload, message)
-    for (const { resolve } of this.#waiting.splice(0)) resolve(session)
+    this.#sendWaiting(session)
     void session.closed.then((reason) => {
       if (this.#current?.session !== session) return
-      this.#current = undefined
-      this.#retire(opened, reason?.message ?? 'closed')
-      this.#requestSession()
+      this.#current = this.idle = undefined
+      this.#retire(opened, idle.isHolding ? 'idle' : (reason?.message ?? 'closed'))
+      if (!idle.isHolding || this.#waiting.length > 0 || !this.#pendingMessages.isEmpty) this.#requestSession()
+      else this.#wantedUntilMs = 0
     })
+  }
+
+  /** Returns the session for something to be sent, unless there is none or it is about to close. */
+  #use(): TcpSession | undefined {
+    this.idle?.used()
+    return this.idle?.isHolding ? undefined : this.session
+  }
+
+  #sendWaiting(session: TcpSession): void {
+    for (const message of this.#pendingMessages.drain()) session.notify(message.channel, message.payload, message)
+    for (const { resolve } of this.#waiting.splice(0)) resolve(session)
   }
 
   /**

@@ -19,6 +19,10 @@ export class PendingMessages {
     this.#limits = limits
   }
 
+  get isEmpty(): boolean {
+    return this.#messages.length === 0
+  }
+
   push(message: PendingMessage): boolean {
     const costBytes = message.payload.byteLength + MESSAGE_COST_BYTES
     if (this.#messages.length >= this.#limits.messages || this.#bytes + costBytes > this.#limits.bytes) return false

@@ -1,5 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import { checkFunction, checkObject, checkString, LatestQueue, messageOf, onAbort, registerOnce } from '@dwcp/base'
+import {
+  checkFunction,
+  checkObject,
+  checkPositive,
+  checkString,
+  LatestQueue,
+  messageOf,
+  onAbort,
+  registerOnce,
+  reportThrown,
+  TIMER_MS_MAX,
+} from '@dwcp/base'
 import {
   type Address,
   type ByteSource,
@@ -36,6 +47,7 @@ import type { IncomingTransfer } from '../storage/incoming-transfer.js'
 import { checkSource } from '../storage/sources.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
+import { IDLE_CHANNEL, IDLE_LOOKS } from './idle-release.js'
 import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
 
@@ -67,6 +79,11 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateO
   readonly dialTimeoutMs?: number
   /** How long the transport keeps dialling a peer after its session was lost or something was sent to it. @defaultValue 60 s */
   readonly redialMs?: number
+  /**
+   * Closes a session on which neither end has sent anything for `afterMs`, if `mayClose` allows that at both ends. No message is lost, and
+   * the next one opens a new session. `peers` reports the end with the reason `idle`. @defaultValue sessions stay open
+   */
+  readonly idle?: { readonly afterMs: number; readonly mayClose: (peer: NodeId) => boolean }
   /** How many messages to one peer may wait for a session. @defaultValue 1024 */
   readonly waitingMessages?: number
 }
@@ -99,6 +116,10 @@ export async function createTransport(options: TransportOptions): Promise<AmstTr
   checkOptions(options, 'self')
   checkOptions(options.listen ?? {})
   checkObject('directory', options.directory, 'lookup', 'changes')
+  if (options.idle !== undefined) {
+    checkObject('idle', options.idle, 'mayClose')
+    checkPositive('idle.afterMs', options.idle.afterMs, { max: TIMER_MS_MAX })
+  }
   if (options.streams !== undefined) checkFunction('streams', options.streams)
   const transport = new SessionTransport(options)
   await transport.start()
@@ -123,6 +144,7 @@ class SessionTransport implements AmstTransport {
   readonly #feeds = new Set<LatestQueue<PeerChange>>()
   #listener: Listener | undefined
   #changes: AsyncIterator<NodeId> | undefined
+  #idleTimer: Disposable | undefined
   #closing: Promise<void> | undefined
 
   constructor(options: TransportOptions) {
@@ -181,6 +203,11 @@ class SessionTransport implements AmstTransport {
           },
         },
       )
+    }
+    const { idle } = this.#options
+    if (idle) {
+      this.receive(IDLE_CHANNEL, ({ nodeId }, payload) => this.#links.get(nodeId)?.idle?.receive(payload))
+      this.#lookForIdle(idle.afterMs / IDLE_LOOKS)
     }
     this.#followDirectory().catch((error: unknown) =>
       this.#logger.error({ error: messageOf(error) }, 'the directory of peers reports no more changes: new addresses are not noticed'),
@@ -273,6 +300,7 @@ class SessionTransport implements AmstTransport {
 
   async #close(): Promise<void> {
     this.#advice?.[Symbol.dispose]()
+    this.#idleTimer?.[Symbol.dispose]()
     // Not awaited: a directory without further changes may never answer.
     this.#changes?.return?.()?.catch(() => undefined)
     await Promise.all([this.#listener?.close(), ...[...this.#links.values()].map((link) => link.close())])
@@ -290,6 +318,8 @@ class SessionTransport implements AmstTransport {
       logger: this.#logger,
       pendingMessages: { messages: this.#options.waitingMessages ?? 1024, bytes: this.#limits.queueBytes },
       redialMs: this.#options.redialMs ?? 60_000,
+      // A peer without an address could not be dialled again.
+      mayCloseIdle: () => this.#options.directory.lookup(peer).length > 0 && this.#options.idle?.mayClose(peer) === true,
       addresses: () => this.#options.directory.lookup(peer),
       dial: (address, previous, beforeHello, signal) =>
         openSession(
@@ -320,6 +350,13 @@ class SessionTransport implements AmstTransport {
     return link
   }
 
+  #lookForIdle(intervalMs: number): void {
+    this.#idleTimer = this.#clock.after(intervalMs, () => {
+      this.#lookForIdle(intervalMs)
+      for (const link of this.#links.values()) link.idle?.look()
+    })
+  }
+
   #up(session: TcpSession): void {
     const { peer } = session
     this.#advice?.up(session)
@@ -341,7 +378,7 @@ class SessionTransport implements AmstTransport {
       try {
         this.#onMessage.get(channel)?.(from, payload, this.#clock.nowMs())
       } catch (error) {
-        this.#logger.error({ channel, peer: from.nodeId, error: messageOf(error) }, 'the receiver of a message threw')
+        reportThrown(this.#logger, { channel, peer: from.nodeId, error }, 'the receiver of a message threw')
       }
     }
   }

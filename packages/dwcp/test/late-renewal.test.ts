@@ -65,10 +65,15 @@ test('a late member finds the second holder through a node without the authority
   const holder = await start(at('holder'))
   const a = await start(at('a'), { join: [holder.address] })
   const b = await start(at('b'), { join: [a.address] })
-  expect(b.log.join('\n')).toMatch(/could not renew the certificate.*does not hold the authority/)
-  await vi.waitFor(async () => expect(await problemsOf(b)).toContain('certificate'), POLL)
   await vi.waitFor(() => expect(alive(b)).toContain('a'), POLL)
-  await vi.waitFor(async () => expect(await problemsOf(b)).toEqual([]), POLL)
+})
+
+test('a node that nobody renews says so in its log and in the health of its fleet', async () => {
+  const at = await clusterOf(-6 * DAY_MS, 'a')
+  const a = await start(at('a'))
+  await vi.waitFor(async () => expect(await problemsOf(a)).toEqual(['certificate']), POLL)
+  expect(a.log.join('\n')).toMatch(/could not renew the certificate, which is valid until \d{4}-/)
+  expect(a.log.join('\n')).toMatch(/the certificate of this node ends on \d{4}-/)
 })
 
 test('an expired key can only renew, a revoked one cannot, and a wrong clock is named at both ends', async () => {

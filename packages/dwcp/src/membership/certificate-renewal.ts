@@ -13,7 +13,7 @@ const MAX_BUNDLE_BYTES = 8 << 20
 const LOOK_MS = 10_000
 const RETRY_MAX_MS = 600_000
 const FIRST_ATTEMPT_MS = 5000
-/** How many listeners one attempt asks, and how many wait for their turn. */
+/** How many listeners are asked at once. The first attempt goes through all that it hears of, and each later one through so many. */
 const ASKED_AT_ONCE = 16
 const TO_ASK_MAX = 4096
 const REASONS_SHOWN = 3
@@ -41,6 +41,8 @@ export class CertificateRenewal {
   readonly #asked = new Map<NodeId, (bundle: string) => void>()
   /** The addresses that are asked directly, in the order of their turns. */
   readonly #toAsk = new Set<string>()
+  /** The address that has renewed the certificate last. */
+  #holder: string | undefined
   readonly #tried = new Deferred()
 
   constructor(parts: RenewalParts) {
@@ -127,14 +129,24 @@ export class CertificateRenewal {
       if (!this.#isDue()) return
     }
     // No session opens for a certificate that is out of date, and the authority need not be among the few peers of a large fleet.
-    if (hasFailed || this.#isOutOfDate()) {
-      for (const address of this.#parts.addresses()) this.#toAsk.add(writeAddress(address))
-      const asking = [...this.#toAsk].slice(0, ASKED_AT_ONCE).map((address) => this.#renewAt(address))
-      for (const result of await Promise.allSettled(asking)) if (result.status === 'rejected') reasons.push(result.reason)
-      if (!this.#isDue()) return
-    }
+    reasons.push(...(await this.#askListeners(hasFailed ? ASKED_AT_ONCE : TO_ASK_MAX)))
+    if (!this.#isDue()) return
     const said = [...new Set(reasons.map(messageOf))].slice(-REASONS_SHOWN).join('; ')
     throw new AggregateError(reasons, `no node that holds the authority has renewed it${said && ` (${said})`}`)
+  }
+
+  /** Asks up to `most` addresses in turn, until one renews the certificate. @returns the refusals. */
+  async #askListeners(most: number): Promise<readonly unknown[]> {
+    for (const address of this.#parts.addresses()) this.#toAsk.add(writeAddress(address))
+    const [asked, reasons] = [new Set<string>(), new Array<unknown>()]
+    let batch = this.#holder === undefined ? [] : [this.#holder]
+    do {
+      for (const address of batch) asked.add(address)
+      for (const result of await Promise.allSettled(batch.map((address) => this.#renewAt(address))))
+        if (result.status === 'rejected') reasons.push(result.reason)
+      batch = [...this.#toAsk].filter((address) => !asked.has(address)).slice(0, ASKED_AT_ONCE)
+    } while (batch.length > 0 && asked.size < most && this.#isDue() && !this.#parts.signal.aborted)
+    return reasons
   }
 
   async #renewAt(address: string): Promise<void> {
@@ -144,6 +156,7 @@ export class CertificateRenewal {
       for (const other of others) if (this.#toAsk.size < TO_ASK_MAX) this.#toAsk.add(other)
     }
     await renewAt(address, this.#parts, onOthers)
+    this.#holder = address
     this.#report({ address })
   }
 

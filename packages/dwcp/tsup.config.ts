@@ -6,6 +6,7 @@ export default library([
   'src/delta.ts',
   'src/encoding.ts',
   'src/forecast.ts',
+  'src/machines.ts',
   'src/placement.ts',
   'src/samples.ts',
   'src/security.ts',

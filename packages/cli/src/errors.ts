@@ -13,6 +13,7 @@ export type CliErrorCode =
   | 'ERR_CLI_NO_LAB'
   | 'ERR_CLI_NO_GUEST'
   | 'ERR_CLI_NOT_VERIFIED'
+  | 'ERR_CLI_LIBVIRT'
   | 'ERR_CLI_NOT_DRAINED'
   | 'ERR_CLI_UNHEALTHY'
   | 'ERR_CLI_CHILD'

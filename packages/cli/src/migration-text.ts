@@ -12,6 +12,9 @@ const PHASES: Readonly<Record<string, string>> = {
   done: 'done',
 }
 
+/** Of more rounds, the table has the first and the last ones. */
+const MAX_ROUNDS = 12
+
 /** The phase, with its round while copying, in a few words. */
 export function phaseText({ phase, round }: Pick<MigrationProgress, 'phase' | 'round'>): string {
   return phase === 'copying' ? `round ${round}` : (PHASES[phase] ?? phase)
@@ -26,7 +29,8 @@ export function roundLines({ rounds }: Pick<MigrationReport, 'rounds'>): readonl
     formatDuration(round.durationMs),
     formatBytes(round.remainingBytes),
   ])
-  return formatTable(['round', right('raw'), right('wire'), right('time'), right('left dirty')], rows)
+  const shown = rows.length > MAX_ROUNDS ? [...rows.slice(0, MAX_ROUNDS - 4), ['…', '', '', '', ''], ...rows.slice(-3)] : rows
+  return formatTable(['round', right('raw'), right('wire'), right('time'), right('left dirty')], shown)
 }
 
 /** The summary of a migration, in one line each for bytes, throughput, encoding and pause. */
@@ -45,7 +49,7 @@ export function migrationLines(
 }
 
 /** How the pages were encoded, and how many bytes each codec produced. Entries that are zero are left out. */
-function packedLine({ pages, payloadBytes }: MigrationReport['encoding']): string {
+export function packedLine({ pages, payloadBytes }: MigrationReport['encoding']): string {
   const counted = Object.entries(pages).flatMap(([outcome, count]) => (count > 0 ? [`${count.toLocaleString('en')} ${outcome}`] : []))
   const packed = Object.entries(payloadBytes).flatMap(([codec, bytes]) => (bytes > 0 ? [`${formatBytes(bytes)} by ${codec}`] : []))
   return `pages: ${counted.join(', ') || 'none'}; packed: ${packed.join(', ') || 'nothing'}`

@@ -1,6 +1,5 @@
-import { readFile } from 'node:fs/promises'
 import { basename, extname, resolve } from 'node:path'
-import { messageOf } from '@dwcp/base'
+import { messageOf, readFileLimited } from '@dwcp/base'
 import type { loadWorkload as load } from '@dwcp/core/samples'
 import { usageError } from './errors.js'
 
@@ -8,6 +7,9 @@ import { usageError } from './errors.js'
 export type BundledProgram = Parameters<typeof load>[0]
 
 export const BUNDLED: readonly BundledProgram[] = ['hash-chain', 'kv', 'simulation']
+
+/** The largest module that the node of a command runs. */
+const MAX_MODULE_BYTES = 64 << 20
 
 /** The name of a program's workload, unless its user gives one. */
 export const defaultName = (source: string): string => basename(source, extname(source))
@@ -23,7 +25,7 @@ export async function loadProgram(source: string): Promise<{ readonly module: Ui
     return { module: await loadWorkload(bundled), name: bundled }
   }
   try {
-    return { module: new Uint8Array(await readFile(source)), name: defaultName(source) }
+    return { module: new Uint8Array(await readFileLimited(source, { maxBytes: MAX_MODULE_BYTES })), name: defaultName(source) }
   } catch (cause) {
     const reason = messageOf(cause)
     throw usageError(`${source}: give a WebAssembly file that can be read, or one of ${BUNDLED.join(', ')} (${reason})`, cause)

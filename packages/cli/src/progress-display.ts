@@ -89,8 +89,9 @@ export async function createProgressDisplay(
 }
 
 /** The part of the present round that is done. It is complete once the workload is stopped, since only the rest is left. */
-function shareDone({ phase, rawBytes, roundRawBytes }: MigrationProgress): number {
+function shareDone({ phase, rawBytes, roundRawBytes, pendingBytes = 0 }: MigrationProgress): number {
   if (phase === 'preparing') return 0
+  if (phase === 'copying' && pendingBytes > 0) return rawBytes / (rawBytes + pendingBytes)
   return phase === 'copying' && roundRawBytes > 0 ? rawBytes / roundRawBytes : 1
 }
 

@@ -5,6 +5,7 @@ export type {
   IncomingWorkload,
 } from './live/incoming-migration.js'
 export type { Arrival, DurableArrivalTarget } from './live/incoming-migrations.js'
+export { checkMigrateOptions, resolveLimits } from './live/migration-arguments.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './live/migration-context.js'
 export type { Whereabouts } from './live/migration-messages.js'
 export type {

@@ -66,12 +66,23 @@ function fleetLines({ name, self, nodes, workloads, group, down = [], problems =
   ]
 }
 
-function nodeRow({ id, address, state, isDraining, gossips, mode, capacity, free, labels }: FleetMember): readonly string[] {
+function nodeRow({
+  id,
+  address,
+  state,
+  isDraining,
+  gossips,
+  domain = 'trusted',
+  mode,
+  capacity,
+  free,
+  labels,
+}: FleetMember): readonly string[] {
   const hasRoom = state !== 'gone' && free !== undefined && capacity !== undefined
   return [
     id,
     address === undefined ? '—' : writeAddress(address),
-    `${state}${isDraining ? ', draining' : ''}${gossips ? '' : ', older version'}`,
+    `${state}${isDraining ? ', draining' : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
     mode === undefined || state === 'gone' ? '—' : mode,
     hasRoom ? `${free.cpuMilli / 1000} of ${capacity.cpuMilli / 1000}` : '—',
     hasRoom ? `${formatBytes(free.memoryBytes)} of ${formatBytes(capacity.memoryBytes)}` : '—',
@@ -81,8 +92,9 @@ function nodeRow({ id, address, state, isDraining, gossips, mode, capacity, free
   ]
 }
 
-function workloadRow({ id, node, demand: { cpuMilli, memoryBytes }, durable, migration }: FleetWorkload): readonly string[] {
+function workloadRow({ id, node, demand: { cpuMilli, memoryBytes }, durable, kind, migration }: FleetWorkload): readonly string[] {
   const notes = [
+    kind,
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable && `copies ${copiesText(durable)}`,
     migration && `moving to ${migration.to}: ${migration.phase}`,

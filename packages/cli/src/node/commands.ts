@@ -25,7 +25,10 @@ const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
 const NODE_PORT = 7400
 const MAX_SEED = Number.MAX_SAFE_INTEGER
 
-interface NodeFlags extends SecurityFlags, ProtocolFlags, Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers'> {
+interface NodeFlags
+  extends SecurityFlags,
+    ProtocolFlags,
+    Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets'> {
   readonly nodeId?: string
   readonly listen?: string
   readonly dir?: string
@@ -73,7 +76,7 @@ function nodeFlags(command: Command): Command {
   return addProtocolFlags(addSecurityFlags(command))
     .option(
       '--node-id <name>',
-      'the permanent name of this node (default: host name and process id; with --durable, host name and workload)',
+      'the permanent name of this node (default: host name and process id; with --durable, host name and workload; with --machines, host name and "machines")',
     )
     .option('--listen <host:port>', 'the address for peers and clients (port 0: any free port)')
     .option(
@@ -109,6 +112,12 @@ function nodeFlags(command: Command): Command {
       'how long durable workloads may take to move away when the node is stopped; 0s keeps them here (default: 60s)',
       (text) => parseDuration(text, '--drain-timeout'),
     )
+    .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', (text) => resolve(text))
+    .option(
+      '--libvirt-sockets <directory>',
+      'carry the domains of libvirt, by sockets in this directory; the same path on each host',
+      (text) => resolve(text),
+    )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
     .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
     .option(
@@ -128,10 +137,12 @@ function nodeFlags(command: Command): Command {
 }
 
 async function start(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
-  const { join, advertise, capacity, labels, carriers } = flags
+  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets } = flags
   using interruption = listenForInterruption()
   const security = await readSecurity(flags)
-  const id = checkNodeId(flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(program))
+  const id = checkNodeId(
+    flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(flags, program),
+  )
   const detached = new AbortController()
   if (flags.attached) process.stdin.once('end', () => detached.abort()).resume()
   const output = outputFor(flags.json)
@@ -146,6 +157,8 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
       capacity,
       labels,
       carriers,
+      machines,
+      libvirtSockets,
       rights: flags.restrict,
       cluster: flags.group === undefined ? flags.cluster : undefined,
     }),
@@ -162,10 +175,10 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
   })
 }
 
-/** The node of a durable workload must find its directory again, so its name does not depend on the process. */
-function defaultNodeId(program: ForegroundOptions['program']): string {
+/** The node of a durable workload or of machines must find its directory again, so its name does not depend on the process. */
+function defaultNodeId({ machines }: NodeFlags, program: ForegroundOptions['program']): string {
   const plain = (text: string, length: number): string => text.replace(/[^A-Za-z0-9-]/g, '-').slice(0, length)
-  const suffix = program?.durable ? plain(program.id ?? defaultName(program.source), 22) : process.pid
+  const suffix = program?.durable ? plain(program.id ?? defaultName(program.source), 22) : machines === undefined ? process.pid : 'machines'
   return `${plain(hostname(), 40) || 'node'}-${suffix}`
 }
 

@@ -12,6 +12,7 @@ import { findOnlyNode } from './running-node.js'
 interface DrainFlags {
   readonly dir: readonly string[]
   readonly timeout?: number
+  readonly toUntrusted?: boolean
   readonly json?: boolean
 }
 
@@ -22,8 +23,9 @@ export function addDrainCommand(program: Command): void {
       'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted. The command fails if something has to stay. Ctrl-C cancels the drain.',
     )
     .option('--timeout <duration>', 'how long to try', (text) => parseDuration(text, '--timeout'))
+    .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
     .option('--json', 'print one JSON object on each line')
-    .action(async ({ dir, timeout, json }: DrainFlags) => {
+    .action(async ({ dir, timeout, toUntrusted, json }: DrainFlags) => {
       using interruption = listenForInterruption()
       const output = outputFor(json)
       const { caller } = await findOnlyNode(dir, 'which one to drain')
@@ -31,7 +33,7 @@ export function addDrainCommand(program: Command): void {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
         }
-        const answer = await caller.call('drain', { timeoutMs: timeout }, { signal: interruption.signal, onEvent })
+        const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal: interruption.signal, onEvent })
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
       }).finally(() => caller.close())
       const left = [...stayed.map(({ workload }) => workload), ...copies]

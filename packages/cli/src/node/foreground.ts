@@ -20,7 +20,10 @@ export interface ForegroundOptions {
   readonly listen?: Address
   readonly preferredPort: number
   readonly peers: Readonly<Record<string, string>>
-  readonly fleet?: Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers' | 'rights'>
+  readonly fleet?: Pick<
+    NodeOptions,
+    'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers' | 'rights' | 'machines' | 'libvirtSockets'
+  >
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
   readonly security: Security
@@ -82,9 +85,18 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort')
   await following
   if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
-  const lost = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
+  const here = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
+  const lost = here.filter(({ outlivesNode }) => !outlivesNode)
+  const staying = here.flatMap(({ id, outlivesNode }) => (outlivesNode ? [id] : []))
+  if (staying.length > 0) output.line(`running on without this node, which adopts them at its next start: ${staying.join(', ')}`)
   if (lost.length > 0) output.line(`${palette.yellow('ending')} with this node: ${lost.map(({ id }) => id).join(', ')}`)
-  output.record({ event: 'closing', ends: lost.map(({ id }) => id), time: new Date().toISOString(), level: 'info' })
+  output.record({
+    event: 'closing',
+    ends: lost.map(({ id }) => id),
+    ...(staying.length > 0 && { runsOn: staying }),
+    time: new Date().toISOString(),
+    level: 'info',
+  })
 }
 
 async function startListening(options: ForegroundOptions, logger: Logger): Promise<DwcpNode> {

@@ -1,13 +1,16 @@
+import { LinkedAbort } from '@dwcp/base'
 import type { FleetMigrationReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { answerWith } from '../control/call.js'
-import { cliError } from '../errors.js'
+import { cliError, usageError } from '../errors.js'
+import { isFleetView, reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
 import { migrationLines, roundLines } from '../migration-text.js'
 import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
-import { formatDuration, parseDuration } from '../units.js'
+import { formatBytes, formatDuration, parseDuration } from '../units.js'
+import { type MoveProgress, showMove } from './move-progress.js'
 import { addDirectoryFlag } from './node-flags.js'
 import { callMigrate, findOrderTaker, statusOf } from './running-node.js'
 import { workloadText } from './workload-text.js'
@@ -15,72 +18,99 @@ import { workloadText } from './workload-text.js'
 interface MigrateFlags {
   readonly to: string
   readonly dir: readonly string[]
-  readonly downtime: number
+  readonly downtime?: number
   readonly exceedDowntime?: boolean
+  readonly libvirt?: string
+  readonly connect?: string
   readonly json?: boolean
 }
-
-const DEFAULT_DOWNTIME_MS = 100
 
 export function addMigrateCommand(program: Command): void {
   addDirectoryFlag(program.command('migrate'))
     .summary('move a running workload to another node')
     .description(
-      'Moves a running workload from a node of this user, or of its fleet, to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is.',
+      'Moves a running workload from a node of this user, or of its fleet, to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is. With --libvirt, virsh moves a domain of this host, and the two nodes carry it; options for virsh migrate follow after --.',
     )
-    .argument('<workload>')
+    .argument('[workload...]')
+    .usage('[options] <workload>')
     .requiredOption('--to <host:port>', 'the address or the name of the target, or auto for the best node of the fleet')
-    .option(
-      '--downtime <duration>',
-      'how long the workload may be stopped',
-      (text) => parseDuration(text, '--downtime'),
-      DEFAULT_DOWNTIME_MS,
+    .option('--downtime <duration>', 'how long the workload may be stopped (default: 100ms, and 300ms for a machine)', (text) =>
+      parseDuration(text, '--downtime'),
     )
     .option('--exceed-downtime', 'finish the migration even if the workload is stopped for longer')
+    .addOption(new Option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload').conflicts('exceedDowntime'))
+    .option('--connect <uri>', 'the libvirt of the target, such as qemu+ssh://b/system')
     .option('--json', 'print one JSON object on each line; the last one is the report')
-    .action(async (workload: string, flags: MigrateFlags) => {
+    .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags) => {
       using interruption = listenForInterruption()
       const output = outputFor(flags.json)
-      const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
-      const { caller, owner } = await findOrderTaker('migrate', workload, flags.dir)
-      if (owner !== undefined) {
-        const answer = await caller.call('fleet-migrate', args, { signal: interruption.signal }).finally(() => caller.close())
-        return printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+      if (domain !== undefined && connect !== undefined) {
+        const { migrateDomain } = await import('./migrate-domain.js')
+        return await migrateDomain({ ...flags, domain, connect, virshOptions: words }, output, interruption.signal)
       }
-      using display = await createProgressDisplay(output)
-      try {
-        display.begin(`${workload} → ${flags.to}`)
-        const report = await callMigrate(caller, {
-          args,
-          signal: interruption.signal,
-          onProgress(progress) {
-            display.migration(progress)
-            output.record({ event: 'progress', workload, ...progress })
-          },
-        })
-        display.end()
-        output.line(
-          `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
-        )
-        if (report.placement) output.line(`  ${report.placement.reason}`)
-        for (const line of [...roundLines(report), ...migrationLines(report)]) output.line(`  ${line}`)
-        output.record({ event: 'migrated', ...report })
-      } catch (error) {
-        if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
-        const { workloads } = await statusOf({ caller })
-        const now = workloads.find(({ id }) => id === workload)
-        const where = now === undefined || now.state === 'running' ? `${workload} runs on where it was` : workloadText(now)
-        throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${where}`, error)
-      } finally {
-        caller.close()
-      }
+      if (domain !== undefined || connect !== undefined) throw usageError('--libvirt and --connect go together: give both')
+      const [workload] = words
+      if (workload === undefined || words.length > 1) throw usageError('name one workload, as in: dwcp migrate db --to b')
+      await migrate(workload, flags, output, interruption.signal)
     })
 }
 
+async function migrate(workload: string, flags: MigrateFlags, output: Output, signal: AbortSignal): Promise<void> {
+  const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
+  const { caller, directory, owner } = await findOrderTaker('migrate', workload, flags.dir)
+  using display = await createProgressDisplay(output)
+  const onProgress = showMove(workload, { display, output })
+  using watching = new LinkedAbort(signal)
+  try {
+    display.begin(`${workload} → ${flags.to}`)
+    if (owner !== undefined) {
+      // The migration does not depend on how well it can be followed.
+      watchRemote(workload, directory, watching.signal, onProgress).catch(() => undefined)
+      const answer = await caller.call('fleet-migrate', args, { signal })
+      display.end()
+      return printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+    }
+    const report = await callMigrate(caller, { args, signal, onProgress })
+    display.end()
+    output.line(
+      `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
+    )
+    if (report.placement) output.line(`  ${report.placement.reason}`)
+    for (const line of [...roundLines(report), ...migrationLines(report)]) output.line(`  ${line}`)
+    output.record({ event: 'migrated', ...report })
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
+    if (owner !== undefined)
+      throw cliError('ERR_CLI_INTERRUPTED', `${owner} was told to give up; dwcp fleet shows where ${workload} is`, error)
+    const now = (await statusOf({ caller })).workloads.find(({ id }) => id === workload)
+    const where = now === undefined || now.state === 'running' ? `${workload} runs on where it was` : workloadText(now)
+    throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${where}`, error)
+  } finally {
+    watching.abort()
+    caller.close()
+  }
+}
+
+/** Follows a migration of another node by what that node tells the fleet. */
+async function watchRemote(
+  workload: string,
+  directory: string,
+  signal: AbortSignal,
+  onProgress: (now: MoveProgress) => void,
+): Promise<void> {
+  const { caller } = await reachFleet([directory])
+  const onEvent = (event: object): void => {
+    const migration = isFleetView(event) ? event.workloads.find(({ id }) => id === workload)?.migration : undefined
+    if (migration !== undefined && !signal.aborted) onProgress(migration)
+  }
+  await caller.call('fleet-watch', {}, { signal, onEvent }).finally(() => caller.close())
+}
+
 function printRemote(report: FleetMigrationReport, output: Output): void {
-  const { workload, from, to, epoch, placement, totalMs, pausedMs } = report
+  const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report
   output.line(`${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(to)} (epoch ${epoch})`)
   if (placement) output.line(`  ${placement.reason}`)
   output.line(`  it came from ${from} in ${formatDuration(totalMs)}, and stood still for ${formatDuration(pausedMs)}`)
+  output.line(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`)
   output.record({ event: 'migrated', ...report })
 }

@@ -52,8 +52,8 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
   if (workloads.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
-    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable }) => {
-      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : '')
+    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind }) => {
+      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (kind ?? ''))
       const condition = durable === undefined || durable.condition === 'running' ? state : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })

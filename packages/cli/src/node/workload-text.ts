@@ -4,13 +4,14 @@ export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 
   return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
 }
 
-export function workloadText({ id, state, epoch, owner, reason, phase, durable }: WorkloadStatus): string {
+export function workloadText({ id, state, epoch, owner, reason, phase, durable, outlivesNode }: WorkloadStatus): string {
   if (durable?.condition === 'recovering') return `${id} is being recovered from this disk`
   if (durable?.condition === 'failed') return `${id} has failed: ${reason ?? 'no reason was given'}; its state is kept: dwcp revive ${id}`
   if (durable?.condition === 'held up') return `${id} is held up: its answers wait until they are on disk`
   if (durable && state === 'running') return `${id} runs here (epoch ${epoch}), copies ${copiesText(durable)}`
   if (state === 'running') return `${id} runs here (epoch ${epoch})`
   if (state === 'leaving') return `${id} is leaving: ${phase ?? 'preparing'}`
+  if (state === 'settling' && outlivesNode) return `${id} is left as it is, until it is known which node owns it`
   if (state === 'settling') return `${id}: not known yet whether it has moved; nothing runs until its target answers`
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`
   if (state === 'ended') return `${id} has ended: ${reason ?? 'no reason was given'}`

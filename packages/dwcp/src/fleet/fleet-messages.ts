@@ -120,7 +120,16 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       id: Name,
       epoch: Epoch,
       demand: Resources,
-      migration: v.exactOptional(v.object({ to: Name, phase: Phase, round: Amount, ackedBytes: Amount })),
+      migration: v.exactOptional(
+        v.object({
+          to: Name,
+          phase: Phase,
+          round: Amount,
+          ackedBytes: Amount,
+          rawBytes: v.exactOptional(Amount),
+          pendingBytes: v.exactOptional(Amount),
+        }),
+      ),
       from: v.exactOptional(Name),
       durable: v.exactOptional(
         v.object({

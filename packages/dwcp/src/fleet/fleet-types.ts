@@ -1,5 +1,5 @@
 import type { Address, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
-import type { MigrateOptions, MigrationPhase, MigrationReport } from '@dwcp/migration'
+import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 
@@ -43,7 +43,12 @@ export interface FleetWorkload {
   readonly epoch: number
   readonly demand: NodeResources
   /** The migration that is in progress. `ackedBytes` of its encoded state have arrived. */
-  readonly migration?: { readonly to: NodeId; readonly phase: MigrationPhase; readonly round: number; readonly ackedBytes: number }
+  readonly migration?: {
+    readonly to: NodeId
+    readonly phase: MigrationPhase
+    readonly round: number
+    readonly ackedBytes: number
+  } & Partial<Pick<MigrationProgress, 'rawBytes' | 'pendingBytes'>>
   /** The node from which it came last. */
   readonly from?: NodeId
   /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed. */

@@ -2,12 +2,23 @@ import { checkArray, checkObject, checkString } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type Logger, type NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../owned.js'
+import { MACHINE_KIND, openMachineDriver } from './machines.js'
 import { createProgramDriver, PROGRAM_KIND } from './programs.js'
 
 /** The options that say which kinds of workloads a node runs. */
 export interface KindOptions {
   /** The options of the driver of WebAssembly programs, which every node has. */
   readonly wasm?: WasmDriverOptions
+  /**
+   * The folder with the definitions of virtual machines, such as `db.json` (docs/guides/machines.md). Their disks are kept in `machines`
+   * of the data directory. @defaultValue the node runs no machines, and accepts none
+   */
+  readonly machines?: string
+  /**
+   * The one directory in which the node makes and opens sockets for the migrations of libvirt's domains. It must have the same path on
+   * both hosts. @defaultValue the node carries no domains
+   */
+  readonly libvirtSockets?: string
   /** The drivers of further kinds of workloads (docs/reference/drivers.md). The node does not close them. @defaultValue none */
   readonly drivers?: readonly HostingDriver[]
 }
@@ -39,9 +50,8 @@ export class Kinds {
   require(kind: string = PROGRAM_KIND): HostingDriver {
     const driver = this.find(kind)
     if (driver !== undefined) return driver
-    throw new DwcpError('ERR_CORE_UNSUPPORTED', `node ${this.#self} runs no workloads of the kind ${kind}, only ${this.names.join(', ')}`, {
-      details: { kind },
-    })
+    const what = kind === MACHINE_KIND ? ': start it with a folder of machines (--machines)' : `, only ${this.names.join(', ')}`
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', `node ${this.#self} runs no workloads of the kind ${kind}${what}`, { details: { kind } })
   }
 
   /** @throws `ERR_CORE_UNSUPPORTED` unless workloads of that kind have the capability. */
@@ -52,11 +62,18 @@ export class Kinds {
   }
 }
 
-export async function openKinds(options: KindOptions & { readonly id: NodeId }, logger: Logger, own: Own): Promise<Kinds> {
-  const { id, drivers = [] } = options
+export async function openKinds(
+  options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
+  logger: Logger,
+  own: Own,
+): Promise<Kinds> {
+  const { id, dataDirectory, drivers = [], machines } = options
+  if (machines !== undefined) checkString('machines', machines)
+  if (options.wasm) checkObject('wasm', options.wasm)
   checkArray('drivers', drivers)
   for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
-  return new Kinds(id, [own(createProgramDriver(options.wasm, logger)), ...drivers])
+  const programs = own(createProgramDriver(options.wasm, logger))
+  return new Kinds(id, [programs, ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory)]), ...drivers])
 }
 
 function checkDriver(name: string, driver: HostingDriver): void {

@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { checkInteger, checkObject, checkString, withoutUndefined, wrongType } from '@dwcp/base'
 import type { WorkloadId, WorkloadImage } from '@dwcp/interface'
 import { imageOf } from './image.js'
+import { MACHINE_KIND } from './machines.js'
 import { PROGRAM_KIND } from './programs.js'
 
 /** A workload of any kind. The other fields are for the driver of that kind. They must be plain data, since they may travel. */
@@ -14,8 +15,14 @@ export interface RunSpec {
   readonly [field: string]: unknown
 }
 
-/** What `run` takes: the module of a program, or a spec. */
-export type Runnable = Uint8Array | RunSpec
+/** A virtual machine. */
+export interface MachineSpec {
+  /** The name of its definition, such as `db` for `db.json`. The workload has this name too, unless the options of `run` give one. */
+  readonly machine: string
+}
+
+/** What `run` takes: the module of a program, a machine, or a workload of any kind. */
+export type Runnable = Uint8Array | MachineSpec | RunSpec
 
 /** A {@link Runnable}, taken apart. */
 export interface ParsedSpec {
@@ -29,10 +36,15 @@ export interface ParsedSpec {
 export function parseSpec(what: Runnable): ParsedSpec {
   if (types.isUint8Array(what)) return { kind: PROGRAM_KIND, image: imageOf(what), fields: {} }
   if (types.isAnyArrayBuffer(what)) return parseSpec(new Uint8Array(what))
-  if (typeof what !== 'object' || what === null || !('kind' in what))
-    throw wrongType('what is to run', 'the bytes of a module, or an object with "kind"', what)
+  if (typeof what !== 'object' || what === null || !('kind' in what || 'machine' in what))
+    throw wrongType('what is to run', 'the bytes of a module, or an object with "machine" or "kind"', what)
+  if (!('kind' in what)) {
+    checkString('machine', what.machine)
+    return parseSpec({ kind: MACHINE_KIND, id: what.machine, ...what })
+  }
   const { kind, id, image, ...fields } = what
   checkString('kind', kind)
+  if (id !== undefined) checkString('id', id)
   return { kind, fields: withoutUndefined(fields), ...withoutUndefined({ id, image: image === undefined ? undefined : checkImage(image) }) }
 }
 

@@ -123,8 +123,11 @@ function workloadsHere(
   return table.names().map((id) => {
     const workload = table.find(id)
     const [to, phase] = [migrator.destination(id), migrator.phase(id)]
-    const { round = 0, ackedBytes = 0 } = (workload && progress.get(workload)) ?? {}
-    const migration = to === undefined || phase === undefined ? undefined : { to, phase, round, ackedBytes }
+    const { round = 0, ackedBytes = 0, rawBytes = 0, pendingBytes } = (workload && progress.get(workload)) ?? {}
+    const migration =
+      to === undefined || phase === undefined
+        ? undefined
+        : { to, phase, round, ackedBytes, ...(pendingBytes !== undefined && { rawBytes, pendingBytes }) }
     const from = workload && sources.get(workload)
     const durable = table.isDurable(id) ? durableOf(table.status(id)) : undefined
     const { demand, kind } = room.needsOf(id)

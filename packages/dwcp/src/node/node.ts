@@ -1,9 +1,12 @@
 import type { State } from '@dwcp/ass'
+import { checkBoolean, checkBytes, checkString } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
+import { checkMigrateOptions } from '@dwcp/migration'
 import type { FlagsFile } from '../flags/flags-file.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
 import { fleetOrders } from './fleet-orders.js'
+import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
@@ -31,6 +34,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     throw new DwcpError('ERR_CORE_NO_GROUP', `node ${id} is a member of no group: start it with "group"`)
   }
   const requireDurable = (workload: WorkloadId, capability: 'durable' | 'upgrade'): void => {
+    checkString('workload', workload)
     const details = { workload }
     if (!table.isDurable(workload)) {
       scheduler.localWorkload(workload)
@@ -41,6 +45,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is migrating; wait until that has ended`, { retryable: true, details })
   }
   const setDraining = (isDraining: boolean): void => {
+    checkBoolean('isDraining', isDraining)
     room.isDraining = isDraining
     if (!isDraining) durable.stopDraining()
     publisher.publish()
@@ -50,10 +55,16 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     closing.throwIfAborted()
     return call()
   }
-  const migrate: DwcpNode['migrate'] = (workload, to, options = {}) => whileOpen(() => scheduler.migrate(workload, to, options))
+  const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
+    checkString('workload', workload)
+    checkTarget(to)
+    checkMigrateOptions(options)
+    return whileOpen(() => scheduler.migrate(workload, to, options))
+  }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   function workloadOf(workload: WorkloadId): NodeWorkload | undefined
   function workloadOf(workload: WorkloadId, kind = PROGRAM_KIND): (HostedWorkload & Movable) | undefined {
+    checkString('id', workload)
     const found = (room.needsOf(workload).kind ?? PROGRAM_KIND) === kind ? table.find(workload) : undefined
     const movable: Movable = { migrate: (to, options) => migrate(workload, to, options) }
     return found && Object.assign(found, movable)
@@ -69,7 +80,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       nodes: () => view.nodes(),
       workloads: () => view.workloads(),
       links: () => view.links(),
-      changes: (options) => view.changes.listen(options),
+      changes: (options) => view.changes.listen(checkListening(options)),
       ...fleetOrders(operations),
       setDraining,
     },
@@ -84,10 +95,15 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     get kv() {
       return requireGroup().kv
     },
-    run: (what, options = {}) => whileOpen(() => scheduler.run(what, options)),
+    async run(what, options = {}) {
+      checkRunOptions(options)
+      return whileOpen(() => scheduler.run(what, options))
+    },
     workload: workloadOf,
     migrate,
     async end(workload, reason = 'ended by its operator') {
+      checkString('workload', workload)
+      checkString('reason', reason)
       closing.throwIfAborted()
       if (table.isDurable(workload)) requireDurable(workload, 'durable')
       else scheduler.localWorkload(workload)
@@ -100,15 +116,15 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       return table.status(workload)
     },
     async upgrade(workload, module) {
+      checkBytes('module', module)
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       await table.upgrade(workload, module)
       return table.status(workload)
     },
     async drain(options = {}) {
-      const { only = 'durable', timeoutMs = 0 } = options
-      if (only !== 'durable') throw new RangeError(`only must be 'durable', or be left out`)
-      if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs is ${timeoutMs}: give 0 or more`)
+      checkDrainOptions(options)
+      closing.throwIfAborted()
       const wasDraining = room.isDraining
       setDraining(true)
       try {
@@ -120,10 +136,16 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       }
     },
     workloads: () => table.statuses(),
-    links: (peer) => network.links.status(peer),
-    forecast: (peer, options) => network.advisor.forecast(peer, options),
+    links(peer) {
+      if (peer !== undefined) checkString('peer', peer)
+      return network.links.status(peer)
+    },
+    forecast(peer, options) {
+      checkForecast(peer, options)
+      return network.advisor.forecast(peer, options)
+    },
     flags: () => flags.status,
-    changes: (options) => changes.listen(options),
+    changes: (options) => changes.listen(checkListening(options)),
     close,
     [Symbol.asyncDispose]: close,
   }

@@ -27,6 +27,7 @@ import type { FlaggedComponent } from '../flags/flags.js'
 import type { Rights } from '../fleet/rights.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
+import { openRelay, type Relay } from '../kinds/machines.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { type Own, Owned } from '../owned.js'
@@ -64,6 +65,8 @@ export interface Runtime extends AsyncDisposable {
   readonly table: WorkloadTable
   readonly durable: LazyDurable
   readonly migrator: Migrator
+  /** Present with the option `libvirtSockets`. */
+  readonly relay: Relay | undefined
   /** Each phase of each migration to another node, and its end, which has no phase. */
   readonly phases: Broadcast<{ readonly workload: WorkloadId; readonly phase: MigrationPhase | undefined }>
   /** Resolves when the survivors are settled about which no other node has to be asked. */
@@ -101,12 +104,14 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
   )
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
+  const codec = await openCodec(context)
+  const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
   const phases: Runtime['phases'] = createBroadcast()
   phases.follow(({ workload, phase }) => table.follow(workload, phase))
   const migrator = createMigrator({
     transport,
-    codec: await openCodec(context),
+    codec,
     ownership,
     drivers: kinds.drivers,
     durableTarget: async (source) => (await durable.open()).target(source),
@@ -124,7 +129,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
     ...withoutUndefined({ limits: options.limits }),
   })
   room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
-  const parts = { ownership, table, durable, migrator, phases, crashRecovery, sources, progress: new WeakMap() }
+  const parts = { ownership, table, durable, migrator, relay, phases, crashRecovery, sources, progress: new WeakMap() }
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 
@@ -137,7 +142,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
 }
 
 async function admit(
-  { domains, group, kinds, network, room, survivors }: NodeContext,
+  context: NodeContext,
   {
     workload,
     from,
@@ -145,14 +150,27 @@ async function admit(
     isPrefetch,
   }: { readonly workload: WorkloadId; readonly from: NodeId; readonly kind: string; readonly isPrefetch: boolean },
 ): Promise<void> {
-  if (kinds.find(kind)?.capabilities.trustedOnly && (await domains.whyNotTrusted(from)) !== undefined) {
-    const message = `${network.transport.self} takes workloads of the kind ${kind} only from the trusted domain, and ${from} is not in it`
-    throw new DwcpError('ERR_CORE_DENIED', message)
-  }
+  const { group, kinds, network, room, survivors } = context
+  if (kinds.find(kind)?.capabilities.trustedOnly) await requireTrusted(context, from, `workloads of the kind ${kind}`)
   await group?.admit(from)
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
   network.links.use(from)
+}
+
+async function openRelayFor(context: NodeContext, codec: StateCodec): Promise<Relay | undefined> {
+  const { clock, network, options, own } = context
+  if (options.libvirtSockets === undefined) return undefined
+  const admitDomain = async (from: NodeId): Promise<void> => {
+    await requireTrusted(context, from, 'domains of libvirt')
+    network.links.use(from)
+  }
+  return own(await openRelay({ directory: options.libvirtSockets, transport: network.transport, codec, admit: admitDomain, clock }))
+}
+
+async function requireTrusted({ domains, options }: NodeContext, from: NodeId, what: string): Promise<void> {
+  if ((await domains.whyNotTrusted(from)) === undefined) return
+  throw new DwcpError('ERR_CORE_DENIED', `${options.id} takes ${what} only from the trusted domain, and ${from} is not in it`)
 }
 
 function asHosted(workload: Workload): HostedWorkload {

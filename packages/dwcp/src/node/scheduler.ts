@@ -40,7 +40,7 @@ export interface SchedulerParts extends NodeContext, Runtime {
 const AUTO_DEMAND = { cpuMilli: 100, memoryBytes: 64 << 20 }
 const GREETING_WAIT_MS = 5_000
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
-const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_BUSY']
+const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_REFUSED']
 
 /** Starts and moves workloads: here, on a node that the caller names, or on the best one. */
 export class Scheduler {
@@ -116,15 +116,19 @@ export class Scheduler {
   }
 
   async migrate(workload: WorkloadId, to: NodeId | Address, options: MigrateOptions): Promise<NodeMigrationReport> {
-    const { network, view } = this.#parts
     if (this.#isAuto(to)) return this.moveAway(workload, options)
     const here = this.localWorkload(workload)
+    return this.#migrateTo(here, await this.peerAt(to, options.signal), options)
+  }
+
+  /** Finds the name of a node that is given by its name or its address. */
+  async peerAt(to: NodeId | Address, signal: AbortSignal | undefined): Promise<NodeId> {
+    const { network, view } = this.#parts
     // A node without gossip may be known only from what another member has published.
     const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.nodes().find(({ id }) => id === to) : undefined
     if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
-    if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return this.#migrateTo(here, to, options)
-    const address = typeof to === 'string' ? parseAddress(to) : to
-    return this.#migrateTo(here, await network.resolve(address, options.signal), options)
+    if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
+    return network.resolve(typeof to === 'string' ? parseAddress(to) : to, signal)
   }
 
   /**
@@ -236,7 +240,7 @@ export class Scheduler {
       try {
         return { ...(await attempt(placement.node)), placement }
       } catch (error) {
-        if (!isDwcpError(error) || !isRefusal(error)) throw error
+        if (!isDwcpError(error) || !REFUSALS.includes(error.code)) throw error
         refused.set(placement.node, reasonIn(error, placement.node))
       }
     }
@@ -331,14 +335,6 @@ export class Scheduler {
     const { view } = this.#parts
     await view.until(() => !view.isMember(node) || view.holders(workload).some((holder) => holder.node === node), NEWS_WAIT_MS)
   }
-}
-
-function isRefusal({ code, details }: DwcpError): boolean {
-  // A target that cannot run a workload says so while it prepares.
-  return (
-    REFUSALS.includes(details['peerCode'] ?? code) ||
-    (code === 'ERR_MIGRATION_REFUSED' && details['peerCode'] === 'ERR_MIGRATION_UNSUPPORTED')
-  )
 }
 
 /** The reason of a refusal, without the words with which {@link noRoom} has introduced it. */

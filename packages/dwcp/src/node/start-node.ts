@@ -26,6 +26,7 @@ import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
+import { checkNodeOptions } from './node-arguments.js'
 import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
@@ -53,6 +54,7 @@ const FORMER_CONTACTS = 8
  * @throws `ERR_MIGRATION_JOURNAL_LOCKED`, `ERR_MIGRATION_JOURNAL_CORRUPT`, `ERR_CORE_FLAGS`, `ERR_AMST_PLAINTEXT_REFUSED`.
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
+  checkNodeOptions(options)
   const owned = new Owned()
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
@@ -81,14 +83,14 @@ async function openParts(
   const Dispatcher = await loadDispatcher()
   const changes = createBroadcast<NodeChange>()
   own(disposable(() => changes.close()))
+  const kinds = await openKinds(options, logger, own)
+  const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
 
   await mkdir(dataDirectory, { recursive: true })
   await requireOwnershipRecords(dataDirectory, options.group)
   // The journal is opened in a group too, since it locks the directory against other processes.
   const ownershipDirectory = join(dataDirectory, 'ownership')
   const journal = own(await openJournal(ownershipDirectory))
-  const kinds = await openKinds(options, logger, own)
-  const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
   const flags = own(await watchFlags(options.flags, (status) => changes.send({ kind: 'flags', status }), logger))

@@ -1,4 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { parseAddress } from '../links/peer-directory.js'
 import type { StartedWorkload } from '../node/node-options.js'
@@ -12,15 +13,18 @@ import { Amount, Count, Described, Flag, NoArguments, Status, Text } from './sch
 const PROGRESS_EVERY_MS = 40
 /** How far the forecast of each link looks ahead. */
 const FORECAST_MS = 10_000
+/** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
+const CLASSIFY_TIMEOUT_MS = 1_000
 
-const Run = v.object({
-  program: Text,
+/** The name of a new workload, and where it may run. */
+const Placement = v.object({
   id: v.optional(Text),
-  seed: v.optional(Count),
   on: v.optional(Text),
   demand: v.optional(v.record(v.string(), Amount)),
   nodeLabels: v.optional(v.record(v.string(), v.string())),
+  domain: v.optional(v.picklist(['trusted', 'any'])),
 })
+const Run = v.object({ program: Text, seed: v.optional(Count), ...Placement.entries })
 
 /** The operations on a node and its workloads. */
 export const WORKLOAD_OPERATIONS: Operations = {
@@ -70,6 +74,14 @@ export const WORKLOAD_OPERATIONS: Operations = {
     handle: ({ replicas, whenFewer, ...args }, context) => run(args, context, withoutUndefined({ replicas, whenFewer })),
   }),
 
+  'run-machine': operation({
+    summary: 'Starts a virtual machine from a definition that its node has.',
+    right: 'deploy',
+    args: v.object({ machine: Text, ...Placement.entries }),
+    result: Status,
+    handle: ({ machine, ...options }, { node }) => node.run({ machine }, withoutUndefined(options)),
+  }),
+
   migrate: operation({
     summary: 'Moves a workload of this node to a name, an address or `auto`. Events tell the progress.',
     right: 'administer',
@@ -83,10 +95,28 @@ export const WORKLOAD_OPERATIONS: Operations = {
       }),
   }),
 
+  'carry-libvirt': operation({
+    summary:
+      'Carries one migration of a libvirt domain to a node. The first event has the `sockets` for virsh; the others tell the progress.',
+    right: 'administer',
+    args: v.object({ domain: Text, to: Text }),
+    result: Described('LibvirtReport'),
+    async handle({ domain, to }, { context: { network }, emit, fleet, node, runtime: { relay }, send, signal }) {
+      if (relay === undefined)
+        throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} carries no domains of libvirt: start both nodes with --libvirt-sockets`)
+      const peer = await fleet.scheduler.peerAt(to, signal)
+      if (peer === node.id) throw new RangeError(`${domain} is on ${peer} already`)
+      network.links.use(peer)
+      await network.links.classified(peer, CLASSIFY_TIMEOUT_MS)
+      const onReady = (sockets: object): void => void send({ sockets }).catch(() => undefined)
+      return relay.carry(domain, peer, { signal, onReady, onProgress: throttle(emit, () => 'copying') })
+    },
+  }),
+
   drain: operation({
     summary: 'Moves all workloads and copies away. Events tell the progress.',
     right: 'administer',
-    args: v.object({ timeoutMs: v.optional(Amount) }),
+    args: v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag }),
     result: Described('DrainReport'),
     handle: (options, { emit, node, signal }) =>
       node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) }),

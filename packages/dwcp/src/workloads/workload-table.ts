@@ -42,6 +42,8 @@ export interface WorkloadStatus {
   readonly phase?: MigrationPhase
   /** The kind of a workload that is here. Absent for a WebAssembly program. */
   readonly kind?: string
+  /** Set for a workload here that runs on when the node closes. */
+  readonly outlivesNode?: boolean
   /** Present for a durable workload that this node owns. */
   readonly durable?: DurableStatus
 }
@@ -342,8 +344,9 @@ export class WorkloadTable {
     if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
     if (phase === undefined && this.#finished.has(workload)) return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED }
+    const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id) }), ...kept }
+    return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode }), ...kept }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { LinkedAbort, onAbort } from '@dwcp/base'
+import { checkArray, checkObject, checkString, LinkedAbort, onAbort } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -20,7 +20,8 @@ import { createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
 import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
 import { InterruptedMigration } from './interrupted-migration.js'
-import { MIGRATION_LIMITS, type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
+import { checkMigrateOptions, resolveLimits } from './migration-arguments.js'
+import { type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, PrefetchReport } from './migration-report.js'
 import { TurnsByTarget } from './migration-turns.js'
@@ -108,7 +109,13 @@ export interface Migrator extends AsyncDisposable {
 
 /** Creates a migrator. It answers its peers from now on. */
 export function createMigrator(options: MigratorOptions): Migrator {
+  checkObject('options', options, 'onArrived')
   const { transport, codec, ownership, drivers, advisor, linkNamed, clock = systemClock, logger = silentLogger } = options
+  checkObject('transport', transport, 'send', 'receive', 'receiveObject')
+  checkObject('codec', codec, 'encoder', 'decoder')
+  checkObject('ownership', ownership, 'current')
+  checkArray('drivers', drivers)
+  const limits = resolveLimits(options.limits)
   const { self } = transport
   const outgoing = new Map<WorkloadId, OutgoingMigration | InterruptedMigration>()
   const prefetches = new Map<WorkloadId, { readonly abort: AbortController; readonly settled: Promise<unknown> }>()
@@ -134,7 +141,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     clock,
     logger,
     closing: closing.signal,
-    limits: { ...MIGRATION_LIMITS, ...options.limits },
+    limits,
   }
   const incoming = new IncomingMigrations(context, {
     onIncoming: options.onArrived,
@@ -174,6 +181,9 @@ export function createMigrator(options: MigratorOptions): Migrator {
 
   return {
     migrate(workload, to, migrateOptions = {}) {
+      checkObject('workload', workload, 'describe', 'export')
+      checkString('to', to)
+      checkMigrateOptions(migrateOptions)
       const { id } = workload
       if (to === self) throw new RangeError(`${id} is on ${to} already`)
       requireIdle(id)

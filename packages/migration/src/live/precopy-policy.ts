@@ -1,3 +1,5 @@
+import { checkNumber, checkObject } from '@dwcp/base'
+
 /** The measurements of a round, from which the policy decides. */
 export interface RoundMeasurements {
   /** State that changed since it was sent, before it is encoded. */
@@ -53,6 +55,8 @@ const PATIENT_ROUNDS = 10
  * Pre-copy: Clark et al., "Live Migration of Virtual Machines", NSDI 2005; throttling as QEMU's auto-converge.
  */
 export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: RoundMeasurements) => PrecopyDecision {
+  checkObject('options', options)
+  for (const name of ['downtimeMs', 'maxRounds'] as const) checkNumber(name, options[name], { min: 0, max: Number.POSITIVE_INFINITY })
   const { fixedPauseMs = FIXED_DOWNTIME_MS } = options
   let rounds = 0
   let msPerByte = 0

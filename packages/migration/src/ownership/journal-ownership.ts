@@ -1,4 +1,4 @@
-import { KeyedSerialQueue, unlessAborted } from '@dwcp/base'
+import { checkNumber, checkObject, checkPositive, checkString, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type DurableOwnership,
@@ -46,8 +46,15 @@ export function createJournalOwnership(
   self: NodeId,
   options: JournalOwnershipOptions,
 ): OwnershipLedger & Pick<DurableOwnership, 'create'> & Disposable {
+  checkString('self', self)
+  checkObject('options', options)
   const { journal, transport, clock = systemClock, logger = silentLogger, maxRefusedUnknown: maxRefusedOnly = 16_384 } = options
   const { transferTimeoutMs = 30_000, inquiryTimeoutMs = 2_000 } = options
+  checkObject('journal', journal, 'get', 'write')
+  checkObject('transport', transport, 'send', 'receive')
+  checkPositive('transferTimeoutMs', transferTimeoutMs, { max: TIMER_MS_MAX })
+  checkPositive('inquiryTimeoutMs', inquiryTimeoutMs, { max: TIMER_MS_MAX })
+  checkNumber('maxRefusedUnknown', maxRefusedOnly, { min: 0, max: Number.POSITIVE_INFINITY })
   const records = new KnownRecords({ journal, clock, logger, maxRefusedOnly })
   /** Runs the operations on each workload one after the other. */
   const queue = new KeyedSerialQueue<WorkloadId>()

@@ -1,6 +1,6 @@
 import { type FileHandle, mkdir, open, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { isSystemError, messageOf, syncDirectory, writeAll } from '@dwcp/base'
+import { checkString, isSystemError, messageOf, syncDirectory, writeAll } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { encodeJournal, encodeRecord, MAX_WRITE_BYTES, readRecords } from './journal-format.js'
@@ -33,6 +33,7 @@ const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT']
  * @throws `ERR_MIGRATION_JOURNAL_LOCKED`, `ERR_MIGRATION_JOURNAL_CORRUPT`, `ERR_MIGRATION_JOURNAL_FAILED`.
  */
 export async function openJournal(directory: string): Promise<Journal> {
+  checkString('directory', directory)
   await mkdir(directory, { recursive: true })
   const lock = await lockDirectory(directory, 'ERR_MIGRATION_JOURNAL_LOCKED')
   try {

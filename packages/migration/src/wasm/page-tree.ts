@@ -1,3 +1,4 @@
+import { checkArray, checkInteger, checkObject } from '@dwcp/base'
 import type { Digest, Region } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 
@@ -108,6 +109,12 @@ class RegionTree {
  * @param regions - The regions of the manifest: both ends start from the same lengths.
  */
 export function createPageTree(hash: Hash, regions: readonly Region[]): PageTree {
+  checkObject('hash', hash, 'hashPages')
+  checkArray('regions', regions)
+  for (const region of regions) {
+    checkInteger('pageBytes', region?.pageBytes, { min: 1 })
+    checkInteger('lengthBytes', region.lengthBytes, { min: 0 })
+  }
   const trees = regions.map((region) => new RegionTree(hash, region))
   let chain: Uint8Array = new Uint8Array(DIGEST_BYTES)
   const treeOf = (region: number): RegionTree => {

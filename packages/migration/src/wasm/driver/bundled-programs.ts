@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { packageFolder } from '@dwcp/base'
+import { checkOneOf, packageFolder } from '@dwcp/base'
 
 /** The programs that come with this package, built from `assembly/`. */
 export type BundledWorkload = 'hash-chain' | 'kv' | 'simulation'
@@ -30,6 +30,7 @@ export function workerFile(): URL {
  * @public
  */
 export function workloadPath(name: BundledWorkload): string {
+  checkOneOf('name', name, ['hash-chain', 'kv', 'simulation'])
   return fileInPackage('dist', 'workloads', `${name}.wasm`)
 }
 

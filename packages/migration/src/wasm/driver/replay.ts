@@ -1,3 +1,4 @@
+import { checkBytes, checkIterable, checkObject, checkPositive } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { invalidState } from '../errors.js'
@@ -41,6 +42,11 @@ export async function replay(
   inputs: Iterable<SliceInput> | AsyncIterable<SliceInput>,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
+  checkBytes('module', module)
+  checkIterable('inputs', inputs)
+  checkObject('options', options)
+  for (const name of ['maxMemoryBytes', 'maxReplyBytes', 'maxClients', 'maxMailboxBytes'] as const)
+    checkPositive(name, options[name] ?? 1, { max: Number.POSITIVE_INFINITY })
   const hash = await loadHash()
   const checked = checkModule(module, options.maxMemoryBytes ?? DEFAULT_MAX_MEMORY_BYTES)
   const { maxClients, maxMailboxBytes, maxReplyBytes } = { ...DEFAULT_MAILBOX_LIMITS, ...options }

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { types } from 'node:util'
+import { checkFunction, checkObject, checkOneOf, checkString, wrongType } from '@dwcp/base'
 import { type Logger, silentLogger, type WorkloadDriver } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { unsupported } from '../errors.js'
@@ -56,8 +58,11 @@ export interface WasmDriver extends WorkloadDriver, AsyncDisposable {
  * ```
  */
 export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
+  checkObject('options', options)
   const limits = wasmLimits(options)
   const { logger = silentLogger, record, dirtyTracking } = options
+  if (record !== undefined) checkFunction('record', record)
+  if (dirtyTracking !== undefined) checkOneOf('dirtyTracking', dirtyTracking, ['userfaultfd', 'compare'])
   const parking = parkingOf(options, logger)
   const close = async (): Promise<void> => parking?.close()
   let hash: Promise<Hash> | undefined
@@ -70,7 +75,9 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
   return {
     kind: 'wasm',
     async run(run) {
+      checkObject('options', run)
       const { id } = run
+      checkString('id', id)
       const { module: own, seed, maxMemoryBytes } = checkRun(run, limits)
       const thread = newThread(id)
       try {
@@ -110,6 +117,7 @@ export function checkRun(
   { module, seed = randomBytes(6).readUIntBE(0, 6) }: WasmRunOptions,
   limits: WasmLimits,
 ): { readonly module: Uint8Array; readonly seed: number; readonly maxMemoryBytes: number } {
+  if (!types.isUint8Array(module) && !types.isAnyArrayBuffer(module)) throw wrongType('module', 'a Uint8Array', module)
   if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)
   if (module.length > limits.maxModuleBytes)
     throw unsupported(`a module of ${module.length} bytes; ${limits.maxModuleBytes} are allowed (maxModuleBytes)`)

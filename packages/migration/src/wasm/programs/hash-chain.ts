@@ -1,3 +1,4 @@
+import { checkBytes, checkNumber } from '@dwcp/base'
 import { encodeNumbers, invalidReply } from './messages.js'
 
 /** The state of the chain that the program `hash-chain` computes. */
@@ -18,9 +19,10 @@ export const hashChain = {
   /** Asks where the chain stands. */
   status: (): Uint8Array => Uint8Array.of(0),
   /** Sets how many links are computed per second. 0 means as many as possible. @defaultValue 1,000,000 */
-  pace: (linksPerSecond: number): Uint8Array => encodeNumbers(1, linksPerSecond),
+  pace: (linksPerSecond: number): Uint8Array => encodeNumbers(1, { linksPerSecond }),
   /** Reads the reply to either. */
   decode(reply: Uint8Array): HashChainStatus {
+    checkBytes('reply', reply)
     if (reply.length !== 24) throw invalidReply('hash-chain', reply, 24)
     const view = new DataView(reply.buffer, reply.byteOffset, reply.byteLength)
     return {
@@ -53,6 +55,7 @@ export class HashChainVerifier {
 
   /** Whether `status` is right. Statuses have to come in order: throws RangeError for one that lies behind the last. */
   verify(status: HashChainStatus): boolean {
+    checkNumber('status.links', status?.links)
     if (!(status.links >= this.#links)) throw new RangeError(`the chain was followed to ${this.#links}; ${status.links} lies behind`)
     const table = this.#table
     let head = this.#head | 0

@@ -1,3 +1,4 @@
+import { checkBytes, checkString } from '@dwcp/base'
 import { invalidReply } from './messages.js'
 
 /** An answer of the program `kv`. */
@@ -29,18 +30,22 @@ export const kv = {
   delete: (key: string): Uint8Array => encode(4, key),
   /** Reads the reply to any of these. */
   decode(reply: Uint8Array): KvReply {
+    checkBytes('reply', reply)
     const status = STATUSES[reply[0] ?? 255]
     if (status === undefined) throw invalidReply('kv', reply, 1)
     return { status, value: reply.slice(1) }
   },
   /** Reads the reply to `count`. */
   decodeCount(reply: Uint8Array): number {
+    checkBytes('reply', reply)
     if (reply.length !== 5) throw invalidReply('kv', reply, 5)
     return new DataView(reply.buffer, reply.byteOffset).getUint32(1, true)
   },
 } as const
 
 function encode(operation: number, key: string, ...values: readonly Uint8Array[]): Uint8Array {
+  checkString('key', key)
+  for (const value of values) checkBytes('value', value)
   const name = new TextEncoder().encode(key)
   if (name.length > 0xffff) throw new RangeError(`a key of ${name.length} bytes; 65,535 are allowed`)
   const bytes = new Uint8Array(3 + name.length + values.reduce((sum, value) => sum + value.length, 0))

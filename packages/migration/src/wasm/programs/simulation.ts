@@ -1,3 +1,4 @@
+import { checkBytes, checkInteger, checkNumber } from '@dwcp/base'
 import { encodeNumbers, invalidReply } from './messages.js'
 
 /** The settings of the program `simulation`: what its memory holds, and how fast it changes. A page has 4 KiB. */
@@ -37,12 +38,15 @@ export const SIMULATION_CHECK_PAGES: number = 256
 export const simulation = {
   status: (): Uint8Array => Uint8Array.of(0),
   /** Sets up the memory. Only the first such request has an effect. */
-  configure: (options: SimulationOptions): Uint8Array =>
-    encodeNumbers(1, options.pages, options.changingPages, options.pagesPerSecond, options.seed, options.randomWords ?? 16),
+  configure({ pages, changingPages, pagesPerSecond, seed, randomWords = 16 }: SimulationOptions): Uint8Array {
+    checkNumber('seed', seed)
+    return encodeNumbers(1, { pages, changingPages, pagesPerSecond, seed: seed >>> 0, randomWords })
+  },
   /** Asks for a checksum of what `count` pages hold (at most {@link SIMULATION_CHECK_PAGES}). */
-  check: (firstPage: number, count: number): Uint8Array => encodeNumbers(2, firstPage, count),
-  rate: (pagesPerSecond: number): Uint8Array => encodeNumbers(3, pagesPerSecond),
+  check: (firstPage: number, count: number): Uint8Array => encodeNumbers(2, { firstPage, count }),
+  rate: (pagesPerSecond: number): Uint8Array => encodeNumbers(3, { pagesPerSecond }),
   decode(reply: Uint8Array): SimulationStatus {
+    checkBytes('reply', reply)
     if (reply.length !== 32) throw invalidReply('simulation', reply, 32)
     const view = new DataView(reply.buffer, reply.byteOffset, reply.byteLength)
     return {
@@ -54,6 +58,8 @@ export const simulation = {
   },
   /** The checksum that `check` must give after `written` writes, computed without the program. */
   expectedChecksum(options: SimulationOptions, firstPage: number, count: number, written: number): number {
+    for (const [name, value] of Object.entries({ changingPages: options?.changingPages, firstPage, count, written }))
+      checkInteger(name, value, { min: 0 })
     const stride = strideOf(options.changingPages)
     const inverse = inverseOf(stride, options.changingPages)
     let sum = 0

@@ -1,0 +1,21 @@
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import type { HostingDriver } from '@dwcp/interface'
+import type { LibvirtRelay, LibvirtRelayOptions } from '@dwcp/migration/qemu'
+
+export const MACHINE_KIND = 'qemu'
+
+/** Carries the migrations of libvirt's domains. */
+export type Relay = LibvirtRelay
+
+/** Loads the driver of virtual machines, which other nodes never do. @throws RangeError */
+export async function openMachineDriver(definitions: string, dataDirectory: string): Promise<HostingDriver> {
+  if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
+  const { createQemuDriver } = await import('@dwcp/migration/qemu')
+  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines') })
+}
+
+export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {
+  return new (await import('@dwcp/migration/qemu')).LibvirtRelay(options)
+}

@@ -1,0 +1,115 @@
+// The checks of what callers give to a node. An option that is `null` counts as left out, and unknown options are ignored, as they always
+// were. Each part checks what only it can judge, such as the form of an address.
+import {
+  checkArray,
+  checkBoolean,
+  checkFunction,
+  checkInteger,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkSignal,
+  checkString,
+} from '@dwcp/base'
+import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
+import { resolveLimits } from '@dwcp/migration'
+import type { DrainOptions } from './drain-types.js'
+import type { DwcpNode, NodeOptions, RunOptions } from './node-options.js'
+
+type Check = (name: string, value: unknown) => void
+
+const oneOf =
+  (...allowed: readonly unknown[]): Check =>
+  (name, value) =>
+    checkOneOf(name, value, allowed)
+const amount: Check = (name, value) => checkNumber(name, value, { min: 0, max: Number.POSITIVE_INFINITY })
+const count: Check = (name, value) => checkInteger(name, value, { min: 0 })
+const address: Check = (name, value) => {
+  if (typeof value === 'string') return
+  checkObject(name, value)
+  checkString(`${name}.host`, Reflect.get(value, 'host'))
+  checkInteger(`${name}.port`, Reflect.get(value, 'port'), { min: 0, max: 65_535 })
+}
+
+const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
+  listen: checkObject,
+  peers(name, value) {
+    checkObject(name, value)
+    for (const [peer, where] of Object.entries(value)) address(`${name}.${peer}`, where)
+  },
+  join(name, value) {
+    checkArray(name, value)
+    for (const [index, seed] of Object.entries(value ?? [])) address(`${name}[${index}]`, seed)
+  },
+  advertise: address,
+  capacity: checkObject,
+  cluster: checkString,
+  mode: oneOf('auto', 'datacenter', 'hybrid', 'internet'),
+  carriers: checkArray,
+  flags: checkName,
+  tls: checkObject,
+  trust: (name, value) => checkObject(name, value, 'authenticate', 'changes'),
+  membership: checkName,
+  plaintext: oneOf(true, false, 'trusted-network'),
+  encodingChoice: oneOf('learned', 'profile'),
+  sharedBaselines: count,
+  siblingBaselines: count,
+  baselineStoreBytes: amount,
+  group: checkObject,
+  libvirtSockets: checkName,
+  clock: (name, value) => checkObject(name, value, 'nowMs', 'monotonicMs', 'after'),
+  logger: checkObject,
+}
+
+const RUN_OPTIONS: { readonly [Name in keyof RunOptions]?: Check } = {
+  id: checkName,
+  seed: count,
+  durable: (name, value) => typeof value === 'boolean' || checkObject(name, value),
+  on: checkName,
+  demand: checkObject,
+  domain: oneOf('trusted', 'any'),
+  signal: (name, value) => checkSignal(value, name),
+}
+
+export function checkNodeOptions(options: NodeOptions): void {
+  checkEach(options, NODE_OPTIONS)
+  checkName('id', options.id)
+  checkName('dataDirectory', options.dataDirectory)
+  resolveLimits(options.limits ?? {})
+}
+
+export const checkRunOptions = (options: RunOptions): void => checkEach(options, RUN_OPTIONS)
+
+export function checkDrainOptions(options: DrainOptions): void {
+  checkEach(options, { toUntrusted: checkBoolean, timeoutMs: amount, onProgress: checkFunction })
+  checkSignal(options.signal)
+  if ((options.only ?? 'durable') !== 'durable') throw new RangeError(`only must be 'durable', or be left out`)
+}
+
+export function checkForecast(...[peer, options]: Parameters<DwcpNode['forecast']>): void {
+  checkName('peer', peer)
+  checkEach(options, { class: oneOf(...TRAFFIC_CLASSES) })
+  amount('horizonMs', options.horizonMs)
+}
+
+export const checkTarget = (to: NodeId | Address): void => (typeof to === 'string' ? checkName('to', to) : address('to', to))
+
+export function checkListening(options: { readonly signal?: AbortSignal } = {}): { readonly signal?: AbortSignal } {
+  checkObject('options', options)
+  checkSignal(options.signal)
+  return options
+}
+
+/** Accepts a string that is not empty. */
+export function checkName(name: string, value: unknown): void {
+  checkString(name, value)
+  if (value === '') throw new RangeError(`${name} must not be empty`)
+}
+
+function checkEach(options: object, checks: Readonly<Record<string, Check | undefined>>): void {
+  checkObject('options', options)
+  for (const [name, check] of Object.entries(checks)) {
+    const value: unknown = Reflect.get(options, name)
+    if (value !== undefined && value !== null) check?.(name, value)
+  }
+}

@@ -32,6 +32,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   wan: () => import('../suites/wan.js'),
   migration: () => import('../suites/migration.js'),
   machines: () => import('../suites/machines.js'),
+  requests: () => import('../suites/requests.js'),
   durable: () => import('../suites/durable.js'),
   membership: () => import('../suites/membership.js'),
 }

@@ -197,6 +197,9 @@ export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustOptions,
 } from '@dwcp/security'
+export { type ClientOptions, type ConnectClientOptions, connectClient, type WorkloadClient } from './client/client.js'
+export type { WorkloadAnswer } from './client/open-request.js'
+export type { WorkloadRequestOptions } from './client/requester.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
@@ -266,7 +269,6 @@ export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   v1MemoryBaselineId,
 } from './v1.js'
-export { type ClientOptions, connectClient, type WorkloadClient } from './workloads/client.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
-export type { WorkloadAnswer } from './workloads/pending-request.js'
+export type { RequestEvent } from './workloads/request-handler.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -5,7 +5,7 @@ import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient, formatAddress, kv, loadWorkload, startNode } from '../src/index.ts'
 
-test('clients that have left are forgotten, and nodes that close in order warn of nothing', async () => {
+test('clients are not listed as links, and nodes that close in order warn of nothing', async () => {
   const home = await mkdtemp(join(tmpdir(), 'dwcp-close-'))
   onTestFinished(() => rm(home, { recursive: true, force: true }))
   const warnings: string[] = []
@@ -17,9 +17,8 @@ test('clients that have left are forgotten, and nodes that close in order warn o
   const client = await connectClient({ nodes: [formatAddress(a.address)], plaintext: true })
   await client.request('store', kv.put('key', new Uint8Array(1)))
   await a.workload('store')?.migrate('b')
-  expect(a.links()).toHaveLength(2)
+  expect(a.links().map(({ peer }) => peer)).toEqual(['b'])
   await client[Symbol.asyncDispose]()
-  await expect.poll(() => a.links().map(({ peer }) => peer)).toEqual(['b'])
   await a[Symbol.asyncDispose]()
   await b[Symbol.asyncDispose]()
   expect(warnings).toEqual([])

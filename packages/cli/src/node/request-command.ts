@@ -1,10 +1,10 @@
-import { withoutUndefined, writeAddress } from '@dwcp/base'
+import { writeAddress } from '@dwcp/base'
 import type { Command } from 'commander'
 import { parseAddress } from '../address.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
-import { addSecurityFlags, certifiedName, readSecurity, type SecurityFlags } from '../security-flags.js'
+import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-flags.js'
 import { reachNodes } from '../state-directory.js'
 import { asText } from '../text-of-bytes.js'
 import { formatDuration, parseDuration } from '../units.js'
@@ -39,9 +39,7 @@ export function addRequestCommand(program: Command): void {
       const nodes = flags.nodes?.split(',') ?? (await ownAddresses())
       for (const node of nodes) parseAddress(node, '--nodes')
       const { connectClient } = await import('@dwcp/core')
-      const security = await readSecurity(flags)
-      const id = certifiedName(security)
-      await using client = await connectClient({ nodes, ...security, ...withoutUndefined({ id }) })
+      await using client = await connectClient({ nodes, ...(await readSecurity(flags)) })
       const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
       const bytes = Buffer.from(answer.payload)
       output.value(asText(bytes) ?? bytes.toString('hex'))

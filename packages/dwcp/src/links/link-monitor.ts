@@ -47,6 +47,8 @@ export interface Links extends Disposable {
 
 /** What the names of clients begin with, unless they have chosen others. */
 export const CLIENT_NAME_PREFIX: string = 'client-'
+/** The service of a node that takes batches of requests, and gives each client a session of its own. */
+export const CLIENT_SERVICE: string = 'requests/2'
 
 const PROBE_CHANNEL = 'probe'
 /** How long a probe should take: long enough to get past slow start on a short path, and short enough to disturb nobody. */

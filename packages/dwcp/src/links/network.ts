@@ -1,5 +1,12 @@
 import { isIPv6 } from 'node:net'
-import { type AmstTransport, createTransport, DIRECT_CARRIERS, type DirectCarrierKind, type TransportOptions } from '@dwcp/amst'
+import {
+  type AmstTransport,
+  createTransport,
+  DIRECT_CARRIERS,
+  type DirectCarrierKind,
+  type Session,
+  type TransportOptions,
+} from '@dwcp/amst'
 import { type Address, type Clock, DwcpError, type Logger, type NetworkMode, type NodeId, type RateAdvisor } from '@dwcp/interface'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
@@ -16,7 +23,7 @@ import {
   resolveHost,
 } from './advertised-address.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
-import { createLinks, type Links } from './link-monitor.js'
+import { CLIENT_SERVICE, createLinks, type Links } from './link-monitor.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
@@ -35,6 +42,8 @@ export interface Network {
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
   isConnected(peer: NodeId): boolean
+  /** Says who gets the sessions of clients. Until then they are ended, and the clients dial again. */
+  serveClients(serve: (session: Session) => void): void
   /** Finds the name of the node at an address, and remembers the address. */
   resolve(address: Address, signal?: AbortSignal): Promise<NodeId>
 }
@@ -93,6 +102,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const resolved = await Promise.all(contacts.slice(0, CONTACTS_LOOKED_AT).map(resolveHost))
   const usesIPv6 = hasIPv6() && [...resolved, given ? await resolveHost(given) : []].some(needsIPv6)
   const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
+  let serveClient = (session: Session): void => void setImmediate(() => session.destroy())
   const transport = own(
     await addresses.listenAgain(options.listen, (port) =>
       createTransport({
@@ -102,6 +112,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
         // Without TLS, everyone who can connect is trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
+        services: { [CLIENT_SERVICE]: (session) => serveClient(session) },
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
@@ -133,6 +144,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     doubt: () => doubtAbout(advertised, { named: host, bound: bound.host }, others()),
     seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
     isConnected,
+    serveClients: (serve) => void (serveClient = serve),
     resolve: (address, signal) => nameAt(address, { transport, peers, clock, dialling }, signal),
   }
 }

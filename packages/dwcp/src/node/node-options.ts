@@ -16,6 +16,7 @@ import type {
   WorkloadId,
 } from '@dwcp/interface'
 import type { MigrateOptions, MigrationLimits } from '@dwcp/migration'
+import type { WorkloadClient } from '../client/client.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { NodeRights } from '../fleet/rights.js'
@@ -199,6 +200,8 @@ export interface DwcpNode extends AsyncDisposable {
    * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NO_ROOM`; otherwise as `migrate` of @dwcp/migration.
    */
   migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
+  /** Sends a request to a workload, wherever it runs. It promises and throws what `request` of a client does. */
+  readonly request: WorkloadClient['request']
   /** Ends a workload that is here; its name is free again. The state of a durable one is deleted. */
   end(workload: WorkloadId, reason?: string): Promise<void>
   /**

@@ -1,19 +1,29 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { NodeClient } from '../client/node-client.js'
+import type { Requester } from '../client/requester.js'
 import { membersOf } from '../membership/group-members.js'
 import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-/** Answers the clients of this node's workloads from now on. */
-export function serveRequests({ group, network, own }: NodeContext, runtime: Runtime, { locate, view }: FleetParts): RequestServer {
+/** Answers the clients of this node's workloads from now on. @returns the node's own client. */
+export function serveRequests(
+  { clock, group, network, own, rights }: NodeContext,
+  runtime: Runtime,
+  { locate, view }: FleetParts,
+): Requester {
   const { migrator, ownership, phases, table } = runtime
   const { peers, transport } = network
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
   const isOutdated = (workload: WorkloadId, owner: NodeId): boolean =>
     !view.isAlive(owner) && view.holders(workload).some(({ node }) => node !== owner)
-  const server = own(
+  const client = own(new NodeClient(network, { server: () => server, clock }))
+  const server: RequestServer = own(
     openRequestServer({
       transport,
+      clock,
+      authorize: (from) => rights.require(from, 'request'),
+      onReply: (from, message) => client.onReply(from, message),
       find: (workload) => table.answering(workload),
       location: (workload) => {
         const there = table.location(workload)
@@ -32,7 +42,8 @@ export function serveRequests({ group, network, own }: NodeContext, runtime: Run
       isAgreed: group !== undefined,
     }),
   )
+  network.serveClients((session) => server.serve(session))
   // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
   phases.follow(({ workload, phase }) => (phase === undefined || phase === 'done') && server.notifyMoved(workload))
-  return server
+  return client.requester
 }

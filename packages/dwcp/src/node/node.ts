@@ -2,6 +2,7 @@ import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkString } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
+import type { Requester } from '../client/requester.js'
 import type { FlagsFile } from '../flags/flags-file.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
@@ -14,6 +15,7 @@ import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 interface NodeParts {
+  readonly requester: Requester
   readonly runtime: Runtime
   readonly fleet: FleetParts
   readonly operations: NodeOperations
@@ -101,6 +103,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     workload: workloadOf,
     migrate,
+    request: (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options)),
     async end(workload, reason = 'ended by its operator') {
       checkString('workload', workload)
       checkString('reason', reason)

@@ -155,12 +155,12 @@ async function openParts(
   const fleet = own(
     openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags, state: shared.state }),
   )
-  serveRequests(context, runtime, fleet)
+  const requester = serveRequests(context, runtime, fleet)
   // These two close before the request server, so that clients are answered until the last migration is settled.
   own(runtime)
   own(fleet)
   const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
-  const node: DwcpNode = createNode(context, { runtime, fleet, operations, state: shared.state, flags, close })
+  const node: DwcpNode = createNode(context, { requester, runtime, fleet, operations, state: shared.state, flags, close })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)

@@ -16,6 +16,9 @@ const NAME_TIMEOUT_MS = 2_000
 
 export const LOST = 'lost: the process that ran it ended'
 
+/** Ownership records have no field for a loss, in journals and in a group's log. All versions begin its reason like this. */
+export const isLoss = (reason: string): boolean => reason.startsWith('lost: ')
+
 /**
  * Records the end of the workloads that an earlier process of this node ran: they were in its memory, and are lost. This resolves when
  * all that the process owned is recorded as ended, so that nobody is told otherwise. Two things are known only to a peer: whether it

@@ -1,11 +1,14 @@
 import { isUint8Array } from 'node:util/types'
+import { DEFAULT_LIMITS, type Session } from '@dwcp/amst'
 import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { type MessageParser, messageParser, Name } from './message-parser.js'
 
-/** The channel on which clients talk to workloads. */
+/** The channel on which clients ask where workloads are. Clients and nodes of former versions send requests on it too, one at a time. */
 export const WORKLOAD_CHANNEL = 'workload'
+/** The longest message on that channel. */
+export const MAX_SINGLE_BYTES: number = DEFAULT_LIMITS.messageBytes
 
 interface Subject {
   readonly workload: WorkloadId
@@ -44,7 +47,13 @@ export interface StandbyReply extends StandbyQuestion {
 /** The most nodes in a {@link StandbyReply}. One that is alive is enough, since it names the owner. */
 export const MAX_STANDBYS = 8
 
-type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion
+/** Asks whether a node runs a workload. Only nodes that take batches are asked this. */
+interface LocateQuestion {
+  readonly kind: 'locate'
+  readonly workload: WorkloadId
+}
+
+type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion | LocateQuestion
 
 /** What a node knows of a workload that nobody runs: it has ended, it was lost with the process that ran it, or nothing is known of it. */
 export interface Fate {
@@ -54,8 +63,14 @@ export interface Fate {
   readonly isAgreed: boolean
 }
 
-export type WorkloadReply =
+export type WorkloadReply = SingleResult | LocationReply
+
+export type SingleResult =
   | (Subject & { readonly kind: 'answer'; readonly payload: Uint8Array })
+  | (Subject & { readonly kind: 'refused'; readonly code: string; readonly message: string })
+
+export type LocationReply =
+  | { readonly kind: 'here'; readonly workload: WorkloadId; readonly epoch: number }
   /** The workload runs on `owner` now. */
   | { readonly kind: 'moved'; readonly workload: WorkloadId; readonly owner: NodeId; readonly epoch: number; readonly address?: Address }
   /**
@@ -64,7 +79,6 @@ export type WorkloadReply =
    */
   | (Subject & { readonly kind: 'wait'; readonly toward?: NodeId; readonly address?: Address })
   | (Subject & { readonly kind: 'unknown' })
-  | (Subject & { readonly kind: 'refused'; readonly code: string; readonly message: string })
   | (Subject & { readonly kind: 'fate'; readonly round: number } & Fate)
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
@@ -81,11 +95,13 @@ export const parseQuestion: MessageParser<Question> = messageParser(
     v.strictObject({ kind: v.literal('ask'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('fate'), ...subject, round: Count }),
     v.strictObject({ kind: v.literal('standbys'), workload: Name }),
+    v.strictObject({ kind: v.literal('locate'), workload: Name }),
   ]),
 )
 export const parseReply: MessageParser<WorkloadReply | StandbyReply> = messageParser(
   v.variant('kind', [
     v.strictObject({ kind: v.literal('answer'), ...subject, payload: Bytes }),
+    v.strictObject({ kind: v.literal('here'), workload: Name, epoch: Count }),
     v.strictObject({ kind: v.literal('moved'), workload: Name, owner: Name, epoch: Count, address: v.exactOptional(AddressSchema) }),
     v.strictObject({ kind: v.literal('wait'), ...subject, toward: v.exactOptional(Name), address: v.exactOptional(AddressSchema) }),
     v.strictObject({ kind: v.literal('unknown'), ...subject }),
@@ -108,4 +124,9 @@ export const parseReply: MessageParser<WorkloadReply | StandbyReply> = messagePa
 
 export function encodeMessage(message: Question | WorkloadReply | StandbyReply): Uint8Array {
   return encode(message)
+}
+
+/** Refuses all objects. Nodes of former versions send some to measure their links, and these would wait for a reader. */
+export async function refuseObjects(session: Session): Promise<void> {
+  for await (const object of session.incoming) object.reject(new Error('a session for requests takes no objects'))
 }

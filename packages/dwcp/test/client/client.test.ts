@@ -15,11 +15,11 @@ import {
   type NodeOptions,
   startNode,
   type WorkloadClient,
-} from '../src/index.ts'
-import { createPeerList } from '../src/links/peer-directory.ts'
-import { encodeMessage, parseReply, WORKLOAD_CHANNEL } from '../src/workloads/request-messages.ts'
-import { createCluster } from './cluster.ts'
-import { NodeFleet } from './node-fleet.ts'
+} from '../../src/index.ts'
+import { createPeerList } from '../../src/links/peer-directory.ts'
+import { encodeMessage, parseReply, WORKLOAD_CHANNEL } from '../../src/workloads/request-messages.ts'
+import { createCluster } from '../cluster.ts'
+import { NodeFleet } from '../node-fleet.ts'
 
 /** If a client waits this long for an answer, its test fails. Errors that a node reports come at once. */
 const TIMEOUT_MS = 20_000

@@ -1,0 +1,122 @@
+import { randomUUID, X509Certificate } from 'node:crypto'
+import { checkArray, checkInteger, checkNumber, checkObject, checkOneOf, checkString, TIMER_MS_MAX, withoutUndefined } from '@dwcp/base'
+import {
+  type Address,
+  type Clock,
+  type CredentialSource,
+  DwcpError,
+  type Logger,
+  type PeerTrust,
+  silentLogger,
+  systemClock,
+  type TlsCredentials,
+  type WorkloadId,
+} from '@dwcp/interface'
+import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
+import { formatAddress, parseAddress } from '../links/peer-directory.js'
+import { sessionLinks } from './node-link.js'
+import type { WorkloadAnswer } from './open-request.js'
+import { checkName, Requester, type WorkloadRequestOptions } from './requester.js'
+
+/** The options of a client: the nodes to ask, its name and its security. */
+export interface ClientOptions {
+  /**
+   * The addresses of nodes where a workload may run, as `host:port`. The client learns of further nodes when a workload moves there,
+   * and of those that may take a durable workload over.
+   */
+  readonly nodes: readonly string[]
+  /**
+   * The client's name. Any number of clients may share one, once no node of a former version is left.
+   * @defaultValue the certificate's name with `tls`, and otherwise a random one
+   */
+  readonly id?: string
+  readonly tls?: TlsCredentials | CredentialSource
+  readonly trust?: PeerTrust
+  readonly plaintext?: boolean | 'trusted-network'
+  readonly clock?: Clock
+  readonly logger?: Logger
+  /** How long to wait for an answer before the client asks where the workload is, in ms. @defaultValue 100 */
+  readonly resendMs?: number
+  /** How many requests to one workload are under way at once, 1 to 1024. Further ones wait in the client. @defaultValue 128 */
+  readonly maxOpenRequests?: number
+}
+
+/** {@link ClientOptions}, where a node may also be given by its `address`. */
+export interface ConnectClientOptions extends Omit<ClientOptions, 'nodes'> {
+  readonly nodes: readonly (Address | string)[]
+}
+
+/**
+ * Sends requests to workloads, wherever they run. Many may be under way at once. Those to one workload are carried out once and begin
+ * in the order of their calls, also through moves, restarts and take-overs. Their answers may come in any order.
+ */
+export interface WorkloadClient extends AsyncDisposable {
+  /**
+   * Sends a request and returns the workload's answer. The payload is copied at the call. A request that is aborted or times out is not
+   * sent any more, but may have been carried out.
+   * @throws `ERR_CORE_NO_ANSWER` (retryable; the request may have been carried out); `ERR_CORE_WORKLOAD_ENDED`,
+   * `ERR_CORE_WORKLOAD_LOST` and `ERR_CORE_UNKNOWN_WORKLOAD` when the nodes have said so; the reason why this client is refused
+   * (`ERR_AMST_*`); the workload's own `ERR_WORKLOAD_*`; `ERR_CORE_CLOSED`; `signal.reason`.
+   */
+  request(workload: WorkloadId, payload: Uint8Array, options?: WorkloadRequestOptions): Promise<WorkloadAnswer>
+  /** Ends the connections. Requests that are still open reject with `ERR_CORE_CLOSED`. */
+  close(): Promise<void>
+}
+
+/** A node that is frozen or cut off must not hold up `close`. */
+const LIMITS = { closeTimeoutMs: 500 }
+
+/**
+ * Creates a client for workloads, wherever they run. It connects with the first request, and tries nodes that are down again.
+ *
+ * @throws `ERR_CORE_ADDRESS`, `ERR_AMST_PLAINTEXT_REFUSED`; TypeError or RangeError for an option.
+ */
+export async function connectClient(options: ConnectClientOptions): Promise<WorkloadClient> {
+  checkOptions(options)
+  const { clock = systemClock, logger = silentLogger, maxOpenRequests, plaintext, resendMs, tls, trust } = options
+  const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
+  const open = sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...withoutUndefined({ tls, trust, plaintext }) })
+  const requester = new Requester(options.nodes.map(addressOf), {
+    open,
+    claimedName: tls ? undefined : id,
+    clock,
+    resendMs,
+    maxOpenRequests,
+  })
+  const close = (): Promise<void> => requester.close('the client')
+  return { request: (workload, payload, given) => requester.request(workload, payload, given), close, [Symbol.asyncDispose]: close }
+}
+
+function checkOptions(options: ConnectClientOptions): void {
+  checkObject('options', options)
+  const { nodes, id, tls, trust, plaintext, clock, logger, resendMs, maxOpenRequests } = options
+  checkArray('nodes', nodes)
+  if (nodes.length === 0) throw new RangeError('nodes must name at least one node')
+  if (id !== undefined) checkName('id', id)
+  if (tls) checkObject('tls', tls)
+  if (trust) checkObject('trust', trust, 'authenticate', 'changes')
+  if (plaintext !== undefined) checkOneOf('plaintext', plaintext, [true, false, 'trusted-network'])
+  if (tls && plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
+  if (!tls && !plaintext)
+    throw new DwcpError(
+      'ERR_AMST_PLAINTEXT_REFUSED',
+      'no "tls" was given: give the identity of this client, or plaintext: true for loopback',
+    )
+  if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
+  if (logger !== undefined) checkObject('logger', logger)
+  if (resendMs !== undefined) checkNumber('resendMs', resendMs, { min: 0, max: TIMER_MS_MAX })
+  if (maxOpenRequests !== undefined) checkInteger('maxOpenRequests', maxOpenRequests, { min: 1, max: 1024 })
+}
+
+function addressOf(node: Address | string): Address {
+  if (typeof node === 'string') return parseAddress(node)
+  checkObject('each of nodes', node)
+  checkString('the host of a node', node.host)
+  checkInteger('the port of a node', node.port, { min: 1, max: 65_535 })
+  return parseAddress(formatAddress(node))
+}
+
+function certifiedName(tls: TlsCredentials | CredentialSource): string {
+  const { cert } = 'credentials' in tls ? tls.credentials() : tls
+  return /^CN=(.*)$/m.exec(new X509Certificate(cert).subject)?.[1] ?? ''
+}

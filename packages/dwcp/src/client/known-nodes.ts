@@ -1,0 +1,213 @@
+import { setMaxListeners } from 'node:events'
+import { asError } from '@dwcp/base'
+import type { Address, Clock, NodeId, WorkloadId } from '@dwcp/interface'
+import { isLoopback } from '../links/advertised-address.js'
+import { formatAddress } from '../links/peer-directory.js'
+import { CALLS_CHANNEL, RESULTS_CHANNEL, type Result, readResults } from '../workloads/batch-messages.js'
+import { BatchStream } from '../workloads/batch-stream.js'
+import { encodeMessage, parseReply, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from '../workloads/request-messages.js'
+import type { NodeLink, OpenLink } from './node-link.js'
+
+/** What a client learns from its nodes. */
+export interface NodeListener<Reply = WorkloadReply> {
+  /** A link has been opened, or could not be opened. */
+  onLink(node: KnownNode): void
+  onReply(node: KnownNode, reply: Reply): void
+  onResults(node: KnownNode, workload: WorkloadId, results: readonly Result[]): void
+}
+
+interface KnownNodeParts {
+  readonly dial: (node: KnownNode) => Promise<void>
+  readonly listener: NodeListener<WorkloadReply | StandbyReply>
+  readonly clock: Clock
+}
+
+/** How often a client that sends requests asks for the standbys of their workload. */
+const STANDBYS_EVERY_MS = 5_000
+/** The most standbys of all workloads together. The one that was learned first is forgotten first. */
+const MAX_KNOWN_STANDBYS = 32
+
+/** One node that a client asks. The link to it is opened when there is something to send. */
+export class KnownNode {
+  /** Whether the address comes from the client's user and not from another node. */
+  readonly isFromUser: boolean
+  readonly address: Address
+  /** Why there is no link: the error of the last attempt, until one succeeds. */
+  failure: Error | undefined
+  /** The name of the node. If no other node has named it, it is undefined until there is a link. */
+  name: NodeId | undefined
+  /** Whether the client knows this node only as one to ask when the owner of a durable workload is silent. */
+  isStandby = false
+  link: NodeLink | undefined
+  /** Takes batches of calls for the present link. */
+  batches: BatchStream | undefined
+  /** The workloads whose standbys this node has been asked for since `#askedSinceMs`. */
+  readonly #askedFor = new Set<WorkloadId>()
+  #askedSinceMs = 0
+  #isDialling = false
+  readonly #parts: KnownNodeParts
+
+  constructor(place: { readonly address: Address; readonly name?: NodeId }, parts: KnownNodeParts) {
+    this.address = place.address
+    this.name = place.name
+    this.isFromUser = place.name === undefined
+    this.#parts = parts
+  }
+
+  /** Returns the link. If there is none, it is opened, and the client learns of it. */
+  reach(): NodeLink | undefined {
+    if (this.link === undefined && !this.#isDialling) void this.#open()
+    return this.link
+  }
+
+  /** @returns false if the message was not sent. */
+  send(message: Uint8Array): boolean {
+    return this.reach()?.send(WORKLOAD_CHANNEL, message) ?? false
+  }
+
+  /** Asks for the standbys of a workload, unless that was done lately. A request that has to be repeated may have lost its question. */
+  askForStandbys(workload: WorkloadId, nowMs: number, isRepeated: boolean): void {
+    if (isRepeated) this.#askedFor.delete(workload)
+    if (nowMs - this.#askedSinceMs >= STANDBYS_EVERY_MS) {
+      this.#askedFor.clear()
+      this.#askedSinceMs = nowMs
+    }
+    if (!this.#askedFor.has(workload) && this.send(encodeMessage({ kind: 'standbys', workload }))) this.#askedFor.add(workload)
+  }
+
+  /** Replaces the link by a new one, since a node of a former version only keeps the latest session of each client. */
+  useLink(link: NodeLink): void {
+    const { clock, listener } = this.#parts
+    const batches = new BatchStream({ send: (message) => link.send(CALLS_CHANNEL, message), isOpen: () => this.link === link }, clock)
+    void this.link?.close()
+    this.link = link
+    this.batches = batches
+    this.name = link.name
+    this.failure = undefined
+    this.#askedFor.clear()
+    link.listen((channel, bytes) => {
+      if (channel === RESULTS_CHANNEL) {
+        const message = batches.receive(bytes)
+        if (message === undefined) return
+        const { workload, results } = readResults(message)
+        return listener.onResults(this, workload, results)
+      }
+      const reply = parseReply(bytes)
+      if (reply !== undefined) listener.onReply(this, reply)
+    })
+    void link.closed.then(() => {
+      if (this.link === link) this.link = undefined
+    })
+    listener.onLink(this)
+  }
+
+  async close(): Promise<void> {
+    await this.link?.close()
+  }
+
+  async #open(): Promise<void> {
+    this.#isDialling = true
+    try {
+      await this.#parts.dial(this)
+    } catch (error) {
+      this.failure = asError(error)
+      this.#parts.listener.onLink(this)
+    } finally {
+      this.#isDialling = false
+    }
+  }
+}
+
+/** All nodes that a client knows: those that its user has named, and those that other nodes have named. */
+export class KnownNodes {
+  readonly #open: OpenLink
+  readonly #parts: KnownNodeParts
+  readonly #closing = new AbortController()
+  readonly #durable = new Set<WorkloadId>()
+  #all: readonly KnownNode[]
+
+  constructor(addresses: readonly Address[], parts: { readonly open: OpenLink; readonly listener: NodeListener; readonly clock: Clock }) {
+    const { open, listener, clock } = parts
+    const onReply = (node: KnownNode, reply: WorkloadReply | StandbyReply): void =>
+      reply.kind === 'standbys' ? this.#learn(node, reply) : listener.onReply(node, reply)
+    setMaxListeners(0, this.#closing.signal)
+    this.#open = open
+    this.#parts = { dial: (node) => this.#dial(node), listener: { ...listener, onReply }, clock }
+    this.#all = addresses.map((address) => new KnownNode({ address }, this.#parts))
+  }
+
+  /** All nodes but the standbys. */
+  get all(): readonly KnownNode[] {
+    return this.#all.filter(({ isStandby }) => !isStandby)
+  }
+
+  /** False for a node that has turned out to be another one, or whose address has changed. */
+  has(node: KnownNode): boolean {
+    return this.#all.includes(node)
+  }
+
+  /** Whether a node has said that the workload is durable. */
+  isDurable(workload: WorkloadId): boolean {
+    return this.#durable.has(workload)
+  }
+
+  /** The nodes to ask when the location of a workload is lost. */
+  candidates(workload: WorkloadId): readonly KnownNode[] {
+    return this.isDurable(workload) ? this.#all : this.all
+  }
+
+  /** Returns the node of that name, or undefined if its address is not known. */
+  find(name: NodeId, address: Address | undefined): KnownNode | undefined {
+    const known = this.#all.filter((node) => node.name === name)
+    const isThere = (node: KnownNode): boolean =>
+      node.failure === undefined || address === undefined || formatAddress(address) === formatAddress(node.address)
+    const usable = known.find(isThere)
+    if (usable !== undefined) usable.isStandby = false
+    if (usable !== undefined || address === undefined) return usable
+    const node = new KnownNode({ address, name }, this.#parts)
+    this.#all = [...this.#all.filter((other) => other.isFromUser || other.name !== name), node]
+    return node
+  }
+
+  /** Opens a second link to a node, under another name. Its replies count as the node's. */
+  async linkAs(node: KnownNode, as: string): Promise<NodeLink> {
+    const link = await this.#open({ address: node.address, name: node.name, as }, this.#closing.signal)
+    link.listen((_channel, bytes) => {
+      const reply = parseReply(bytes)
+      if (reply !== undefined) this.#parts.listener.onReply(node, reply)
+    })
+    return link
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await Promise.all(this.#all.map((node) => node.close()))
+  }
+
+  #learn(owner: KnownNode, { workload, nodes }: StandbyReply): void {
+    this.#durable.add(workload)
+    for (const { name, address } of nodes) {
+      // On another host, an address on loopback would mean the client's own.
+      if (isLoopback(address) && !isLoopback(owner.address)) continue
+      const isThere = (node: KnownNode): boolean => (node.name ?? name) === name && formatAddress(node.address) === formatAddress(address)
+      if (this.#all.some((node) => isThere(node) || (node.name === name && !node.isStandby))) continue
+      const standbys = this.#all.filter(({ isStandby }) => isStandby)
+      const outdated = standbys.find((node) => node.name === name) ?? standbys.at(-MAX_KNOWN_STANDBYS)
+      void outdated?.close()
+      const standby = new KnownNode({ address, name }, this.#parts)
+      standby.isStandby = true
+      this.#all = [...this.#all.filter((node) => node !== outdated), standby]
+    }
+  }
+
+  async #dial(node: KnownNode): Promise<void> {
+    const { signal } = this.#closing
+    const link = await this.#open({ address: node.address, name: node.isFromUser ? undefined : node.name, as: undefined }, signal)
+    const twin = this.#all.find((other) => other !== node && other.name === link.name)
+    if (signal.aborted || (twin === undefined && !this.has(node))) return link.close()
+    if (twin === undefined) return node.useLink(link)
+    this.#all = this.#all.filter((other) => other !== node)
+    twin.isStandby &&= node.isStandby
+    twin.useLink(link)
+  }
+}

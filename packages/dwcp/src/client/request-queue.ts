@@ -1,0 +1,309 @@
+import { afterPromises, type ByteWriter } from '@dwcp/base'
+import { type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
+import { beginCalls, OWN_LANE, type Refusal, type Result, writeCall } from '../workloads/batch-messages.js'
+import { BATCH_BYTES } from '../workloads/batch-stream.js'
+import { encodeMessage, type WorkloadReply } from '../workloads/request-messages.js'
+import type { KnownNode } from './known-nodes.js'
+import type { NodeLink } from './node-link.js'
+import type { OpenRequest } from './open-request.js'
+import { resultOf, SingleSender, type SingleSenderParts } from './single-sender.js'
+import { type Seeker, WorkloadSearch } from './workload-search.js'
+
+export interface RequestQueueParts extends SingleSenderParts {
+  readonly instance: string
+  readonly clock: Clock
+  readonly resendMs: number
+  readonly maxOpenRequests: number
+  /** Each gives a number above 0 that it has not given before. */
+  nextSequence(): number
+  nextLane(): number
+}
+
+/** No further request is sent while the open ones have this many bytes, so that one workload does not fill a link. */
+const MAX_OPEN_BYTES = 4 << 20
+/** How long new requests go under the client's own name after a node has asked for that. */
+const OWN_LANE_MS = 1000
+
+/**
+ * The requests of one client to one workload. Each open one has a lane, under whose name the workload keeps its answer, and names the
+ * open request before it, without which it is not taken. So all of them can be sent again at any time, to any node.
+ */
+export class RequestQueue implements Seeker {
+  location: Seeker['location']
+  readonly #workload: WorkloadId
+  readonly #parts: RequestQueueParts
+  readonly #single: SingleSender
+  /** Both are in the order of the calls. */
+  readonly #open = new Map<number, OpenRequest>()
+  readonly #waiting = new Set<OpenRequest>()
+  readonly #freeLanes: number[] = []
+  #openBytes = 0
+  /** The node to which requests are sent. */
+  #target: KnownNode | undefined
+  /** Whether the target has given a request back. Nothing more is sent until there is a reason to think that it would be taken. */
+  #isPaused = false
+  #isFlushDue = false
+  #ownLaneUntilMs = Number.NEGATIVE_INFINITY
+  #search: WorkloadSearch | undefined
+  #heardMs = 0
+  #timer: Disposable | undefined
+
+  constructor(workload: WorkloadId, parts: RequestQueueParts) {
+    this.#workload = workload
+    this.#parts = parts
+    this.#single = new SingleSender(workload, parts)
+  }
+
+  get isIdle(): boolean {
+    return this.#open.size + this.#waiting.size === 0
+  }
+
+  get isHeld(): boolean {
+    return !this.#isPaused && this.#target?.link !== undefined
+  }
+
+  add(request: OpenRequest): void {
+    if (this.isIdle) this.#begin(request.startedMs)
+    this.#waiting.add(request)
+    this.#flushSoon()
+  }
+
+  /** Gives a request up. It is never sent again. */
+  abandon(request: OpenRequest, reason: unknown): void {
+    // The workload may still have it, and then would take no other on its lane.
+    if (request.doubts > 0) request.lane = undefined
+    this.#remove(request)
+    request.reject(reason)
+  }
+
+  /** Gives up the requests up to a sequence. */
+  abandonAll(reason: unknown, lastSequence: number = Number.POSITIVE_INFINITY): void {
+    for (const request of [...this.#open.values(), ...this.#waiting]) if (request.sequence <= lastSequence) this.abandon(request, reason)
+  }
+
+  /** Says why a request has no answer yet. */
+  describe(request: OpenRequest): string {
+    const reason = this.#searching().describe()
+    return this.#waiting.has(request) && this.#open.size > 0
+      ? `it was not sent, since ${this.#open.size} others are open: ${reason}`
+      : reason
+  }
+
+  onLink(node: KnownNode): void {
+    if (this.isIdle) return
+    const isTarget = node === this.#target || (this.#target !== undefined && !this.#parts.nodes.has(this.#target))
+    if (isTarget && node.failure === undefined) this.aim(node)
+    else if (isTarget) this.#searching()
+    this.#search?.onLink(node)
+  }
+
+  onReply(node: KnownNode, reply: WorkloadReply): void {
+    if (this.isIdle) return
+    if (reply.kind !== 'answer' && reply.kind !== 'refused') {
+      if (reply.kind !== 'here' && reply.kind !== 'fate' && node === this.#target && node.link?.takesBatches === false) this.#takeBack()
+      if (this.#searching().onReply(node, reply)) this.#heard()
+      return
+    }
+    const [oldest] = this.#open.values()
+    const result = oldest && resultOf(reply, oldest)
+    if (result === undefined) return
+    this.#target = node
+    this.onResults(node, [result])
+  }
+
+  onResults(node: KnownNode, results: readonly Result[]): void {
+    const nowMs = this.#parts.clock.monotonicMs()
+    let hasEnded = false
+    for (const result of results) {
+      const request = this.#open.get(result.sequence)
+      if (request === undefined) continue
+      if (result.kind === 'answer') {
+        this.#remove(request)
+        request.resolve({
+          payload: new Uint8Array(result.payload),
+          node: node.name ?? '',
+          sends: request.sends,
+          ms: nowMs - request.startedMs,
+        })
+        hasEnded = true
+        continue
+      }
+      if (result.kind !== 'interrupted') request.doubts--
+      if (request.heldBy === node.link) request.heldBy = undefined
+      if (result.kind === 'refused') hasEnded = this.#refuse(node, request, result) || hasEnded
+      else if (result.kind === 'ownLane') {
+        this.#ownLaneUntilMs = nowMs + OWN_LANE_MS
+        this.#flushSoon()
+      } else if (node === this.#target) this.#isPaused = true
+    }
+    if (!hasEnded || node !== this.#target) return
+    node.isStandby = false
+    if (this.location?.node !== node) this.location = { node, epoch: this.location?.epoch ?? 0 }
+    this.#isPaused = false
+    this.#endSearch()
+  }
+
+  aim(node: KnownNode): void {
+    this.#target = node
+    this.#isPaused = false
+    this.#flushSoon()
+  }
+
+  probe(node: KnownNode): boolean {
+    node.askForStandbys(this.#workload, this.#parts.clock.monotonicMs(), true)
+    if (node.link?.takesBatches !== false) node.send(encodeMessage({ kind: 'locate', workload: this.#workload }))
+    return node.link?.takesBatches !== false || this.#sendOldest(node)
+  }
+
+  giveUp(error: Error): void {
+    this.abandonAll(error, this.#search?.sequence)
+    if (!this.isIdle) this.#begin(this.#parts.clock.monotonicMs())
+  }
+
+  #begin(nowMs: number): void {
+    const { nodes, resendMs } = this.#parts
+    const known = this.location?.node
+    this.#target = known !== undefined && nodes.has(known) ? known : nodes.all[0]
+    this.#isPaused = false
+    this.#endSearch(nowMs)
+    this.#timer ??= this.#parts.clock.after(resendMs, this.#onTimer)
+  }
+
+  /** @returns whether the request has ended. */
+  #refuse(node: KnownNode, request: OpenRequest, { code, message, newest }: Refusal): boolean {
+    // An earlier send may have been carried out, perhaps by a former owner. Then the caller must not be told to try again.
+    if (code === 'ERR_WORKLOAD_DISK_FULL' && request.doubts > 0) {
+      this.#isPaused ||= node === this.#target
+      this.#searching().askAll()
+      return false
+    }
+    if (code === 'ERR_WORKLOAD_STALE_REQUEST' && newest !== undefined && this.#parts.ownSequences.overtake(request, newest)) {
+      request.ownSequence = this.#parts.ownSequences.next()
+      this.#flushSoon()
+      return false
+    }
+    const details = { node: node.name, workload: this.#workload }
+    this.abandon(request, new DwcpError(code, message, { retryable: code === 'ERR_WORKLOAD_DISK_FULL', details }))
+    return true
+  }
+
+  /** A node of a former version says only where the workload is, and not which request it has not kept. */
+  #takeBack(): void {
+    const [oldest] = this.#open.values()
+    if (oldest !== undefined) oldest.heldBy = undefined
+    this.#isPaused = true
+  }
+
+  #remove(request: OpenRequest): void {
+    if (!this.#open.delete(request.sequence)) return void this.#waiting.delete(request)
+    this.#openBytes -= request.payload.length
+    if (request.lane !== undefined) this.#freeLanes.push(request.lane)
+    this.#single.release()
+    if (!this.isIdle) this.#flushSoon()
+  }
+
+  #flushSoon(): void {
+    if (!this.#isFlushDue) afterPromises(this.#flush)
+    this.#isFlushDue = true
+  }
+
+  readonly #flush = (): void => {
+    this.#isFlushDue = false
+    for (const request of this.#waiting) {
+      if (this.#open.size >= this.#parts.maxOpenRequests || this.#openBytes >= MAX_OPEN_BYTES) break
+      this.#waiting.delete(request)
+      this.#open.set(request.sequence, request)
+      this.#openBytes += request.payload.length
+      request.lane = this.#freeLanes.pop() ?? this.#parts.nextLane()
+    }
+    const node = this.#isPaused || this.isIdle ? undefined : this.#target
+    const link = node?.reach()
+    if (node === undefined || link === undefined) return
+    const nowMs = this.#parts.clock.monotonicMs()
+    // The question goes first, so that a client which has an answer also knows the standbys.
+    node.askForStandbys(this.#workload, nowMs, false)
+    if (link.takesBatches) return this.#sendBatches(node, link, nowMs < this.#ownLaneUntilMs)
+    const [oldest] = this.#open.values()
+    if (oldest?.heldBy !== link) this.#sendOldest(node)
+  }
+
+  #sendBatches({ batches }: KnownNode, link: NodeLink, isOwnLaneOnly: boolean): void {
+    let batch: ByteWriter | undefined
+    let previous = 0
+    for (const request of this.#open.values()) {
+      const isRepeated = request.doubts > 0
+      const isOwn = isRepeated ? request.ownSequence !== undefined : isOwnLaneOnly
+      // The workload cannot keep such a request in order with the lanes, so it is open alone.
+      if (isOwn && previous > 0) break
+      if (request.heldBy !== link) {
+        request.ownSequence = isOwn ? (request.ownSequence ?? this.#parts.ownSequences.next()) : undefined
+        const { sequence, lane = OWN_LANE, ownSequence, payload, tenant, traceparent } = request
+        batch ??= beginCalls(this.#parts.instance, this.#workload)
+        writeCall(batch, {
+          sequence,
+          lane: isOwn ? OWN_LANE : lane,
+          order: ownSequence ?? previous,
+          isRepeated,
+          tenant,
+          traceparent,
+          payload,
+        })
+        request.heldBy = link
+        request.sends++
+        request.doubts++
+      }
+      if (batch !== undefined && batch.length >= BATCH_BYTES) {
+        batches?.send(batch.finishPooled())
+        batch = undefined
+      }
+      if (isOwn) break
+      previous = request.sequence
+    }
+    if (batch !== undefined) batches?.send(batch.finishPooled())
+  }
+
+  /** @returns false if the node cannot be asked for it. */
+  #sendOldest(node: KnownNode): boolean {
+    const [oldest] = this.#open.values()
+    const error = oldest && this.#single.send(node, oldest)
+    if (oldest === undefined || error === undefined) return true
+    if (node === this.location?.node || this.#parts.nodes.all.length === 1) this.abandon(oldest, error)
+    return false
+  }
+
+  #searching(): WorkloadSearch {
+    const { nodes } = this.#parts
+    this.#search ??= new WorkloadSearch(
+      { workload: this.#workload, sequence: this.#parts.nextSequence(), node: this.#target },
+      { nodes, seeker: this },
+    )
+    return this.#search
+  }
+
+  #endSearch(nowMs?: number): void {
+    this.#heard(nowMs)
+    this.#search = undefined
+  }
+
+  #heard(nowMs: number = this.#parts.clock.monotonicMs()): void {
+    this.#heardMs = nowMs
+    if (this.#search === undefined) return
+    // The timer may be set for a longer pause than the one that holds from now on.
+    this.#timer?.[Symbol.dispose]()
+    this.#timer = this.#parts.clock.after(this.#parts.resendMs, this.#onTimer)
+  }
+
+  /** One timer serves all requests, and is left running when one is answered. */
+  readonly #onTimer = (): void => {
+    this.#timer = undefined
+    if (this.isIdle) return
+    const { clock, resendMs } = this.#parts
+    const nowMs = clock.monotonicMs()
+    const leftMs = (): number => this.#heardMs + resendMs * (this.#search?.pauseRatio ?? 1) - nowMs
+    if (leftMs() < 1) {
+      this.#heardMs = nowMs
+      this.#searching().onSilence()
+    }
+    this.#timer ??= clock.after(leftMs(), this.#onTimer)
+  }
+}

@@ -1,0 +1,200 @@
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { encodeMessage, type Fate, type LocationReply } from '../workloads/request-messages.js'
+import type { KnownNode, KnownNodes } from './known-nodes.js'
+
+/** The node that ran a workload when the client last heard of it. */
+interface KnownLocation {
+  readonly node: KnownNode
+  readonly epoch: number
+}
+
+/** The requests on whose behalf a workload is looked for. */
+export interface Seeker {
+  location: KnownLocation | undefined
+  /** Whether a node has the requests, as far as the client knows. */
+  readonly isHeld: boolean
+  /** Sends the requests to this node from now on. */
+  aim(node: KnownNode): void
+  /** Asks a node whether it runs the workload. @returns false if it cannot be asked that. */
+  probe(node: KnownNode): boolean
+  giveUp(error: Error): void
+}
+
+/** After this many silences in a row the client asks the other nodes too. */
+const MAX_SILENCES = 3
+/** The pauses between questions grow up to this multiple of the first one, to spare a busy node. */
+const MAX_PAUSE_RATIO = 10
+
+/** Looks for a workload, from the first request that is not answered at once until the next answer. */
+export class WorkloadSearch {
+  /** It is above the sequences of the requests that were made before the search began. Only those fail if the workload is gone. */
+  readonly sequence: number
+  /** How long to wait for a reply, as a multiple of `resendMs`. */
+  pauseRatio = 1
+  readonly #workload: WorkloadId
+  readonly #nodes: KnownNodes
+  readonly #seeker: Seeker
+  /** The nodes that are asked again if no reply comes. */
+  #asked = new Set<KnownNode>()
+  readonly #tried = new Set<KnownNode>()
+  /** The nodes that have replied. */
+  readonly #heard = new Set<KnownNode>()
+  /** What the nodes know that do not run the workload. The value is undefined if a node says that another one has it. */
+  readonly #fates = new Map<KnownNode, Fate | undefined>()
+  /** The nodes to which no link could be opened since the search began. */
+  readonly #unreachable = new Set<KnownNode>()
+  /** How many moves of the workload were reported. */
+  #round = 0
+  #silences = 0
+  #isLocationLost = false
+
+  /** @param from - `node` has been asked already. */
+  constructor(
+    from: { readonly workload: WorkloadId; readonly sequence: number; readonly node: KnownNode | undefined },
+    parts: { readonly nodes: KnownNodes; readonly seeker: Seeker },
+  ) {
+    this.#workload = from.workload
+    this.sequence = from.sequence
+    this.#nodes = parts.nodes
+    this.#seeker = parts.seeker
+    if (from.node !== undefined) this.#note(from.node)
+  }
+
+  /** Describes why there is no answer yet, node by node. */
+  describe(): string {
+    return this.#nodes.all.map((node) => describe(node, this.#fates.get(node))).join('; ')
+  }
+
+  onSilence(): void {
+    const asked = [...this.#asked]
+    if (++this.#silences >= MAX_SILENCES) {
+      asked.push(...[...this.#tried].filter((node) => !this.#asked.has(node)))
+      this.askAll()
+      // A node that is down is not busy, and its durable workload may be back at any moment.
+      const isDown = this.#unreachable.size > 0 && this.#nodes.isDurable(this.#workload)
+      this.pauseRatio = Math.min(2 * this.pauseRatio, isDown ? 1 : MAX_PAUSE_RATIO)
+    }
+    for (const node of asked) if (this.#nodes.has(node)) this.#ask(node)
+  }
+
+  /** Called when a link to `node` has been opened, or could not be opened. */
+  onLink(node: KnownNode): void {
+    this.#unreachable.delete(node)
+    if (node.failure === undefined) return this.#ask(node)
+    if (!this.#tried.has(node)) return
+    this.#unreachable.add(node)
+    this.askAll()
+    this.#giveUpIfOver()
+  }
+
+  /** @returns whether the reply is news, after which the client waits anew. */
+  onReply(node: KnownNode, reply: LocationReply): boolean {
+    if (reply.kind === 'fate' && reply.sequence !== this.sequence) return false
+    if (reply.kind !== 'fate') this.#fates.delete(node)
+    this.#heard.add(node)
+    if (reply.kind === 'here') {
+      // A former owner that is cut off says so too. That is why it does not count as news, and the others are still asked.
+      if (!this.#seeker.isHeld || reply.epoch >= (this.#seeker.location?.epoch ?? 0)) this.#goTo(node, reply.epoch)
+      return false
+    }
+    this.#silences = 0
+    this.pauseRatio = 1
+    if (reply.kind === 'moved') this.#follow(node, reply)
+    else if (reply.kind === 'wait') {
+      const next = reply.toward === undefined ? undefined : this.#nodes.find(reply.toward, reply.address)
+      // That node holds the requests until the workload runs. This one is still asked, in case the move fails.
+      if (next !== undefined) this.#seeker.aim(this.#note(next))
+    } else if (reply.kind === 'unknown') {
+      this.#askFate(node)
+      this.askAll()
+    } else if (reply.round === this.#round && !(node.isStandby && reply.state === 'unknown')) {
+      this.#fates.set(node, reply)
+      this.#giveUpIfOver()
+    }
+    return true
+  }
+
+  /** Asks all nodes: those that were not asked yet at once, and the others after the next pause. */
+  askAll(): void {
+    this.#isLocationLost = true
+    for (const node of this.#nodes.candidates(this.#workload)) {
+      if (this.#tried.has(node)) this.#asked.add(node)
+      else this.#ask(node)
+    }
+  }
+
+  #follow(from: KnownNode, { owner: name, address, epoch }: Extract<LocationReply, { readonly kind: 'moved' }>): void {
+    const owner = this.#nodes.find(name, address)
+    if (owner === undefined) return this.askAll()
+    if (owner === from) return
+    if (this.#awaitsTakeOver(owner)) return void this.#fates.set(from, undefined)
+    if (!this.#isLocationLost && epoch < (this.#seeker.location?.epoch ?? 0)) return
+    this.#isLocationLost = false
+    this.#round++
+    this.#fates.set(from, undefined)
+    this.#fates.delete(owner)
+    this.#asked = new Set()
+    this.#goTo(owner, epoch)
+  }
+
+  #goTo(node: KnownNode, epoch: number): void {
+    this.#seeker.location = { node, epoch }
+    this.#seeker.aim(this.#note(node))
+  }
+
+  #note(node: KnownNode): KnownNode {
+    this.#asked.add(node)
+    this.#tried.add(node)
+    return node
+  }
+
+  #ask(node: KnownNode): void {
+    if (!this.#seeker.probe(this.#note(node))) this.#askFate(node)
+  }
+
+  #askFate(node: KnownNode): void {
+    node.send(encodeMessage({ kind: 'fate', workload: this.#workload, sequence: this.sequence, round: this.#round }))
+  }
+
+  /** Whether the owner of a durable workload is silent. The others name it until one has taken over, so the client goes on asking all. */
+  #awaitsTakeOver(owner: KnownNode): boolean {
+    const isSilent = this.#isLocationLost && (!this.#heard.has(owner) || this.#unreachable.has(owner))
+    return isSilent && this.#nodes.isDurable(this.#workload) && owner === this.#seeker.location?.node
+  }
+
+  /**
+   * Gives up when no node can answer any more. A node that cannot be reached may be restarting. Unless a group has agreed on the
+   * workload's end, the client waits for such a node if it was the last to run the workload, or if no other node knows the workload.
+   */
+  #giveUpIfOver(): void {
+    const workload = this.#workload
+    const lastOwner = this.#seeker.location?.node
+    const fates = [...this.#fates.values()].filter((fate) => fate !== undefined)
+    const silent = this.#nodes.all.filter((node) => !this.#fates.has(node))
+    if (silent.some((node) => !this.#unreachable.has(node))) return
+    const refusal = silent.find(({ failure }) => !isDwcpError(failure) || !failure.retryable)?.failure
+    const away = silent.filter(({ failure }) => isDwcpError(failure) && failure.retryable)
+    const isAgreed = fates.some((fate) => fate.isAgreed)
+    if (!isAgreed && lastOwner !== undefined && away.includes(lastOwner)) return
+    const over = fates.find(({ state }) => state !== 'unknown')
+    if (over !== undefined) return this.#seeker.giveUp(endError(workload, over))
+    if (!isAgreed && away.some(({ isFromUser }) => isFromUser)) return
+    this.#seeker.giveUp(
+      refusal ??
+        new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload}: ${this.describe()}`, { details: { workload } }),
+    )
+  }
+}
+
+function endError(workload: WorkloadId, { state, reason = '' }: Fate): DwcpError {
+  const details = { workload, reason }
+  return state === 'lost'
+    ? new DwcpError('ERR_CORE_WORKLOAD_LOST', `workload ${workload} was ${reason}`, { details })
+    : new DwcpError('ERR_CORE_WORKLOAD_ENDED', `workload ${workload} has ended: ${reason}`, { details })
+}
+
+function describe(node: KnownNode, fate: Fate | undefined): string {
+  const name = node.name ?? `${node.address.host}:${node.address.port}`
+  if (fate !== undefined) return `${name} ${fate.reason === undefined ? 'knows of none' : `says that it has ended: ${fate.reason}`}`
+  return node.failure === undefined ? `${name} did not answer for it` : `${name}: ${node.failure.message}`
+}

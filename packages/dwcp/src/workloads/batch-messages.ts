@@ -1,0 +1,139 @@
+// The form in which a client has many requests open. docs/wire/requests.md describes each byte.
+import { createHash } from 'node:crypto'
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
+
+export const CALLS_CHANNEL = 'workload/calls'
+export const RESULTS_CHANNEL = 'workload/results'
+/** The lane of a request that is sent under the client's own name, which is the only one that nodes of former versions can be asked for. */
+export const OWN_LANE = 0
+export const MAX_NAME_LENGTH = 256
+
+/** For whom a request is made. */
+export interface RequestLabels {
+  /** The user or account, in at most 256 characters. The node passes it on as the client gives it. */
+  readonly tenant?: string | undefined
+  /** The `traceparent` header of W3C Trace Context. */
+  readonly traceparent?: string | undefined
+}
+
+export interface Call extends RequestLabels {
+  /** Grows with each request of the client. The result repeats it. */
+  readonly sequence: number
+  readonly lane: number
+  /** On a lane, the sequence of the request that must begin before this one, or 0. On {@link OWN_LANE}, the sequence under that name. */
+  readonly order: number
+  /** Whether a node may have taken this request before. */
+  readonly isRepeated: boolean
+  readonly payload: Uint8Array
+}
+
+export interface Calls {
+  /** Tells the clients of one name apart. */
+  readonly instance: string
+  readonly workload: WorkloadId
+  readonly calls: readonly Call[]
+}
+
+export interface Refusal {
+  readonly code: string
+  readonly message: string
+  /** With `ERR_WORKLOAD_STALE_REQUEST`, the highest sequence that the workload knows of this client. */
+  readonly newest?: number | undefined
+}
+
+export type Result = { readonly sequence: number } & (
+  | { readonly kind: 'answer'; readonly payload: Uint8Array }
+  | ({ readonly kind: 'refused' } & Refusal)
+  /** All three ask for the request again. It was not taken, may have been taken, or is only taken on {@link OWN_LANE}. */
+  | { readonly kind: 'returned' | 'interrupted' | 'ownLane' }
+)
+
+const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane'] as const
+const FLAGS = { repeated: 1, tenant: 2, traceparent: 4 } as const
+/** The first byte of a message that is no part of a longer one. */
+const WHOLE = 0
+
+/** The name whose lanes a client uses. It includes the authenticated name, so that nobody can ask on the lanes of another. */
+export function laneOwner(name: NodeId, instance: string): string {
+  return CLIENT_NAME_PREFIX + createHash('sha256').update(`${instance} ${name}`).digest('base64url').slice(0, 16)
+}
+
+export function beginCalls(instance: string, workload: WorkloadId): ByteWriter {
+  return new ByteWriter().u8(WHOLE).text(instance).text(workload)
+}
+
+export function writeCall(to: ByteWriter, { sequence, lane, order, isRepeated, tenant, traceparent, payload }: Call): void {
+  to.varint(sequence).varint(lane).varint(order)
+  to.u8((isRepeated ? FLAGS.repeated : 0) | (tenant === undefined ? 0 : FLAGS.tenant) | (traceparent === undefined ? 0 : FLAGS.traceparent))
+  if (tenant !== undefined) to.text(tenant)
+  if (traceparent !== undefined) to.text(traceparent)
+  to.varint(payload.length).raw(payload)
+}
+
+/** The payloads are views of the message. @throws RangeError */
+export function readCalls(message: Uint8Array): Calls {
+  const from = readerOf(message)
+  const [instance, workload] = [readText(from, MAX_NAME_LENGTH), readText(from, MAX_NAME_LENGTH)]
+  if (workload === '' || instance.includes(' ')) throw from.error('the workload has no name, or the instance has a space')
+  const calls: Call[] = []
+  while (!from.isAtEnd) {
+    const [sequence, lane, order, flags] = [from.varint(), from.varint(), from.varint(), from.u8()]
+    if (flags >= 2 * FLAGS.traceparent) throw from.error(`the flags ${flags} are not known`)
+    const tenant = flags & FLAGS.tenant ? readText(from, MAX_NAME_LENGTH) : undefined
+    const traceparent = flags & FLAGS.traceparent ? readText(from, MAX_NAME_LENGTH) : undefined
+    calls.push({
+      sequence,
+      lane,
+      order,
+      isRepeated: (flags & FLAGS.repeated) !== 0,
+      tenant,
+      traceparent,
+      payload: from.take(from.varint()),
+    })
+  }
+  return { instance, workload, calls }
+}
+
+export function beginResults(workload: WorkloadId): ByteWriter {
+  return new ByteWriter().u8(WHOLE).text(workload)
+}
+
+export function writeResult(to: ByteWriter, result: Result): void {
+  to.varint(result.sequence).u8(RESULT_KINDS.indexOf(result.kind))
+  if (result.kind === 'answer') to.varint(result.payload.length).raw(result.payload)
+  else if (result.kind === 'refused')
+    to.text(result.code)
+      .text(result.message)
+      .varint((result.newest ?? -1) + 1)
+}
+
+/** The payloads are views of the message. @throws RangeError */
+export function readResults(message: Uint8Array): { readonly workload: WorkloadId; readonly results: readonly Result[] } {
+  const from = readerOf(message)
+  const workload = readText(from, MAX_NAME_LENGTH)
+  const results: Result[] = []
+  while (!from.isAtEnd) {
+    const [sequence, kind] = [from.varint(), RESULT_KINDS[from.u8()]]
+    if (kind === undefined) throw from.error('the kind of a result is not known')
+    if (kind === 'answer') results.push({ sequence, kind, payload: from.take(from.varint()) })
+    else if (kind === 'refused') {
+      const [code, text, newest] = [readText(from, 64), readText(from, 4096), from.varint() - 1]
+      results.push({ sequence, kind, code, message: text, newest: newest < 0 ? undefined : newest })
+    } else results.push({ sequence, kind })
+  }
+  return { workload, results }
+}
+
+function readerOf(message: Uint8Array): ByteReader {
+  const from = new ByteReader(message, (reason) => new RangeError(`a batch of requests cannot be read: ${reason}`))
+  if (from.u8() !== WHOLE) throw from.error('its first byte is not known')
+  return from
+}
+
+function readText(from: ByteReader, maxLength: number): string {
+  const lengthBytes = from.varint()
+  if (lengthBytes > 3 * maxLength) throw from.error(`a text has ${lengthBytes} bytes`)
+  return from.utf8(lengthBytes)
+}

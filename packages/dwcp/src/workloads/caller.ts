@@ -1,0 +1,63 @@
+import { afterPromises, type ByteWriter } from '@dwcp/base'
+import type { Clock, Principal, WorkloadId } from '@dwcp/interface'
+import { beginResults, laneOwner, RESULTS_CHANNEL, type Result, writeResult } from './batch-messages.js'
+import { BATCH_BYTES, BatchStream } from './batch-stream.js'
+import { encodeMessage, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
+
+/** The way back to a client. */
+export interface CallerLink {
+  readonly peer: Principal
+  /** Set for the node's own client, which needs no right. */
+  readonly isOwn?: true
+  send(channel: string, message: Uint8Array): boolean
+  isOpen(): boolean
+}
+
+/** A client, as the node sees it. The results of one turn of the event loop go to it together. */
+export class Caller {
+  readonly peer: Principal
+  readonly isOwn: boolean
+  readonly stream: BatchStream
+  readonly #link: CallerLink
+  readonly #results = new Map<WorkloadId, ByteWriter>()
+  /** What to do about a workload once the results have been sent. */
+  readonly #afterResults = new Map<WorkloadId, () => void>()
+  #owner = { instance: ' ', name: '' }
+
+  constructor(link: CallerLink, clock: Clock) {
+    this.peer = link.peer
+    this.isOwn = link.isOwn ?? false
+    this.#link = link
+    this.stream = new BatchStream({ send: (message) => link.send(RESULTS_CHANNEL, message), isOpen: () => link.isOpen() }, clock)
+  }
+
+  laneOwner(instance: string): string {
+    if (this.#owner.instance !== instance) this.#owner = { instance, name: laneOwner(this.peer.nodeId, instance) }
+    return this.#owner.name
+  }
+
+  reply(message: WorkloadReply | StandbyReply): void {
+    this.#link.send(WORKLOAD_CHANNEL, encodeMessage(message))
+  }
+
+  /** @param afterwards - Runs once for all results of this turn. */
+  addResult(workload: WorkloadId, result: Result, afterwards?: () => void): void {
+    if (this.#results.size === 0) afterPromises(this.#flush)
+    let batch = this.#results.get(workload)
+    if (batch !== undefined && batch.length >= BATCH_BYTES) {
+      this.stream.send(batch.finishPooled())
+      batch = undefined
+    }
+    if (batch === undefined) this.#results.set(workload, (batch = beginResults(workload)))
+    writeResult(batch, result)
+    if (afterwards !== undefined) this.#afterResults.set(workload, afterwards)
+  }
+
+  readonly #flush = (): void => {
+    for (const batch of this.#results.values()) this.stream.send(batch.finishPooled())
+    this.#results.clear()
+    if (this.#afterResults.size === 0) return
+    for (const afterwards of this.#afterResults.values()) afterwards()
+    this.#afterResults.clear()
+  }
+}

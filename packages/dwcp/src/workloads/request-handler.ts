@@ -1,0 +1,157 @@
+import { channel } from 'node:diagnostics_channel'
+import { messageOf } from '@dwcp/base'
+import { type HostedWorkload, isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
+import { laneName } from '@dwcp/migration'
+import { type Call, type Calls, OWN_LANE, type Refusal, type RequestLabels } from './batch-messages.js'
+import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
+import type { Caller } from './caller.js'
+import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
+import type { Whereabouts } from './whereabouts.js'
+
+type Answering = Required<Pick<HostedWorkload, 'request'>>
+
+export interface RequestHandlerParts {
+  readonly find: (workload: WorkloadId) => Answering | undefined
+  /** Throws if the client may not send requests. */
+  readonly authorize: (from: Principal) => void
+}
+
+/** What the diagnostics channel `dwcp:request` gets each time that a node hands a request to a workload. */
+export interface RequestEvent extends RequestLabels {
+  readonly workload: WorkloadId
+  readonly caller: Principal
+  readonly lengthBytes: number
+}
+
+/** A client with more unread results gets its requests back until it has read them. */
+const MAX_BACKLOG_BYTES = 64 << 20
+const requests = channel('dwcp:request')
+
+/** Hands the requests of clients to the workloads of this node, and sends back what becomes of each. */
+export class RequestHandler {
+  readonly #parts: RequestHandlerParts
+  readonly #whereabouts: Whereabouts
+  /** The single requests that wait for an answer. Their clients repeat them, and one answer does for all repetitions. */
+  readonly #open = new WeakMap<Caller, Set<string>>()
+
+  constructor(parts: RequestHandlerParts, whereabouts: Whereabouts) {
+    this.#parts = parts
+    this.#whereabouts = whereabouts
+  }
+
+  /** Handles a batch. @param needsOwnLane - Whether new requests must come under the client's own name. */
+  take(caller: Caller, batch: Calls, needsOwnLane: () => boolean): void {
+    const { workload, calls } = batch
+    const refusal = this.refusalOf(caller)
+    if (refusal !== undefined) {
+      for (const { sequence } of calls) caller.addResult(workload, { kind: 'refused', sequence, ...refusal })
+      return
+    }
+    const local = this.#parts.find(workload)
+    // The state of a workload that is on its way has its last answers to this client. The requests are handled as soon as it runs.
+    const arriving = local === undefined ? this.#whereabouts.arrival(workload) : undefined
+    if (arriving !== undefined) return void arriving.then(() => this.take(caller, batch, needsOwnLane))
+    const isOwnLaneOnly = local !== undefined && needsOwnLane()
+    const owner = caller.laneOwner(batch.instance)
+    for (const call of calls) {
+      const { sequence } = call
+      if (local === undefined)
+        caller.addResult(workload, { kind: 'returned', sequence }, () => void this.#whereabouts.sendOn(caller, workload, sequence))
+      else if (caller.stream.backlogBytes > MAX_BACKLOG_BYTES) caller.addResult(workload, { kind: 'returned', sequence })
+      else if (isOwnLaneOnly && call.lane !== OWN_LANE && !call.isRepeated) caller.addResult(workload, { kind: 'ownLane', sequence })
+      else void this.#carryOut(caller, { workload, local, owner }, call)
+    }
+  }
+
+  /** Handles a request of a client of a former version. */
+  async takeSingle(caller: Caller, ask: WorkloadRequestMessage): Promise<void> {
+    const open = this.#open.get(caller) ?? new Set()
+    this.#open.set(caller, open)
+    const key = `${ask.sequence} ${ask.workload}`
+    if (open.has(key)) return
+    open.add(key)
+    await this.#answerSingle(caller, ask)
+    open.delete(key)
+  }
+
+  /** Why this client is not served, if it is not. */
+  refusalOf({ isOwn, peer }: Caller): Refusal | undefined {
+    try {
+      if (!isOwn) this.#parts.authorize(peer)
+      return undefined
+    } catch (error) {
+      return refusalFor(error)
+    }
+  }
+
+  async #carryOut(
+    caller: Caller,
+    { workload, local, owner }: { readonly workload: WorkloadId; readonly local: Answering; readonly owner: string },
+    { sequence, lane, order, payload, tenant, traceparent }: Call,
+  ): Promise<void> {
+    publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
+    try {
+      const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(owner, lane)
+      const answer = await local.request(
+        lane === OWN_LANE
+          ? { client, sequence: order, payload }
+          : order > 0
+            ? { client, sequence, payload, after: order }
+            : { client, sequence, payload },
+      )
+      if (answer.length <= MAX_PAYLOAD_BYTES) caller.addResult(workload, { kind: 'answer', sequence, payload: answer })
+      else caller.addResult(workload, { kind: 'refused', sequence, ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
+    } catch (error) {
+      if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return caller.addResult(workload, { kind: 'returned', sequence })
+      if (!hasStopped(error)) return caller.addResult(workload, { kind: 'refused', sequence, ...refusalFor(error) })
+      caller.addResult(workload, { kind: 'interrupted', sequence }, () => {
+        if (this.#parts.find(workload) === local) this.#whereabouts.letWait(caller, workload, sequence)
+        else void this.#whereabouts.locate(caller, workload, sequence)
+      })
+    }
+  }
+
+  async #answerSingle(caller: Caller, ask: WorkloadRequestMessage): Promise<void> {
+    const { workload, sequence, payload } = ask
+    const refuse = ({ code, message }: Refusal): void => caller.reply({ kind: 'refused', workload, sequence, code, message })
+    const refusal = this.refusalOf(caller)
+    if (refusal !== undefined) return refuse(refusal)
+    const local = this.#parts.find(workload)
+    if (local === undefined) {
+      const arriving = this.#whereabouts.arrival(workload)
+      if (arriving === undefined) return void this.#whereabouts.sendOn(caller, workload, sequence)
+      await arriving
+      return this.#answerSingle(caller, ask)
+    }
+    publish({ workload, caller: caller.peer, lengthBytes: payload.length })
+    try {
+      const answer = await local.request({ client: caller.peer.nodeId, sequence, payload })
+      const reply = { kind: 'answer', workload, sequence, payload: answer } as const
+      const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
+      if (excessBytes <= 0) caller.reply(reply)
+      else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
+    } catch (error) {
+      if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
+      if (hasStopped(error)) this.#whereabouts.letWait(caller, workload, sequence)
+      else refuse(refusalFor(error))
+    }
+  }
+}
+
+function publish(event: RequestEvent): void {
+  if (requests.hasSubscribers) requests.publish(event)
+}
+
+const hasStopped = (error: unknown): boolean => isDwcpError(error, 'ERR_WORKLOAD_MOVED') || isDwcpError(error, 'ERR_WORKLOAD_STOPPED')
+
+function refusalFor(error: unknown): Refusal {
+  const message = messageOf(error).slice(0, 4096)
+  if (!isDwcpError(error)) return { code: 'ERR_WORKLOAD_FAILED', message }
+  const { newest } = error.details
+  return { code: error.code, message, newest: typeof newest === 'number' ? newest : undefined }
+}
+
+function tooLong({ length }: Uint8Array, maxBytes: number, whom: string): Refusal {
+  const message = `the request was carried out, but its answer has ${length} bytes and ${whom} takes ${maxBytes}; keep maxReplyBytes below that`
+  return { code: 'ERR_WORKLOAD_LIMIT', message }
+}

@@ -1,6 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type { Clock } from '@dwcp/interface'
+import { asError, isSystemError } from './error-text.js'
+import { sleep } from './sleep.js'
 
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
@@ -55,4 +58,33 @@ export async function replaceFile(
     throw error
   }
   await syncDirectory(directory)
+}
+
+/** Options of {@link untilRoom}. */
+export interface UntilRoomOptions {
+  readonly clock: Clock
+  readonly signal?: AbortSignal | undefined
+  /** Called when the first attempt has found the disk full. */
+  readonly onFull: (error: unknown) => void
+}
+
+const ROOM_RETRY_MS = 500
+
+/** Repeats `write` for as long as it finds the disk full. @throws its other errors, and `signal.reason` */
+export async function untilRoom<Result>(write: () => Promise<Result>, { clock, onFull, signal }: UntilRoomOptions): Promise<Result> {
+  // Repeats until there is room, or the signal aborts.
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await write()
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      if (isFirst) onFull(error)
+    }
+    await sleep(clock, ROOM_RETRY_MS, signal)
+  }
+}
+
+function isDiskFull(error: unknown): boolean {
+  const { cause } = asError(error)
+  return isSystemError(error, 'ENOSPC', 'EDQUOT') || (cause !== undefined && isDiskFull(cause))
 }

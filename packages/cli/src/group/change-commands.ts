@@ -25,8 +25,9 @@ export function addChangeCommands(cluster: Command): void {
   addChangeFlags(cluster.command('remove'))
     .description('Removes members, even if they do not run any more.')
     .argument('<names...>')
-    .action((names: readonly string[], flags: ChangeFlags) =>
-      changeMembers({ remove: names.map(checkNodeId) }, flags, `${names.join(', ')} removed`),
+    .option('--force', 'also if they run workloads, or have the only copy of a durable one')
+    .action((names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) =>
+      changeMembers({ remove: names.map(checkNodeId), ...(force && { force }) }, flags, `${names.join(', ')} removed`),
     )
   addChangeFlags(cluster.command('switch'))
     .description('Switches the running group to another protocol. All members must run. The switch to raft needs the key of an operator.')

@@ -24,12 +24,14 @@ export function addClusterCommand(program: Command): void {
   addEvidenceCommand(cluster)
   addMemberFlags(cluster.command('bury'))
     .description(
-      'Declares a node dead. Its workloads then count as ended, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice.',
+      'Declares a node dead. Its workloads then count as ended, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice. A virtual machine runs on even then, until its host is off.',
     )
     .argument('<name>')
-    .action((name: string, flags: MemberFlags) =>
-      runOperation('group.bury', { node: checkNodeId(name) }, flags, `what ${name} ran has ended, and can begin anew elsewhere`),
-    )
+    .option('--force', 'also if the node has a virtual machine, or the only copy of a durable workload, which it deletes if it comes back')
+    .action((name: string, { force, ...flags }: MemberFlags & { readonly force?: boolean }) => {
+      const args = { node: checkNodeId(name), ...(force && { force }) }
+      return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
+    })
   addMemberFlags(cluster.command('backup'), BACKUP_TIMEOUT_MS)
     .description('Writes all keys, leases and settings of the key-value store to a file.')
     .argument('<file>')

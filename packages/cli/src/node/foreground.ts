@@ -1,11 +1,11 @@
 import { once } from 'node:events'
-import { disposable, isAddressInUse, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
+import { disposable, isAddressInUse, messageOf, unlessAborted, untilRoom, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions } from '@dwcp/core'
-import type { Address, Logger, NetworkMode } from '@dwcp/interface'
+import { type Address, type Logger, type NetworkMode, systemClock } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { watchGroup } from '../group/group-watch.js'
-import type { Output } from '../output.js'
+import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
@@ -55,7 +55,8 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const log = createNodeLog(output, options.logLevel ?? 'info')
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
-  await using node = await startListening(options, log.logger)
+  const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
+  await using node = await untilRoom(() => startListening(options, log.logger), { clock: systemClock, signal, onFull })
   const following = logChanges(node, log, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
   if (options.invitation) output.line(invitationText(options.invitation))

@@ -1,9 +1,8 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse } from '@dwcp/base'
+import { isAddressInUse, untilRoom } from '@dwcp/base'
 import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
-import { untilRoom } from '../until-room.js'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** Remembers where this node and its peers listened last, so that nodes can still reach each other after all were restarted. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
+import { untilRoom } from '@dwcp/base'
 import type { IncomingObject, NodeId } from '@dwcp/interface'
 import type { NodeTrust } from '@dwcp/security'
-import { untilRoom } from '../until-room.js'
 import { type MembershipContext, readText } from './membership-transport.js'
 
 export const STATE_CHANNEL = 'trust-state'

@@ -1,8 +1,9 @@
 import type { MemberChanges } from '@dwcp/acp'
-import { writeAddress } from '@dwcp/base'
+import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DwcpNode } from '../node/node-options.js'
+import { checkDeparture } from './departure-check.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { type OperationContext, type Operations, operation, operationError } from './operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
@@ -38,13 +39,23 @@ export const GROUP_OPERATIONS: Operations = {
   }),
 
   'group.reconfigure': operation({
-    summary: 'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign.',
+    summary:
+      'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost.',
     right: 'administer',
-    args: v.object({ add: Names, learn: Names, remove: Names, ...Signing.entries }),
+    args: v.object({ add: Names, learn: Names, remove: Names, force: Flag, ...Signing.entries }),
     result: Order,
-    async handle({ add, learn, remove, ...signing }, context) {
-      const { protocol, role } = context.node.group.status()
-      if (role === 'leader' || protocol === 'pbft') await waitForLinks(context.node, [...add, ...learn], context.signal)
+    async handle({ add, learn, remove, force, ...signing }, context) {
+      const { node, signal } = context
+      const { protocol, role } = node.group.status()
+      const mayChange = role === 'leader' || protocol === 'pbft'
+      if (mayChange) await waitForLinks(node, [...add, ...learn], signal)
+      if (remove.length > 0 && !force)
+        checkDeparture(
+          'remove',
+          remove,
+          mayChange ? await unlessAborted(signal, node.ownership.grants()) : node.ownership.allKnown(),
+          context,
+        )
       return reconfigure({ add, addLearners: learn, remove }, signing, context)
     },
   }),
@@ -58,16 +69,18 @@ export const GROUP_OPERATIONS: Operations = {
   }),
 
   'group.bury': operation({
-    summary: 'Declares a node dead.',
+    summary: 'Declares a node dead. `force` gives up the only copies that it has, and its machines.',
     right: 'administer',
-    args: v.object({ node: Text }),
+    args: v.object({ node: Text, force: Flag }),
     result: NoResult,
-    async handle({ node: name }, { node, signal }) {
+    async handle({ node: name, force }, context) {
+      const { node, signal } = context
       if (node.links().some(({ peer, up }) => up && peer === name))
         throw new DwcpError(
           'ERR_CORE_NODE_RUNNING',
           `${name} is linked to ${node.id}, so it is not dead: end its process, and wait until the link is down`,
         )
+      if (!force && name !== node.id) checkDeparture('bury', [name], await unlessAborted(signal, node.ownership.grants()), context)
       await node.ownership.declareNodeDead(name, { signal })
       return null
     },

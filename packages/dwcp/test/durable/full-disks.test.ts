@@ -50,16 +50,15 @@ test.runIf(hasTurn('full disk'))('a workload on a full disk is held up, and goes
   await counter.raise()
 })
 
-test.runIf(IS_WHOLE)('a node that is killed on a full disk starts when there is room, and loses no answer', LONG, async ({ skip }) => {
+test.runIf(IS_WHOLE)('a node that is killed on a full disk starts again, and loses no answer', LONG, async ({ skip }) => {
   const { fleet, disks, counter } = await openStage(['a'], skip)
   disks.fill('a')
   await counter.during(async () => {
     await expect.poll(async () => (await fleet.status('a', workload))?.durable?.condition, { timeout: 40_000 }).toBe('held up')
     fleet.node('a').kill()
     await fleet.node('a').exited
-    await expect(fleet.start('a')).rejects.toThrow('no space left')
-    disks.free('a')
     await fleet.start('a')
+    disks.free('a')
   })
 })
 
@@ -83,11 +82,14 @@ test.runIf(IS_WHOLE).for(['owner', 'keeper'])('a group does without the %s whose
   )
 })
 
-test.runIf(IS_WHOLE)('a workload can be ended on a full disk, which makes room', LONG, async ({ skip }) => {
+test.runIf(IS_WHOLE)('a workload can be ended on a full disk, also after a restart, which makes room', LONG, async ({ skip }) => {
   const { fleet, disks, counter } = await openStage(['a'], skip)
   disks.fill('a')
   const raising = counter.during(async () => {
     await expect.poll(async () => (await fleet.status('a', workload))?.durable?.condition, { timeout: 40_000 }).toBe('held up')
+    fleet.node('a').kill()
+    await fleet.node('a').exited
+    await fleet.start('a')
     await fleet.node('a').call('end', { workload })
   })
   await expect(raising).rejects.toMatchObject({ code: 'ERR_CORE_WORKLOAD_ENDED' })

@@ -266,6 +266,7 @@ export class Standby {
     const comparison = new CopyComparison(transport, grant, stored?.content, others)
     const beganMs = this.#nowMs
     let reported: string | undefined
+    let last: { readonly objection?: string; readonly sinceMs: number } = { sinceMs: beganMs }
     this.#comparison = comparison
     comparison.ask(this.#otherKeepers)
     try {
@@ -275,7 +276,8 @@ export class Standby {
           const { newest } = comparison
           if (newest !== undefined) this.update(await ownership.keep(grant, [transport.self, ...this.#otherKeepers, newest]))
           else if (comparison.isComplete || this.#nowMs >= beganMs + FORMER_KEEPERS_MS) return true
-        } else if (objection !== reported && this.#nowMs >= beganMs + PATIENCE_MS) {
+        } else if (objection !== last.objection) last = { objection, sinceMs: this.#nowMs }
+        else if (objection !== reported && this.#nowMs >= last.sinceMs + PATIENCE_MS) {
           reported = objection
           logger.error({ workload, reason: objection }, 'the workload cannot go on from the disk of this node')
           onWaiting?.(workload, objection)

@@ -1,0 +1,44 @@
+import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { OperationContext } from './operation.js'
+
+const NAMED_MAX = 10
+
+/**
+ * Refuses to bury or remove nodes if that would lose a workload's state, or let a workload run twice.
+ *
+ * @throws `ERR_CORE_DATA_AT_RISK`
+ */
+export function checkDeparture(
+  step: 'bury' | 'remove',
+  names: readonly NodeId[],
+  grants: readonly Grant[],
+  { fleet, node }: OperationContext,
+): void {
+  // Gossip would take a dead node for alive for some seconds. The members of a group are all linked.
+  const isUp = (id: NodeId): boolean => id === node.id || node.links().some(({ peer, up }) => up && peer === id)
+  const find = (test: (grant: Grant) => boolean): readonly WorkloadId[] =>
+    grants.filter((grant) => grant.ended === undefined && test(grant)).map(({ workload }) => workload)
+  const who = names.join(', ')
+  const stranded = find(({ owner }) => step === 'remove' && names.includes(owner) && isUp(owner))
+  const onlyCopies = find(
+    ({ keepers = [], workload }) =>
+      keepers.some((id) => names.includes(id)) && keepers.every((id) => names.includes(id) || !isUp(id)) && !stranded.includes(workload),
+  )
+  const machines = find(
+    ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,
+  )
+  const risks = [
+    [stranded, `would be stranded outside of the group, so drain ${who} first`],
+    [onlyCopies, `could be lost for good, since no other running node has a copy, so start ${who} again`],
+    [machines, `may still run, since a virtual machine outlives its node, and its disks are only on that host, so start ${who} again`],
+  ] as const
+  const workloads = [...stranded, ...onlyCopies, ...machines]
+  if (workloads.length === 0) return
+  const text = risks.flatMap(([atRisk, why]) => (atRisk.length === 0 ? [] : `${listOf(atRisk)} ${why}`)).join('; ')
+  throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })
+}
+
+function listOf(workloads: readonly WorkloadId[]): string {
+  const more = workloads.length - NAMED_MAX
+  return workloads.slice(0, NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+}

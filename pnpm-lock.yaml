@@ -468,6 +468,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

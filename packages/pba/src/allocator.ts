@@ -37,7 +37,7 @@ export interface Allocator {
   allocate(demands: readonly Demand[]): ReadonlyMap<TrafficClass, number>
 }
 
-export const checkDemand: Check = objectOf(
+const checkDemand = objectOf(
   { class: oneOf(TRAFFIC_CLASSES), backlogBytes: numberIn({ min: 0, max: Infinity }) },
   { deadlineMs: numberIn({ min: -Infinity, max: Infinity }) },
 )

@@ -30,7 +30,8 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
     completionMs: [(bytes: number) => link.completionMs(bytes), 1e6],
     'advisor.onRates': [(hear: never) => advisor.onRates(hear), () => undefined],
     'advisor.forecast': [(id: string, options: never) => advisor.forecast(id, options), 'b', { horizonMs: 1000, class: 'sync' }],
-    'advisor.demand': [(id: string, wanted: never) => [advisor.demand(id, wanted), advisor.floors(id)], 'b', demand],
+    'advisor.demand': [(id: string, name: never) => advisor.demand(id, { ...demand, class: name }), 'b', 'sync'],
+    'advisor.floors': [(id: string) => advisor.floors(id), 'b'],
   }
   expect(await mishandled({ ...exported, ...methods })).toEqual([])
 })
@@ -39,4 +40,12 @@ test('a sample with a wrong number is ignored', () => {
   const link = pba.createForecaster()
   for (const wrong of ['1', Number.NaN, -1, Infinity]) link.observe({ ...SAMPLE, deliveredBytesPerSecond: wrong as number })
   expect(link.forecast({ horizonMs: 1000 }).source).toBe('prior')
+})
+
+test('a demand with a wrong number is ignored', () => {
+  const advisor = pba.createRateAdvisor()
+  advisor.observe(SAMPLE)
+  for (const wrong of [Number.NaN, -1]) advisor.demand(SAMPLE.link, { ...demand, backlogBytes: wrong })
+  for (const wrong of [Number.NaN, Infinity]) advisor.demand(SAMPLE.link, { ...demand, deadlineMs: wrong })
+  expect(advisor.floors(SAMPLE.link).size).toBe(0)
 })

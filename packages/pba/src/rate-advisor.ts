@@ -11,7 +11,7 @@ import {
   TRAFFIC_CLASSES,
   type TrafficClass,
 } from '@dwcp/interface'
-import { allocateRates, checkClasses, checkDemand, type RateDemand, rateDemandOf } from './allocator.js'
+import { allocateRates, checkClasses, type RateDemand, rateDemandOf } from './allocator.js'
 import { createForecaster, type Forecaster } from './forecaster.js'
 
 /** The options of {@link createRateAdvisor}. @public */
@@ -129,10 +129,11 @@ export function createRateAdvisor(options: RateAdvisorOptions = {}): PredictiveA
 
     demand(id, demand) {
       checkString('link', id)
-      checkDemand('demand', demand)
+      checkFields('demand', demand, { class: oneOf(TRAFFIC_CLASSES) })
       const { backlogBytes, class: name, deadlineMs } = demand
       const link = links.get(id)
-      if (!link) return
+      // A demand is an estimate. Like a sample, a wrong one is ignored, so that it cannot fail the transfer that made it.
+      if (!link || !(backlogBytes >= 0) || !Number.isFinite(deadlineMs ?? 0)) return
       const nowMs = clock.monotonicMs()
       if (deadlineMs === undefined) {
         if (backlogBytes > 0) link.waiting.set(name, nowMs)

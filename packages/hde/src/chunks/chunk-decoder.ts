@@ -1,6 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
 import type { ByteReader } from '@dwcp/base'
+import { checkBytes, checkString, listOf } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
+import { checkDigestKind, checkOptions, withLimits } from '../arguments.js'
 import { FrameReader } from '../delta/frame-reader.js'
 import { corrupt, type HdeErrorCode, limitExceeded } from '../errors.js'
 import { REFERRING, unpack } from '../packing.js'
@@ -79,10 +81,11 @@ const PARTS_AT_ONCE = 4_096
  * @public
  */
 export function createChunkDecoder(options: ChunkDecoderOptions = {}): ChunkDecoder {
+  checkOptions(options, { digests: listOf(checkDigestKind), name: checkString })
   const { store, digests = ['blake3'], name } = options
   if (store !== undefined && !(store instanceof ChunkedStore))
     throw new TypeError('store must be one of createMemoryStore or openDiskStore')
-  return new ObjectReceiver(store, digests, name, { ...DEFAULT_CHUNK_LIMITS, ...options.limits })
+  return new ObjectReceiver(store, digests, name, withLimits(DEFAULT_CHUNK_LIMITS, options.limits))
 }
 
 class ObjectReceiver<Place> implements ChunkDecoder {
@@ -109,6 +112,7 @@ class ObjectReceiver<Place> implements ChunkDecoder {
   }
 
   async answer(bytes: Uint8Array): Promise<Uint8Array> {
+    checkBytes('question', bytes)
     const missing = this.#parts.filter((part) => part === undefined).length
     const question = readQuestion(bytes, missing, this.#limits.tags)
     // A peer may ask about each level only once, which bounds the work that it can cause here.
@@ -147,8 +151,10 @@ class ObjectReceiver<Place> implements ChunkDecoder {
 
   async *decode(
     frames: Uint8Array | AsyncIterable<Uint8Array>,
-    { signal }: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
+    checkOptions(options)
+    const { signal } = options
     const source = new FrameReader(frames, 2 * this.#limits.groupBytes + 4096, signal)
     try {
       await source.magic(CHUNK_MAGIC)

@@ -1,5 +1,7 @@
 import { isUint8Array } from 'node:util/types'
+import { checkArray, checkFunction, checkString, integerIn, objectOf } from '@dwcp/base'
 import { type Digest, DwcpError } from '@dwcp/interface'
+import { checkChunkMode, checkContent, checkDigestKind, checkOptions } from '../arguments.js'
 import { bytesBase, type DeltaBase } from '../delta/base.js'
 import type { HdeErrorCode } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
@@ -74,6 +76,7 @@ const MIN_TAG_BYTES = 5
  * which costs one more question if the decoder does not have it.
  */
 const MAX_SHORT_RUNS = 4
+const MAX_ZSTD_LEVEL = 22
 
 /**
  * Creates an encoder that asks the other side what it has of an object, and sends the rest.
@@ -91,9 +94,14 @@ const MAX_SHORT_RUNS = 4
  * @public
  */
 export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEncoder {
+  checkOptions(options, { chunks: checkChunkMode, digest: checkDigestKind, level: integerIn({ max: MAX_ZSTD_LEVEL }) })
   const { chunks: mode = 'content', digest: kind = 'blake3', level = 3 } = options
   return {
-    async have(object, ask, { signal } = {}) {
+    async have(object, ask, wanted = {}) {
+      checkContent('object', object)
+      checkFunction('ask', ask)
+      checkOptions(wanted)
+      const { signal } = wanted
       const source = isUint8Array(object) ? bytesBase(object) : object
       const described = await describe(source, mode, kind, signal)
       const whole: Span = { offset: 0, lengthBytes: source.lengthBytes }
@@ -122,7 +130,10 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
       const digest = digestText(kind, described.digest)
       return { digest, lengthBytes: source.lengthBytes, missingBytes, missing, askedBytes, answeredBytes }
     },
-    async *encode(object, { have, signal } = {}) {
+    async *encode(object, wanted = {}) {
+      checkContent('object', object)
+      checkOptions(wanted, { have: objectOf({ digest: checkString, missing: checkArray }) })
+      const { have, signal } = wanted
       const source = isUint8Array(object) ? bytesBase(object) : object
       requireSame(source, have)
       const kernels = await deltaKernelsOnce()

@@ -1,8 +1,10 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
+import { checkBytes, listOf } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { allocateBytes } from '@dwcp/native-rdma/delta'
 import type { Hash } from '@dwcp/native-rdma/hash'
+import { checkBase, checkLength } from '../arguments.js'
 
 /**
  * Content that can be read at any offset: a base that both sides have, or an object to be encoded. It must not change while it is in
@@ -24,6 +26,7 @@ export interface BaselineSource {
 
 /** Returns a base for bytes in memory. @public */
 export function bytesBase(bytes: Uint8Array): DeltaBase {
+  checkBytes('bytes', bytes)
   return {
     lengthBytes: bytes.length,
     read: async (offset, lengthBytes) => bytes.subarray(offset, offset + lengthBytes),
@@ -55,6 +58,7 @@ export async function fileBase(path: string): Promise<DeltaBase> {
 
 /** Joins several bases into one. Both sides must join them in the same order. Its disposal disposes all of them. @public */
 export function joinedBase(bases: readonly DeltaBase[]): DeltaBase {
+  listOf(checkBase)('bases', bases)
   const [only, second] = bases
   if (only !== undefined && second === undefined) return only
   const starts = startsOf(bases)
@@ -100,6 +104,9 @@ function partAt(starts: Float64Array, offset: number): number {
 const READ_BYTES = 1 << 28
 
 async function readExactly(file: FileHandle, path: string, offset: number, lengthBytes: number): Promise<Uint8Array> {
+  // The system would take a negative offset for the present position.
+  checkLength('offset', offset)
+  checkLength('lengthBytes', lengthBytes)
   const bytes = allocateBytes(lengthBytes)
   for (let done = 0; done < lengthBytes; ) {
     const { bytesRead } = await file.read(bytes, done, Math.min(READ_BYTES, lengthBytes - done), offset + done)

@@ -1,3 +1,4 @@
+import { checkBytes } from '@dwcp/base'
 import type { DeltaBase } from './base.js'
 
 const FIRST_BYTES = 1 << 20
@@ -22,6 +23,7 @@ export async function* blocksOf(
   let block = new Uint8Array()
   let length = 0
   for await (const part of object) {
+    checkBytes('each part of the stream', part)
     for (let at = 0; at < part.length; ) {
       const taken = part.subarray(at, at + blockBytes - length)
       if (length + taken.length > block.length) block = growBuffer(block.subarray(0, length), length + taken.length, blockBytes)

@@ -1,6 +1,8 @@
 import type { ByteReader } from '@dwcp/base'
+import { checkFunction } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { HashStream } from '@dwcp/native-rdma/hash'
+import { checkBase, checkBaselines, checkOptions, withLimits } from '../arguments.js'
 import { corrupt, type HdeErrorCode } from '../errors.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
 import { readerOf } from '../reader-of.js'
@@ -41,9 +43,12 @@ export interface DeltaDecoderOptions {
 
 /** Creates a decoder for the streams of `createDeltaEncoder`. The frames may be cut into any pieces. @public */
 export function createDeltaDecoder(options: DeltaDecoderOptions = {}): DeltaDecoder {
-  const limits = { ...DEFAULT_DELTA_LIMITS, ...options.limits }
+  checkOptions(options, { baselines: checkBaselines })
+  const limits = withLimits(DEFAULT_DELTA_LIMITS, options.limits)
   return {
-    async *decode(frames, { base: given, signal, onProgress } = {}) {
+    async *decode(frames, wanted = {}) {
+      checkOptions(wanted, { base: checkBase, onProgress: checkFunction })
+      const { base: given, signal, onProgress } = wanted
       const kernels = await deltaKernelsOnce()
       const source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES, signal)
       try {
@@ -54,7 +59,7 @@ export function createDeltaDecoder(options: DeltaDecoderOptions = {}): DeltaDeco
         // A base that fits into one window is read only once.
         const fits = base.lengthBytes === head.baseBytes && base.lengthBytes <= limits.windowBytes
         const held = fits ? bytesBase(await base.read(0, base.lengthBytes)) : base
-        await checkBase(kernels, held, head, signal)
+        await requireSameBase(kernels, held, head, signal)
         const checks = kernels.hash.stream()
         using segments = new SegmentDecoder(kernels, held, signal)
         let window: { readonly key: string; readonly bytes: Uint8Array } | undefined
@@ -90,7 +95,7 @@ export function createDeltaDecoder(options: DeltaDecoderOptions = {}): DeltaDeco
   }
 }
 
-async function checkBase(kernels: DeltaKernels, base: DeltaBase, head: StreamHead, signal: AbortSignal | undefined): Promise<void> {
+async function requireSameBase(kernels: DeltaKernels, base: DeltaBase, head: StreamHead, signal: AbortSignal | undefined): Promise<void> {
   const same = base.lengthBytes === head.baseBytes && Buffer.compare(await baseHashOf(kernels.hash, base, signal), head.baseHash) === 0
   if (same) return
   const { baseBytes, baseHash, baseline } = head

@@ -1,6 +1,8 @@
 import { isUint8Array } from 'node:util/types'
+import { checkBoolean, checkFunction, checkString } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/delta'
+import { checkBase, checkBaselines, checkLength, checkOptions, checkSource } from '../arguments.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
 import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase } from './base.js'
 import { type BlockPlace, type EncodedBlock, encodeBlock } from './block.js'
@@ -100,6 +102,7 @@ export interface DeltaEncoderOptions {
  * @public
  */
 export function createDeltaEncoder(options: DeltaEncoderOptions = {}): DeltaEncoder {
+  checkOptions(options, { link: checkFunction, baselines: checkBaselines, memories: checkBoolean })
   const { level, link, baselines, memories = false } = options
   if (level !== undefined && !Object.hasOwn(LEVELS, level))
     throw new RangeError(`level ${level}: it must be one of ${Object.keys(LEVELS).join(', ')}`)
@@ -138,7 +141,10 @@ export function createDeltaEncoder(options: DeltaEncoderOptions = {}): DeltaEnco
     }
   }
   return {
-    async *encode(object, { base: given, baseline, lengthBytes, signal, lends = false, onProgress } = {}) {
+    async *encode(object, wanted = {}) {
+      checkSource('object', object)
+      checkEncodeOptions(wanted)
+      const { base: given, baseline, lengthBytes, signal, lends = false, onProgress } = wanted
       if (given !== undefined && baseline !== undefined) throw new TypeError('an object has a base or a baseline, not both')
       await using kept = baseline === undefined ? undefined : await baselines?.base(baseline)
       if (baseline !== undefined && kept === undefined) counts.missedBaselines += 1
@@ -187,4 +193,15 @@ export function createDeltaEncoder(options: DeltaEncoderOptions = {}): DeltaEnco
 function windowOffset(baseBytes: number, offset: number, blockBytes: number): number {
   const centred = offset + Math.floor((blockBytes - WINDOW_BYTES) / 2)
   return Math.max(0, Math.min(centred, baseBytes - WINDOW_BYTES))
+}
+
+/** @throws `TypeError`, `RangeError` */
+export function checkEncodeOptions(options: unknown): void {
+  checkOptions(options, {
+    base: checkBase,
+    baseline: checkString,
+    lengthBytes: checkLength,
+    lends: checkBoolean,
+    onProgress: checkFunction,
+  })
 }

@@ -1,5 +1,6 @@
 import { isUint8Array } from 'node:util/types'
-import { untilAborted } from '@dwcp/base'
+import { checkBytes, untilAborted } from '@dwcp/base'
+import { checkFrames } from '../arguments.js'
 import { corrupt, limitExceeded } from '../errors.js'
 import { MAGIC } from './format.js'
 
@@ -19,6 +20,7 @@ export class FrameReader {
   #takenBytes = 0
 
   constructor(source: Uint8Array | AsyncIterable<Uint8Array>, mostBytes: number, signal?: AbortSignal) {
+    checkFrames('frames', source)
     this.#source = (isUint8Array(source) ? yieldOnce(source) : untilAborted(source, signal))[Symbol.asyncIterator]()
     this.#maxFrameBytes = mostBytes
   }
@@ -77,6 +79,7 @@ export class FrameReader {
       const { done, value } = await this.#source.next()
       if (done === true) this.#ended = true
       else if (value.length > 0) {
+        checkBytes('each part of the frames', value)
         this.#parts.push(value)
         this.#length += value.length
         if (this.#parts.length - this.#joinedCount >= PIECES) this.#joinSmallParts()

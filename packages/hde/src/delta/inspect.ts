@@ -1,4 +1,5 @@
 import type { DeltaStreams } from '@dwcp/native-rdma/delta'
+import { checkOptions, withLimits } from '../arguments.js'
 import { corrupt } from '../errors.js'
 import { readerOf } from '../reader-of.js'
 import { readBlock, STREAM_ORDER } from './block.js'
@@ -32,7 +33,8 @@ export async function inspectDelta(
   frames: Uint8Array | AsyncIterable<Uint8Array>,
   options: { readonly limits?: Partial<DeltaLimits> } = {},
 ): Promise<DeltaSummary> {
-  const limits = { ...DEFAULT_DELTA_LIMITS, ...options.limits }
+  checkOptions(options)
+  const limits = withLimits(DEFAULT_DELTA_LIMITS, options.limits)
   const source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES)
   const none = (): { rawBytes: number; packedBytes: number } => ({ rawBytes: 0, packedBytes: 0 })
   const streams = {

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@dwcp/base'
+import { ByteWriter, checkBytes, checkString, withMethods } from '@dwcp/base'
 import { type Digest, isDwcpError } from '@dwcp/interface'
 import {
   dictionaryBackend,
@@ -9,6 +9,7 @@ import {
   zstdDecompress,
   zstdDecompressWith,
 } from '@dwcp/native-rdma/codec'
+import { checkLimit, checkOptions } from '../arguments.js'
 import { corrupt, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { readerOf } from '../reader-of.js'
@@ -43,6 +44,8 @@ export interface ObjectDecodeOptions {
  * @public
  */
 export async function encodeObject(object: Uint8Array, options: ObjectEncodeOptions = {}): Promise<Uint8Array> {
+  checkBytes('object', object)
+  checkOptions(options, { dictionaries: withMethods('current', 'get', 'sample'), kind: checkString })
   const { dictionaries, kind = '', signal } = options
   signal?.throwIfAborted()
   dictionaries?.sample(kind, 'bytes', () => object.slice())
@@ -60,6 +63,8 @@ export async function encodeObject(object: Uint8Array, options: ObjectEncodeOpti
  * @public
  */
 export async function decodeObject(frame: Uint8Array, options: ObjectDecodeOptions = {}): Promise<Uint8Array> {
+  checkBytes('frame', frame)
+  checkOptions(options, { dictionaries: withMethods('get'), objectBytes: checkLimit })
   const { dictionaries, objectBytes = DEFAULT_OBJECT_BYTES, signal } = options
   signal?.throwIfAborted()
   const object = await unpackObject(frame, (digest) => dictionaries?.get(digest), objectBytes)

@@ -1,4 +1,6 @@
+import { checkBytes, checkFunction, checkOneOf, checkString, withMethods, withoutUndefined } from '@dwcp/base'
 import { type Digest, type Logger, silentLogger } from '@dwcp/interface'
+import { checkLength, checkLimit, checkOptions } from '../arguments.js'
 import { limitExceeded } from '../errors.js'
 import { digestOf } from './name.js'
 import { Reservoir } from './reservoir.js'
@@ -78,6 +80,8 @@ const NAME_DIGITS = 16
  * @public
  */
 export function createDictionaryStore(options: DictionaryStoreOptions = {}): DictionaryStore {
+  const limits = { bytes: checkLimit, sampleBytes: checkLimit, kinds: checkLimit, trainAfterObjects: checkLimit }
+  checkOptions(options, { ...limits, dictionaryBytes: checkLength, random: checkFunction, logger: withMethods('debug', 'warn') })
   return new MemoryDictionaryStore(options)
 }
 
@@ -99,12 +103,13 @@ class MemoryDictionaryStore implements DictionaryStore {
   #heldBytes = 0
 
   constructor({ random = Math.random, logger = silentLogger, ...options }: DictionaryStoreOptions) {
-    this.#options = { ...DEFAULTS, ...options }
+    this.#options = { ...DEFAULTS, ...withoutUndefined(options) }
     this.#random = random
     this.#logger = logger
   }
 
   add(dictionary: Uint8Array): Digest {
+    checkBytes('dictionary', dictionary)
     const limit = this.#options.bytes
     if (dictionary.length > limit) throw limitExceeded('a dictionary', dictionary.length, limit, 'make the store larger')
     const digest = digestOf(dictionary)
@@ -127,6 +132,7 @@ class MemoryDictionaryStore implements DictionaryStore {
   }
 
   current(kind: string): Digest | undefined {
+    checkString('kind', kind)
     return this.#kinds.get(kind)?.current
   }
 
@@ -137,6 +143,8 @@ class MemoryDictionaryStore implements DictionaryStore {
   }
 
   sample(kind: string, form: SampleForm, make: () => Uint8Array): void {
+    checkOneOf('form', form, ['bytes', 'json', 'msgpack'])
+    checkFunction('make', make)
     const held = this.#kindOf(kind)
     held.form ??= form
     if (held.form !== form) throw new RangeError(`objects of the kind ${kind} are ${held.form}, not ${form}: use another kind for these`)
@@ -149,16 +157,19 @@ class MemoryDictionaryStore implements DictionaryStore {
     )
   }
 
-  train(kind: string, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Digest | undefined> {
+  train(kind: string, options: { readonly signal?: AbortSignal } = {}): Promise<Digest | undefined> {
+    checkString('kind', kind)
+    checkOptions(options)
     const held = this.#kinds.get(kind)
     if (held === undefined) return Promise.resolve(undefined)
-    held.training ??= this.#train(held, signal).finally(() => {
+    held.training ??= this.#train(held, options.signal).finally(() => {
       held.training = undefined
     })
     return held.training
   }
 
   retire(digest: Digest): void {
+    checkString('digest', digest)
     for (const kind of this.#kinds.values()) if (kind.current === digest) kind.current = undefined
   }
 
@@ -175,6 +186,7 @@ class MemoryDictionaryStore implements DictionaryStore {
   }
 
   #kindOf(name: string): Kind {
+    checkString('kind', name)
     const found = this.#kinds.get(name)
     if (found !== undefined) return found
     if (this.#kinds.size >= this.#options.kinds)
@@ -207,5 +219,6 @@ class MemoryDictionaryStore implements DictionaryStore {
 }
 
 function nameOf(digest: Digest): string {
+  checkString('digest', digest)
   return digest.slice('sha-256:'.length, 'sha-256:'.length + NAME_DIGITS)
 }

@@ -1,3 +1,5 @@
+import { checkArray, checkBytes, checkString } from '@dwcp/base'
+import { checkOptions, withLimits } from '../arguments.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { decodeBatch, encodeBatch } from './batch.js'
 import { CHANGES } from './forms.js'
@@ -43,8 +45,10 @@ export interface ChangeDecodeOptions {
  * @public
  */
 export async function encodeChanges(changes: readonly ChangeValue[], options: ChangeEncodeOptions = {}): Promise<Uint8Array> {
+  checkArray('changes', changes)
+  checkOptions(options, { actorKey: checkString })
   const { actorKey = 'actor', signal } = options
-  const limits = { ...DEFAULT_DOCUMENT_LIMITS, ...options.limits }
+  const limits = withLimits(DEFAULT_DOCUMENT_LIMITS, options.limits)
   if (Buffer.byteLength(actorKey) > 255) throw new RangeError(`actorKey is longer than 255 bytes: ${actorKey}`)
   const formers = changes.map(() => undefined)
   return encodeBatch(await deltaKernelsOnce(), { form: CHANGES, formers, groupBy: actorKey }, changes, limits, signal)
@@ -57,6 +61,8 @@ export async function encodeChanges(changes: readonly ChangeValue[], options: Ch
  * @public
  */
 export async function decodeChanges(bytes: Uint8Array, options: ChangeDecodeOptions = {}): Promise<ChangeValue[]> {
-  const limits = { ...DEFAULT_DOCUMENT_LIMITS, ...options.limits }
+  checkBytes('bytes', bytes)
+  checkOptions(options)
+  const limits = withLimits(DEFAULT_DOCUMENT_LIMITS, options.limits)
   return decodeBatch(await deltaKernelsOnce(), { form: CHANGES, formers: [] }, bytes, limits, options.signal)
 }

@@ -1,3 +1,5 @@
+import { checkArray, checkBytes, checkFields, checkString, listOf, oneOf, withMethods } from '@dwcp/base'
+import { checkOptions, withLimits } from '../arguments.js'
 import { missingDictionary, partialDigestOf } from '../dictionaries/name.js'
 import type { DictionaryStore } from '../dictionaries/store.js'
 import { deltaKernelsOnce } from '../kernels.js'
@@ -85,7 +87,8 @@ export async function encodeDocumentBytes(
   previous: readonly (Uint8Array | undefined)[],
   options: DocumentEncodeOptions & { readonly form: 'json' | 'msgpack' },
 ): Promise<Uint8Array> {
-  return encode(FORMS[options.form], documents, previous, options, (document) => document.slice())
+  listOf(checkBytes)('documents', documents)
+  return encode(formOf(options, previous), documents, previous, options, (document) => document.slice())
 }
 
 /**
@@ -99,18 +102,28 @@ export async function decodeDocumentBytes(
   previous: readonly (Uint8Array | undefined)[],
   options: DocumentDecodeOptions & { readonly form: 'json' | 'msgpack' },
 ): Promise<Uint8Array[]> {
-  return decode(FORMS[options.form], bytes, previous, options)
+  return decode(formOf(options, previous), bytes, previous, options)
 }
 
 const FORMS = { json: JSON_TEXTS, msgpack: MSGPACK } as const
+
+function formOf(options: { readonly form: 'json' | 'msgpack' }, previous: unknown): Form<Uint8Array> {
+  checkFields('options', options, { form: oneOf(Object.keys(FORMS)) })
+  listOf((name, former) => former === undefined || checkBytes(name, former))('previous', previous)
+  return FORMS[options.form]
+}
 
 async function encode<Document>(
   form: Form<Document>,
   documents: readonly Document[],
   formers: readonly (Document | undefined)[],
-  { dictionaries, kind = '', limits, signal }: DocumentEncodeOptions,
+  options: DocumentEncodeOptions,
   sampleOf: (document: Document) => Uint8Array,
 ): Promise<Uint8Array> {
+  checkArray('documents', documents)
+  checkArray('previous', formers)
+  checkOptions(options, { dictionaries: withMethods('current', 'get', 'sample'), kind: checkString })
+  const { dictionaries, kind = '', limits, signal } = options
   if (documents.length !== formers.length)
     throw new RangeError(`${documents.length} documents, but ${formers.length} former versions: pass one or undefined for each document`)
   const kernels = await deltaKernelsOnce()
@@ -119,7 +132,7 @@ async function encode<Document>(
   const dictionary = digest === undefined ? undefined : dictionaries?.get(digest)
   const loaded = dictionary === undefined ? undefined : await loadDictionary(kernels, dictionary)
   const batch = { form, formers, dictionary: loaded }
-  const bytes = await encodeBatch(kernels, batch, documents, { ...DEFAULT_DOCUMENT_LIMITS, ...limits }, signal)
+  const bytes = await encodeBatch(kernels, batch, documents, withLimits(DEFAULT_DOCUMENT_LIMITS, limits), signal)
   // Samples are taken after encoding. A batch that exceeds the limits is encoded again in parts, and must not be sampled twice.
   for (const document of documents) dictionaries?.sample(kind, form === MSGPACK ? 'msgpack' : 'json', () => sampleOf(document))
   return bytes
@@ -129,8 +142,12 @@ async function decode<Document>(
   form: Form<Document>,
   bytes: Uint8Array,
   formers: readonly (Document | undefined)[],
-  { limits, dictionaries, signal }: DocumentDecodeOptions,
+  options: DocumentDecodeOptions,
 ): Promise<Document[]> {
+  checkBytes('bytes', bytes)
+  checkArray('previous', formers)
+  checkOptions(options, { dictionaries: withMethods('get') })
+  const { limits, dictionaries, signal } = options
   const kernels = await deltaKernelsOnce()
   const loaded = async (name: Uint8Array): Promise<LoadedDictionary> => {
     const digest = partialDigestOf(name)
@@ -138,5 +155,5 @@ async function decode<Document>(
     if (dictionary === undefined) throw missingDictionary(digest)
     return loadDictionary(kernels, dictionary)
   }
-  return decodeBatch(kernels, { form, formers }, bytes, { ...DEFAULT_DOCUMENT_LIMITS, ...limits }, signal, loaded)
+  return decodeBatch(kernels, { form, formers }, bytes, withLimits(DEFAULT_DOCUMENT_LIMITS, limits), signal, loaded)
 }

@@ -1,5 +1,6 @@
 import { isUint8Array } from 'node:util/types'
-import { untilAborted } from '@dwcp/base'
+import { checkArray, checkFunction, listOf, oneOf, untilAborted, withMethods, withoutUndefined } from '@dwcp/base'
+import { checkBase, checkDigestKind, checkFrames, checkOptions } from '../arguments.js'
 import { type ChunkDecoder, type ChunkDecoderOptions, type ChunkLimits, createChunkDecoder } from '../chunks/chunk-decoder.js'
 import type { DigestKind } from '../chunks/modes.js'
 import { CHUNK_MAGIC } from '../chunks/stream-format.js'
@@ -87,6 +88,7 @@ const FRAME_OVERHEAD_BYTES = 1024
 
 /** Creates a decoder for the frames of `createEncoder`. @public */
 export function createDecoder(options: DecoderOptions = {}): ObjectDecoder {
+  checkOptions(options, { dictionaries: withMethods('add', 'get'), digests: listOf(checkDigestKind) })
   return new TieredDecoder(options)
 }
 
@@ -102,7 +104,7 @@ class TieredDecoder implements ObjectDecoder {
     const { smallObjectBytes = 16 * 1024 ** 2, dictionaryBytes = 256 * 1024, pages = 2 ** 20 } = limits
     this.#limits = { ...limits, smallObjectBytes, dictionaryBytes, pages }
     this.#dictionaries = dictionaries
-    this.#delta = createDeltaDecoder({ limits, ...(baselines && { baselines }) })
+    this.#delta = createDeltaDecoder({ limits, ...withoutUndefined({ baselines }) })
     this.#chunkOptions = { limits, ...(digests && { digests }) }
   }
 
@@ -113,6 +115,8 @@ class TieredDecoder implements ObjectDecoder {
     frames: Frames,
     options: (DeltaDecodeOptions & { readonly as?: never }) | PageSetDecodeOptions | DocumentSetDecodeOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> | AsyncGenerator<PageSet, void, undefined> | AsyncGenerator<JsonValue[], void, undefined> {
+    checkFrames('frames', frames)
+    checkOptions(options, { as: oneOf(['pages', 'documents']), base: checkBase, former: checkArray, onProgress: checkFunction })
     const [delta, baselines, mostPages] = [this.#delta, this.#baselines, this.#limits.pages]
     if (options.as === 'pages') return decodePageSet(frames, { delta, baselines, mostPages, base: options.base, signal: options.signal })
     return options.as === 'documents' ? this.#documents(frames, options) : this.#bytes(frames, options)

@@ -1,10 +1,18 @@
 import { isUint8Array } from 'node:util/types'
+import { checkArray, checkBoolean, checkFields, checkObject, checkString, withMethods } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
+import { checkLimits, checkOptions } from '../arguments.js'
 import { type ChunkEncoder, type ChunkHave, createChunkEncoder } from '../chunks/chunk-encoder.js'
 import type { ChunkMode } from '../chunks/modes.js'
 import type { BaselineSource, DeltaBase } from '../delta/base.js'
 import { isStream } from '../delta/blocks.js'
-import { createDeltaEncoder, type DeltaEncodeOptions, type DeltaEncoder, type DeltaEncoderOptions } from '../delta/encoder.js'
+import {
+  checkEncodeOptions,
+  createDeltaEncoder,
+  type DeltaEncodeOptions,
+  type DeltaEncoder,
+  type DeltaEncoderOptions,
+} from '../delta/encoder.js'
 import { encodeObject, namesDictionary } from '../dictionaries/objects.js'
 import { pinDictionary, SentDictionaries } from '../dictionaries/sent-dictionaries.js'
 import type { DictionaryStore } from '../dictionaries/store.js'
@@ -105,6 +113,7 @@ const SMALL_OBJECT_BYTES = 256 * 1024
  * @public
  */
 export function createEncoder(options: EncoderOptions = {}): ObjectEncoder {
+  checkOptions(options, { dictionaries: withMethods('current', 'get', 'sample'), sendDictionaries: checkBoolean, limits: checkLimits })
   return new TieredEncoder(options)
 }
 
@@ -132,16 +141,18 @@ class TieredEncoder implements ObjectEncoder {
 
   readonly have: ObjectEncoder['have'] = (object, ask, options) => this.#chunks.have(object, ask, options)
 
-  async *encode(
-    object: EncoderInput,
-    { have, kind, onProgress, ...options }: EncodeOptions = {},
-  ): AsyncGenerator<Uint8Array, void, undefined> {
+  async *encode(object: EncoderInput, wanted: EncodeOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
+    checkObject('object', object)
+    checkEncodeOptions(wanted)
+    checkOptions(wanted, { kind: checkString })
+    const { have, kind, onProgress, ...options } = wanted
     const { base, baseline, signal } = options
     const abortOptions = signal === undefined ? {} : { signal }
     const count = (tier: ObjectTier, frames: AsyncGenerator<Uint8Array, void, undefined>, rawBytes = 0): typeof frames =>
       this.#counters.count(tier, frames, () => onProgress?.(this.stats()), rawBytes)
     const hasBase = base !== undefined || baseline !== undefined
     if ('documents' in object) {
+      checkFields('object', object, { documents: checkArray }, { former: checkArray })
       if (hasBase || have !== undefined) throw new TypeError('documents have former versions, not a base, a baseline or `have`')
       yield* count('documents', this.#encodeDocuments(object, kind, abortOptions))
     } else if ('pages' in object) {
@@ -165,6 +176,7 @@ class TieredEncoder implements ObjectEncoder {
   }
 
   dictionaryMissing(digest: Digest): void {
+    checkString('digest', digest)
     this.#sent?.forget(digest)
   }
 

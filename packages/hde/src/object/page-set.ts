@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
-import { ByteWriter } from '@dwcp/base'
+import { ByteWriter, checkArray, checkBytes, checkFields } from '@dwcp/base'
 import { type Digest, DwcpError } from '@dwcp/interface'
+import { checkLength } from '../arguments.js'
 import { type BaselineSource, bytesBase, type DeltaBase, joinedBase } from '../delta/base.js'
 import type { createDeltaDecoder } from '../delta/decoder.js'
 import type { DeltaEncodeOptions, DeltaEncoder } from '../delta/encoder.js'
@@ -74,13 +75,16 @@ function pagesLength({ pages, pageBytes, lengthBytes }: PageNumbers, first: numb
 
 /** @throws `RangeError` for a page set that a decoder could not restore. */
 function checkPageSet(set: PageSet): void {
+  checkFields('object', set, { pageBytes: checkLength, bytes: checkBytes })
   const { pages, pageBytes, lengthBytes, bytes } = set
+  if (!ArrayBuffer.isView(pages)) checkArray('object.pages', pages)
   if (!isPageLength(pageBytes)) throw new RangeError(`pages of ${pageBytes} bytes: it must be a power of two from 64 to 2 MiB`)
   if (!(Number.isSafeInteger(lengthBytes) && lengthBytes >= 0)) throw new RangeError(`pages of an object of ${lengthBytes} bytes`)
   const end = endPage(lengthBytes, pageBytes)
   let last = -1
   for (const page of pages) {
-    if (page <= last || page >= end) throw new RangeError(`page ${page} after page ${last}: page numbers must ascend and be below ${end}`)
+    if (!Number.isInteger(page) || page <= last || page >= end)
+      throw new RangeError(`page ${page} after page ${last}: page numbers must ascend and be below ${end}`)
     last = page
   }
   const wanted = pagesLength(set, 0, pages.length)

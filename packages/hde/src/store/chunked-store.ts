@@ -1,5 +1,6 @@
-import { SerialQueue } from '@dwcp/base'
+import { checkString, SerialQueue } from '@dwcp/base'
 import { type Digest, DwcpError } from '@dwcp/interface'
+import { checkChunkMode, checkOptions, checkSource } from '../arguments.js'
 import { chunksIn, segmentsOf } from '../chunks/cut.js'
 import type { DigestKind } from '../chunks/modes.js'
 import { digestText, startObjectDigest } from '../chunks/object-digest.js'
@@ -44,6 +45,8 @@ export class ChunkedStore<Place> implements BaselineStore {
   }
 
   async put(object: Uint8Array | DeltaBase | AsyncIterable<Uint8Array>, options: PutOptions = {}): Promise<Baseline> {
+    checkSource('object', object)
+    checkOptions(options, { name: checkString, chunks: checkChunkMode })
     const { name = '', chunks: mode = 'content', signal } = options
     if (name.length > MAX_NAME_CHARACTERS) throw new RangeError(`a name of ${name.length} characters: at most ${MAX_NAME_CHARACTERS}`)
     this.#requireOpen()
@@ -71,10 +74,12 @@ export class ChunkedStore<Place> implements BaselineStore {
   }
 
   has(digest: Digest): boolean {
+    checkString('digest', digest)
     return this.catalog.get(digest) !== undefined
   }
 
   async base(digest: Digest): Promise<DeltaBase | undefined> {
+    checkString('digest', digest)
     this.#requireOpen()
     const object = this.catalog.get(digest)
     if (object === undefined) return undefined
@@ -90,11 +95,13 @@ export class ChunkedStore<Place> implements BaselineStore {
   }
 
   latest(name?: string): readonly Baseline[] {
+    checkString('name', name ?? '')
     const found = [...this.catalog.objects()].filter((object) => name === undefined || object.name === name)
     return found.toReversed().map(baselineOf)
   }
 
   delete(digest: Digest): Promise<void> {
+    checkString('digest', digest)
     return this.#changes.run(async () => {
       const object = this.catalog.get(digest)
       if (object !== undefined && object.pins === 0) await this.#remove(object)

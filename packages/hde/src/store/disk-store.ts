@@ -1,3 +1,5 @@
+import { checkString } from '@dwcp/base'
+import { checkDigestKind, checkOptions } from '../arguments.js'
 import { loadDigestOf } from '../chunks/object-digest.js'
 import { Catalog, type HeldChunk } from './catalog.js'
 import { ChunkedStore } from './chunked-store.js'
@@ -22,6 +24,8 @@ export async function openDiskStore(directory: string, options: StoreOptions = {
 
 /** Does the same with any {@link StoreFiles}, so that tests can make their calls fail. */
 export async function openStoreOn(files: StoreFiles, directory: string, options: StoreOptions): Promise<ChunkedStore<PackPlace>> {
+  checkString('directory', directory)
+  checkOptions(options, { digest: checkDigestKind })
   const { bytes = DEFAULT_STORE_BYTES, digest = 'blake3' } = options
   requireBytes(bytes)
   const lock = await files.lock(directory)

@@ -1,3 +1,4 @@
+import { checkDigestKind, checkOptions } from '../arguments.js'
 import { loadDigestOf } from '../chunks/object-digest.js'
 import { Catalog } from './catalog.js'
 import type { ChunkStorage, PackWriter } from './chunk-storage.js'
@@ -19,6 +20,7 @@ import { type BaselineStore, DEFAULT_STORE_BYTES, type StoreOptions } from './st
  * @public
  */
 export async function createMemoryStore(options: StoreOptions = {}): Promise<BaselineStore> {
+  checkOptions(options, { digest: checkDigestKind })
   const { bytes = DEFAULT_STORE_BYTES, digest = 'blake3' } = options
   requireBytes(bytes)
   return new ChunkedStore(new Catalog<Uint8Array>(await loadDigestOf(digest)), new MemoryChunks(), { bytes, digest })

@@ -1,3 +1,5 @@
+import { checkString } from '@dwcp/base'
+import { checkLength, checkLimit, checkOptions } from '../arguments.js'
 import { baselineIdBytes } from './baseline-id.js'
 import { decodeV1Packet, type V1DecodeOptions, type V1Object } from './packet.js'
 
@@ -45,6 +47,7 @@ const DEFAULT_KEPT_BYTES = 1024 ** 3
  * @public
  */
 export function createV1Decoder(options: V1DecoderOptions = {}): V1Decoder {
+  checkOptions(options, { objectBytes: checkLength, keptBytes: checkLimit })
   return new Decoder(options)
 }
 
@@ -58,19 +61,20 @@ class Decoder implements V1Decoder {
   #last: Promise<unknown> = Promise.resolve()
 
   constructor({ objectBytes, keptBytes = DEFAULT_KEPT_BYTES }: V1DecoderOptions) {
-    if (!(keptBytes >= 0)) throw new RangeError(`keptBytes must be a number of bytes, not ${keptBytes}`)
     this.#limit = objectBytes === undefined ? {} : { objectBytes }
     this.#keptLimitBytes = keptBytes
   }
 
   decode(id: string, packet: Uint8Array, options: Pick<V1DecodeOptions, 'lengthBytes' | 'signal'> = {}): Promise<V1Object> {
     baselineIdBytes(id)
+    checkOptions(options)
     const decoded = this.#last.then(() => this.#decode(id, packet, options))
     this.#last = decoded.catch(() => undefined)
     return decoded
   }
 
   forget(id: string): void {
+    checkString('id', id)
     this.#last = this.#last.then(() => this.#drop(id))
   }
 

@@ -1,3 +1,4 @@
+import { checkBytes } from '@dwcp/base'
 import { invalidPacket } from './refusal.js'
 
 /** How much a v1 node compressed a packet: with zstd level 0, 3 or 9. The tier does not affect decoding. @public */
@@ -72,6 +73,7 @@ export interface V1DiskPacket {
  * @public
  */
 export function* v1DiskPackets(transfer: Uint8Array): Generator<V1DiskPacket, void, undefined> {
+  checkBytes('transfer', transfer)
   for (let at = 0; at < transfer.length; ) {
     const rest = transfer.subarray(at)
     const prefix = readDiskPrefix(rest)

@@ -1,5 +1,6 @@
 import { constants } from 'node:buffer'
-import { isUint8Array } from 'node:util/types'
+import { checkBytes, checkFunction, checkObject } from '@dwcp/base'
+import { checkOptions } from '../arguments.js'
 import { limitExceeded } from '../errors.js'
 import { applyDelta, deltaLimitBytes, makeDelta, readDelta, type V1Baseline } from './delta.js'
 import { decodeFrame, makeFrameAfter } from './frame.js'
@@ -74,12 +75,13 @@ const TRANSFER_LIMIT_BYTES = 2 ** 32 - 1
  * @public
  */
 export async function encodeV1Packet(object: Uint8Array, options: V1EncodeOptions = {}): Promise<Uint8Array> {
+  checkOptions(options, { baseline: checkObject })
   const { baseline, packetBytes = TRANSFER_LIMIT_BYTES, signal } = options
-  requireBytes('object', object)
+  checkBytes('object', object)
   const tier = requireTier(options.tier ?? DEFAULT_TIER)
   requireLimit('packetBytes', packetBytes)
   const loopYield = new LoopYield(signal)
-  if (baseline !== undefined) requireBytes('baseline.bytes', baseline.bytes)
+  if (baseline !== undefined) checkBytes('baseline.bytes', baseline.bytes)
   const content = baseline === undefined ? object : await makeDelta(object, baseline, loopYield)
   const packet = await makeFrameAfter(HEADER_BYTES, content, LEVELS[tier], loopYield)
   if (packet.length > packetBytes) throw limitExceeded('a v1 packet', packet.length, packetBytes, 'send the object in shorter parts')
@@ -98,8 +100,9 @@ export async function encodeV1Packet(object: Uint8Array, options: V1EncodeOption
  * @public
  */
 export async function decodeV1Packet(packet: Uint8Array, options: V1DecodeOptions = {}): Promise<V1Object> {
+  checkOptions(options, { baseline: checkFunction })
   const { baseline, lengthBytes, objectBytes: limitBytes = DEFAULT_OBJECT_BYTES, signal } = options
-  requireBytes('packet', packet)
+  checkBytes('packet', packet)
   requireLimit('objectBytes', limitBytes)
   if (lengthBytes !== undefined) requireLimit('lengthBytes', lengthBytes)
   const objectBytes = Math.min(limitBytes, lengthBytes ?? limitBytes)
@@ -118,10 +121,6 @@ export async function decodeV1Packet(packet: Uint8Array, options: V1DecodeOption
   if (prefix !== undefined && prefix.lengthBytes !== bare.length && prefix.lengthBytes !== bytes.length)
     throw invalidPacket(`its prefix announces ${prefix.lengthBytes} bytes for block ${prefix.block}, but it has ${bare.length}`)
   return { tier, bytes, baselineId: delta?.baselineId, block: prefix?.block }
-}
-
-function requireBytes(name: string, value: unknown): void {
-  if (!isUint8Array(value)) throw new TypeError(`${name} must be a Uint8Array`)
 }
 
 function requireLimit(name: string, bytes: number): void {

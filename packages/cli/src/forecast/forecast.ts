@@ -1,9 +1,8 @@
-import { readFile, writeFile } from 'node:fs/promises'
-import { buffer } from 'node:stream/consumers'
+import { writeFile } from 'node:fs/promises'
 import { meanScores, parseTraces, type Replay, replayTrace, type ScoreTable, type Trace } from '@dwcp/core/forecast'
-import { decodeText } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import { type Output, outputFor } from '../output.js'
+import { readTableText } from '../security/text-files.js'
 import { formatTable, right } from '../table.js'
 import { drawForecasts } from './chart.js'
 
@@ -18,7 +17,7 @@ export interface ForecastFlags {
 
 export async function forecastFile(path: string, { horizon: horizons, json = false, mode, plot }: ForecastFlags): Promise<void> {
   const output = outputFor(json)
-  const traces = parseTraces(decodeText(path === '-' ? await buffer(process.stdin) : await readFile(path)))
+  const traces = parseTraces(await readTableText(path))
   const replays: { readonly trace: Trace; readonly replay: Replay }[] = []
   for (const trace of traces) {
     const replay = replayTrace(trace, { horizons, ...(mode === undefined ? {} : { mode }) })

@@ -1,6 +1,6 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { cliError, usageError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
@@ -37,6 +37,7 @@ export function addKvCommand(program: Command): void {
   withPrefix(kv.command('get'))
     .description('Prints the value of a key as text, or in hexadecimal if it is not text.')
     .argument('<key>')
+    .addOption(new Option('--raw', 'write the bytes of the value as they are, without a line end').conflicts(['json', 'prefix']))
     .action(get)
   addMemberFlags(kv.command('put'))
     .description('Writes a value.')
@@ -83,14 +84,15 @@ export function addKvCommand(program: Command): void {
     )
 }
 
-async function get(key: string, flags: KeyFlags): Promise<void> {
+async function get(key: string, flags: KeyFlags & { readonly raw?: boolean }): Promise<void> {
   await withQuestions(flags, async (question, output) => {
     const selection = selectionOf(key, flags)
     let page = pageOf(await question('kv.range', selection))
     const [first] = page.entries
     if (!flags.prefix) {
       if (first === undefined) throw cliError('ERR_CLI_NO_KEY', `there is no key ${key}; --prefix lists those that start with it`)
-      output.value(valueText(first))
+      if (flags.raw) process.stdout.write(bytesOf(first))
+      else output.value(valueText(first))
       return output.record(recordOf(first))
     }
     const { revision } = page
@@ -121,7 +123,7 @@ async function put(key: string, value: string, flags: MemberFlags): Promise<void
 }
 
 async function watch(key: string, flags: KeyFlags & { readonly from?: number }): Promise<void> {
-  using interruption = listenForInterruption()
+  using interruption = listenForInterruption({ isWatching: true })
   const { signal } = interruption
   const output = outputFor(flags.json)
   const selection = selectionOf(key, flags)

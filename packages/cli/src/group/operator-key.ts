@@ -1,7 +1,7 @@
 // The keys that sign orders for a PBFT group. Only the command that gives an order reads a private one.
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { usageError } from '../errors.js'
 import { type IdentityFlag, identityDirectory } from '../security/identity-flag.js'
@@ -20,7 +20,7 @@ const ownDirectory = (): string => join(stateRoot(), '..', 'dwcp-operator')
 export async function ownOperator(): Promise<string> {
   const directory = ownDirectory()
   if (!existsSync(directory)) await createPair(directory)
-  return readFile(join(directory, 'public.pem'), 'utf8')
+  return readText(join(directory, 'public.pem'), "the operator's key")
 }
 
 /**

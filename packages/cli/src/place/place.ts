@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import {
   type ClusterReplayOptions,
   type Placement,
@@ -9,10 +8,10 @@ import {
   type Unschedulable,
   type UtilisationPolicy,
 } from '@dwcp/core/placement'
-import { decodeText } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import { type Output, outputFor, printNotice } from '../output.js'
 import { quantile } from '../quantile.js'
+import { readTableText } from '../security/text-files.js'
 import { formatTable, right } from '../table.js'
 
 export interface PlaceFlags {
@@ -59,7 +58,7 @@ export async function placeTasks(flags: PlaceFlags): Promise<void> {
 }
 
 async function readTableOf<Row>(path: string, parse: (text: string) => readonly Row[]): Promise<readonly Row[]> {
-  const rows = parse(decodeText(await readFile(path)))
+  const rows = parse(await readTableText(path))
   if (rows.length === 0) throw usageError(`${path}: there is nothing below the title`)
   return rows
 }

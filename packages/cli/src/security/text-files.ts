@@ -1,19 +1,24 @@
-import { open, readFile, writeFile } from 'node:fs/promises'
-import { messageOf } from '@dwcp/base'
+import { writeFile } from 'node:fs/promises'
+import { messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
 import { decodeText } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 
 const INPUT_BYTES_MAX = 16 << 20
+/** Reading a table takes about a hundred times its size in memory. */
+const TABLE_BYTES_MAX = 32 << 20
 
 /** Reads a text file, or the standard input for `-`, of at most 16 MiB. @throws `ERR_CLI_USAGE` */
 export async function readText(path: string, name: string): Promise<string> {
   try {
-    return plainLines(decodeText(path === '-' ? await readInput(INPUT_BYTES_MAX) : await readBounded(path)))
+    return plainLines(await readDecoded(path, INPUT_BYTES_MAX))
   } catch (cause) {
     throw usageError(`${name} ${path}: ${messageOf(cause)}`, cause)
   }
 }
+
+/** Reads the text of a table, or the standard input for `-`. @throws `ERR_CLI_USAGE` past the limit; the system's error */
+export const readTableText = (path: string): Promise<string> => readDecoded(path, TABLE_BYTES_MAX)
 
 /** Removes the blanks that terminals and mail programs leave at the ends of lines, since certificates cannot be read with them. */
 const plainLines = (text: string): string => text.replaceAll(/[ \t]*(?:\r\n?|\n)/g, '\n')
@@ -24,25 +29,11 @@ export async function writeText(text: string, path: string | undefined, output: 
   else output.value(text.trimEnd())
 }
 
-async function readBounded(path: string): Promise<Buffer> {
-  const file = await open(path)
-  try {
-    const { size } = await file.stat()
-    if (size > INPUT_BYTES_MAX) throw new RangeError(`it is longer than ${INPUT_BYTES_MAX} bytes`)
-    return await readFile(file)
-  } finally {
-    await file.close()
-  }
+async function readDecoded(path: string, maxBytes: number): Promise<string> {
+  return decodeText(await (path === '-' ? readInput(maxBytes) : readFileLimited(path, { maxBytes, refuse: usageError })))
 }
 
 /** Reads the standard input. @throws `ERR_CLI_USAGE` as soon as the limit is exceeded, because the input may be endless. */
-export async function readInput(mostBytes: number): Promise<Buffer> {
-  const parts: Buffer[] = []
-  let lengthBytes = 0
-  for await (const part of process.stdin) {
-    parts.push(Buffer.from(part))
-    lengthBytes += part.length
-    if (lengthBytes > mostBytes) throw usageError(`standard input has more than ${mostBytes} bytes`)
-  }
-  return Buffer.concat(parts)
+export function readInput(maxBytes: number): Promise<Buffer> {
+  return readStreamLimited(process.stdin, 'the standard input', { maxBytes, refuse: usageError })
 }

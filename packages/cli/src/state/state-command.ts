@@ -113,7 +113,7 @@ async function conflicts(map: string, key: string, flags: StateFlags): Promise<v
 
 /** Asks a node of the fleet, or a member of a group if the operation needs one. Keys that the node sends meanwhile are printed. */
 async function ask(op: string, args: ControlArguments, flags: StateFlags): Promise<unknown> {
-  using interruption = listenForInterruption()
+  using interruption = listenForInterruption({ isWatching: op === 'state.watch' })
   const { dir, strong, timeout } = flags
   using waiting = new LinkedAbort(interruption.signal)
   const { signal } = waiting

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readFile, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile, syncDirectory } from '@dwcp/base'
+import { readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration'
 import type { StoredWorkload } from '@dwcp/migration/durable'
@@ -65,7 +65,7 @@ export class RollBack {
 
   async #hasNote({ workload, lineage }: OwnershipRecord, note: Note): Promise<boolean> {
     const file = this.#fileOf(workload)
-    return existsSync(file) && (await readFile(file, 'utf8')) === `${note} ${lineage}`
+    return existsSync(file) && String(await readFileLimited(file, { maxBytes: 1 << 20 })) === `${note} ${lineage}`
   }
 
   async #writeNote({ workload, lineage }: OwnershipRecord, note: Note): Promise<void> {

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { GroupOptions } from '@dwcp/acp'
-import { replaceFile } from '@dwcp/base'
+import { readFileLimited, replaceFile } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 
 export type GroupNames = Pick<GroupOptions, 'cluster' | 'recoverFromCluster' | 'successorOf'>
@@ -37,7 +37,7 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
 
 async function storedCluster(dataDirectory: string): Promise<string | undefined> {
   const file = fileIn(dataDirectory)
-  return existsSync(file) ? readFile(file, 'utf8') : undefined
+  return existsSync(file) ? String(await readFileLimited(file, { maxBytes: 1 << 20 })) : undefined
 }
 
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'durable', 'cluster')

@@ -1,11 +1,11 @@
 import { unwatchFile, watchFile } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { messageOf } from '@dwcp/base'
-import { decodeText, type Logger } from '@dwcp/interface'
+import { messageOf, readFileLimited } from '@dwcp/base'
+import { DwcpError, decodeText, type Logger } from '@dwcp/interface'
 import { FLAG_DEFAULTS, type Flags, parseFlags } from './flags.js'
 
 /** How often the file is checked, which costs one `stat`. A roll-back must take effect within 5 s. */
 const POLL_MS = 500
+const MAX_FILE_BYTES = 16 << 20
 
 /** The flags in force, and where they come from. */
 export interface FlagsStatus {
@@ -26,10 +26,10 @@ export interface FlagsFile extends Disposable {
  */
 export async function watchFlags(path: string | undefined, onChange: (status: FlagsStatus) => void, logger: Logger): Promise<FlagsFile> {
   if (path === undefined) return { status: { flags: FLAG_DEFAULTS, path, error: undefined }, [Symbol.dispose]: () => undefined }
-  let status: FlagsStatus = { flags: parseFlags(decodeText(await readFile(path)), path), path, error: undefined }
+  let status: FlagsStatus = { flags: await readFlags(path), path, error: undefined }
   const reload = async (): Promise<void> => {
     try {
-      status = { flags: parseFlags(decodeText(await readFile(path)), path), path, error: undefined }
+      status = { flags: await readFlags(path), path, error: undefined }
       logger.info({ path, flags: status.flags }, 'flags changed')
     } catch (error) {
       const message = messageOf(error)
@@ -46,4 +46,9 @@ export async function watchFlags(path: string | undefined, onChange: (status: Fl
     },
     [Symbol.dispose]: () => unwatchFile(path, listener),
   }
+}
+
+async function readFlags(path: string): Promise<Flags> {
+  const refuse = (message: string): Error => new DwcpError('ERR_CORE_FLAGS', message)
+  return parseFlags(decodeText(await readFileLimited(path, { maxBytes: MAX_FILE_BYTES, refuse })), path)
 }

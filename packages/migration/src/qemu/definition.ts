@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { codeOf, messageOf, nearestWord, parseJsonText, readFileLimited } from '@dwcp/base'
+import { decodeText } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from './errors.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
@@ -96,9 +97,7 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   const bytes = await readFileLimited(file, { maxBytes: MAX_FILE_BYTES }).catch(async (error: unknown) => {
     throw refusal(codeOf(error) === 'ENOENT' ? await whyMissing(folder, name) : `${file} cannot be read: ${messageOf(error)}`, error)
   })
-  const value = parseJsonText(bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8'), (reason, cause) =>
-    refusal(`${file} is not JSON: ${reason}`, cause),
-  )
+  const value = parseJsonText(decodeText(bytes), (reason, cause) => refusal(`${file} is not JSON: ${reason}`, cause))
   const result = v.safeParse(v.strictObject(KEYS, 'must be an object such as { "memory": "512MiB" }'), value)
   if (!result.success) throw refusal(`${file}: ${explain(result.issues)}`)
   const disks = result.output.disks.map(({ size, base, from }) => ({

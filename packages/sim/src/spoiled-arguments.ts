@@ -40,7 +40,8 @@ async function faultOf(call: () => unknown, isWrong: boolean): Promise<string | 
     if (isWrong) return 'accepted'
     return /\bNaN\b/.test(inspect(result, { depth: 8 })) ? 'the result has a NaN' : undefined
   } catch (error) {
-    return FROM_INSIDE.test(String(error)) ? String(error) : undefined
+    // Node's own check of a path says what is wrong.
+    return FROM_INSIDE.test(String(error)) && !String(error).includes('"path"') ? String(error) : undefined
   }
 }
 

@@ -88,12 +88,9 @@ test('documents have no base, and as many former versions as they are', async ()
 })
 
 test('a limit of no documents is refused', async () => {
-  for (const documents of [0, Number.NaN])
-    await expect(
-      createEncoder({ limits: { documents } })
-        .encode({ documents: [1] })
-        .next(),
-    ).rejects.toThrow(RangeError)
+  const encoding = createEncoder({ limits: { documents: 0 } }).encode({ documents: [1] })
+  await expect(encoding.next()).rejects.toThrow(RangeError)
+  expect(() => createEncoder({ limits: { documents: Number.NaN } })).toThrow(RangeError)
 })
 
 test('a signal ends both sides', async () => {

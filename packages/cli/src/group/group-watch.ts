@@ -12,6 +12,7 @@ export function watchGroup(node: DwcpNode, signal: AbortSignal, tell: (level: Lo
       const text = `its group exists and keeps its members, ${present.incoming.join(', ')}: --group ${ignoredMembers.join(',')} has no effect. "dwcp cluster add" and "remove" change them, --cluster begins anew`
       tell('warn', text, { event: 'members', members: present.incoming, ignored: ignoredMembers })
     }
+    let wasLed = false
     const accused = new Set<string>()
     for await (const status of node.group.changes()) {
       const { evidence = [], leader, members, problem, protocol } = status
@@ -24,12 +25,17 @@ export function watchGroup(node: DwcpNode, signal: AbortSignal, tell: (level: Lo
         continue
       }
       const why = members.incoming.length === 0 ? `a member has to add this node: dwcp cluster add ${node.id}` : quorumText(status)
+      wasLed ||= leader !== undefined
       const leads = protocol === 'pbft' ? 'is the primary of the group' : 'leads the group'
-      tell(leader === undefined ? 'warn' : 'info', leader === undefined ? `nobody leads the group yet: ${why}` : `${leader} ${leads}`, {
-        event: 'leader',
-        leader: leader ?? null,
-        protocol,
-      })
+      tell(
+        leader === undefined ? 'warn' : 'info',
+        leader === undefined ? `nobody leads the group ${wasLed ? 'any more' : 'yet'}: ${why}` : `${leader} ${leads}`,
+        {
+          event: 'leader',
+          leader: leader ?? null,
+          protocol,
+        },
+      )
     }
     const { problem } = node.group.status()
     if (problem !== undefined && !signal.aborted) tell('error', problem, { event: 'problem', problem })

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { createOutput } from '../output.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
 
@@ -36,4 +36,23 @@ test('leaves out what is below its level, and an event that says nothing new', (
   logger.info({}, 'a detail')
   for (const level of ['warn', 'warn', 'info', 'warn'] as const) tell('b', level, level === 'warn' ? 'b is gone' : 'b is back', {})
   expect(said).toEqual([expect.stringContaining('b is gone'), expect.stringContaining('b is gone')])
+})
+
+test('repeats a warning that comes back after good news', () => {
+  const { said, logger } = open(false)
+  logger.error({}, 'the disk is full')
+  logger.info({}, 'the disk has space again')
+  logger.error({}, 'the disk is full')
+  expect(said).toHaveLength(3)
+})
+
+test('limits the lines of a program that logs in a loop, says so, and still prints warnings', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { said, logger } = open(false)
+  for (let line = 0; line < 1003; line++) logger.info({ workload: 'w' }, 'again')
+  logger.warn({}, 'it matters')
+  vi.advanceTimersByTime(1000)
+  logger.info({ workload: 'w' }, 'later')
+  expect(said.slice(1000).join('')).toMatch(/it matters\n.*lines were left out.*count=3\)\n.*w: later\n$/)
 })

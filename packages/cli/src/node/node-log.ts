@@ -17,8 +17,11 @@ export interface NodeLog {
 }
 
 const REPEAT_MS = 60_000
-/** How many topics and recent warnings are remembered. Beyond that, a line may be printed again. */
+/** How many topics and subjects are remembered. Beyond that, a line may be printed again. */
 const MAX_REMEMBERED = 10_000
+const MAX_WARNINGS_OF_SUBJECT = 100
+/** Printing blocks the node, and a program can log in a loop. Warnings and errors do not count. */
+const LINES_PER_SECOND = 1000
 /** The fields that say what a line is about, best first. */
 const SUBJECTS = ['workload', 'peer', 'member', 'fleet']
 
@@ -37,19 +40,28 @@ export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
     if (held === undefined) write()
     else if (held.length < MAX_REMEMBERED) held.push(write)
   }
-  const saidMs = new Map<string, number>()
+  /** When each warning was printed last, by its subject. */
+  const said = new Map<unknown, Map<string, number>>()
+  const isRepeated = (subject: unknown, text: string): boolean => {
+    const [nowMs, saidMs] = [performance.now(), said.get(subject) ?? new Map<string, number>()]
+    if (nowMs - (saidMs.get(text) ?? -REPEAT_MS) < REPEAT_MS) return true
+    remember(saidMs, text, nowMs, MAX_WARNINGS_OF_SUBJECT)
+    remember(said, subject, saidMs)
+    return false
+  }
+  const hasRoom = limitLines((count) => log('warn')({ count }, `lines were left out, since more than ${LINES_PER_SECOND} came in a second`))
   const log =
     (level: LogLevel): Logger['warn'] =>
     (given, message) => {
-      if (!isShown(level)) return
+      const about = SUBJECTS.find((name) => typeof given[name] === 'string')
+      const subject = about && given[about]
+      // This may be the news that a trouble is over. If that comes back, the log must not end with the good news.
+      if (level === 'info') said.delete(subject)
+      const isWarning = level === 'warn' || level === 'error'
+      if (!isShown(level) || (!isWarning && !hasRoom())) return
       const fields = Object.fromEntries(Object.entries(given).map(([name, value]) => [name, plain(name, value)]))
-      const text = textOf(fields, message)
-      if (level === 'warn' || level === 'error') {
-        const nowMs = performance.now()
-        if (nowMs - (saidMs.get(text) ?? -REPEAT_MS) < REPEAT_MS) return
-        remember(saidMs, text, nowMs)
-      }
-      print(level, text, { ...fields, event: 'log', message })
+      const text = textOf(about, fields, message)
+      if (!isWarning || !isRepeated(subject, text)) print(level, text, { ...fields, event: 'log', message })
     }
   const told = new Map<string, string>()
   return {
@@ -66,14 +78,26 @@ export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
   }
 }
 
+/** Returns a function that says whether one more line may be printed. `report` gets the number of refusals at the end of their second. */
+function limitLines(report: (count: number) => void): () => boolean {
+  let lines = 0
+  const endSecond = (): void => {
+    if (lines > LINES_PER_SECOND) report(lines - LINES_PER_SECOND)
+    lines = 0
+  }
+  return () => {
+    if (lines === 0) setTimeout(endSecond, 1000).unref()
+    return ++lines <= LINES_PER_SECOND
+  }
+}
+
 /** JSON would print an error as `{}`, and throw at a bigint. */
 function plain(name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
   return (name === 'error' || name === 'cause') && isRecord(value) ? messageOf(value) : value
 }
 
-function textOf({ error, ...fields }: Readonly<Record<string, unknown>>, message: string): string {
-  const about = SUBJECTS.find((name) => typeof fields[name] === 'string')
+function textOf(about: string | undefined, { error, ...fields }: Readonly<Record<string, unknown>>, message: string): string {
   const subject = about && `${about === 'fleet' ? 'fleet ' : ''}${String(fields[about])}`
   const facts = Object.entries(fields)
     .filter(([name, value]) => name !== about && value !== undefined)
@@ -82,9 +106,9 @@ function textOf({ error, ...fields }: Readonly<Record<string, unknown>>, message
   return facts.length === 0 ? sentence : `${sentence} (${facts.join(', ')})`
 }
 
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, most = MAX_REMEMBERED): void {
   map.delete(key)
   map.set(key, value)
-  const [oldest = ''] = map.keys()
-  if (map.size > MAX_REMEMBERED) map.delete(oldest)
+  const [oldest = key] = map.keys()
+  if (map.size > most) map.delete(oldest)
 }

@@ -198,6 +198,21 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await see('[role=alert]', 'dwcp dashboard does not answer')
   })
 
+  test('an incident is named, and what is down or short of copies is marked', async () => {
+    const view: FleetView = {
+      ...viewOf(['a', 'b'], { durable: { condition: 'short of copies', keepers: ['a'], wanted: 2 } }),
+      group: { hasMajority: false, voters: ['a', 'b'], answering: ['a'] },
+      down: [{ id: 'ledger', node: 'b', isDurable: true }],
+      problems: [{ kind: 'member', message: 'member <i>b</i> does not answer' }],
+    }
+    await using _socket = await openControlSocket(home, { fleet: async () => view, 'fleet-watch': async () => undefined })
+    await page.goto((await startDashboard('.')).url)
+    await see('[aria-label=Problems]', 'member <i>b</i> does not answer')
+    await see('.totals', /1 down.*1 of 2 voters answer no majority/)
+    await see('tr:has-text("ledger")', 'down')
+    await see('tr', 'short of copies copies 1/2 on a')
+  })
+
   test('a hundred nodes do not overlap, a running migration is drawn, and a failed move says why', async () => {
     const ids = Array.from({ length: 100 }, (_, index) => `node-${index}`)
     const view = viewOf(ids, { migration: { to: 'node-50', phase: 'copying', round: 2, ackedBytes: 2048 } }, { id: 'x' })

@@ -140,6 +140,7 @@ export class FleetView implements Disposable {
   /** Reports that the record of that key has changed. */
   report(key: string, node: NodeId): void {
     this.version++
+    if (key.startsWith('workloads')) this.#forgetSource(key, node)
     this.changes.send({ kind: key.startsWith('workloads') ? 'workloads' : key.startsWith('links') ? 'links' : 'nodes', node })
     this.wake()
   }
@@ -172,6 +173,16 @@ export class FleetView implements Disposable {
     if (records.size > 0) this.#records.set(owner, records)
     else this.#records.delete(owner)
     this.report(key, owner)
+  }
+
+  /** A node that is stopped right after a migration may never tell that the workload has left. */
+  #forgetSource(key: string, node: NodeId): void {
+    if (![...this.#records].some(([other, records]) => other !== node && records.has(key))) return
+    const arrived = (node === this.#self ? this.#parts.ownRecords() : this.#records.get(node))?.get(key)
+    if (arrived === undefined || !('workload' in arrived)) return
+    const source = this.#records.get(arrived.workload.from ?? '')
+    const left = source?.get(key)
+    if (left !== undefined && 'workload' in left && left.workload.epoch < arrived.workload.epoch) source?.delete(key)
   }
 
   #liveRecords(): readonly (readonly [NodeId, FleetRecord])[] {

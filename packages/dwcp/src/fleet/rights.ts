@@ -46,11 +46,24 @@ export class Rights {
 
   /** @throws `ERR_CORE_DENIED`, `ERR_CORE_NO_MEMBER` */
   require(peer: Principal, right: Right): void {
-    const { requireMember, self } = this.#parts
+    this.#check(peer, right)
+    if (right === 'send' || right === 'deploy') this.#parts.requireMember(peer.nodeId)
+  }
+
+  /** For a stream that reaches more than a sandbox, such as the memory of a machine. It needs no membership. @throws `ERR_CORE_DENIED` */
+  requireTrustedSender(peer: Principal, what: string): void {
+    const { hasTrustStore, self } = this.#parts
+    if (hasTrustStore && peer.domain !== 'trusted')
+      throw new DwcpError('ERR_CORE_DENIED', `${self} takes ${what} only from the trusted domain, and ${peer.nodeId} is not in it`)
+    this.#check(peer, 'send')
+  }
+
+  #check(peer: Principal, right: Right): void {
     const why = this.#whyNot(peer, right)
-    if (why !== undefined)
-      throw new DwcpError('ERR_CORE_DENIED', `${self} ${REFUSED[right]} from ${peer.nodeId}, which ${why}`, { details: { right } })
-    if (right === 'send' || right === 'deploy') requireMember(peer.nodeId)
+    if (why === undefined) return
+    throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} ${REFUSED[right]} from ${peer.nodeId}, which ${why}`, {
+      details: { right },
+    })
   }
 
   #whyNot({ domain, nodeId, roles }: Principal, right: Right): string | undefined {

@@ -40,8 +40,6 @@ export interface NodeGroup extends AsyncDisposable {
    * workload may start here before that: the group would count it among the lost ones.
    */
   readonly recovered: Promise<void>
-  /** Resolves when workloads of that node may migrate to this one. @throws as {@link requireMember} */
-  admit(from: NodeId): Promise<void>
   /**
    * Checks that `node` is a member. Workloads move only between members, because only members learn who owns a workload.
    *
@@ -90,10 +88,6 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
       group,
       ownership,
       recovered,
-      admit: async (from) => {
-        requireMember(from)
-        await recovered
-      },
       requireMember,
       kv,
       async [Symbol.asyncDispose]() {

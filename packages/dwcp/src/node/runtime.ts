@@ -3,17 +3,18 @@ import { withoutUndefined } from '@dwcp/base'
 import { type BaselineStore, createCodec, openDiskStore } from '@dwcp/hde'
 import {
   type Clock,
-  DwcpError,
   type HostedWorkload,
   type LinkId,
   type Logger,
   type NodeId,
   type OwnershipLedger,
+  type Principal,
   type StateCodec,
   type Workload,
   type WorkloadId,
 } from '@dwcp/interface'
 import {
+  type Arrival,
   createJournalOwnership,
   createMigrator,
   type Journal,
@@ -121,7 +122,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
       if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
     onPhase: (workload, phase) => phases.send({ workload, phase }),
-    admit: (workload, from, { manifest, isPrefetch }) => admit(context, { workload, from, kind: manifest.kind, isPrefetch }),
+    admit: (workload, _from, arrival) => admit(context, workload, arrival),
     advisor,
     linkNamed: (peer) => links.classified(peer, CLASSIFY_TIMEOUT_MS),
     clock,
@@ -141,18 +142,12 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
   return { ...parts, adopted, [Symbol.asyncDispose]: () => closer.close() }
 }
 
-async function admit(
-  context: NodeContext,
-  {
-    workload,
-    from,
-    kind,
-    isPrefetch,
-  }: { readonly workload: WorkloadId; readonly from: NodeId; readonly kind: string; readonly isPrefetch: boolean },
-): Promise<void> {
-  const { group, kinds, network, room, survivors } = context
-  if (kinds.find(kind)?.capabilities.trustedOnly) await requireTrusted(context, from, `workloads of the kind ${kind}`)
-  await group?.admit(from)
+async function admit(context: NodeContext, workload: WorkloadId, { isPrefetch, manifest: { kind }, principal }: Arrival): Promise<void> {
+  const { group, kinds, network, rights, room, survivors } = context
+  const from = principal.nodeId
+  if (kinds.find(kind)?.capabilities.trustedOnly) rights.requireTrustedSender(principal, `workloads of the kind ${kind}`)
+  rights.require(principal, 'send')
+  await group?.recovered
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
   network.links.use(from)
@@ -161,16 +156,11 @@ async function admit(
 async function openRelayFor(context: NodeContext, codec: StateCodec): Promise<Relay | undefined> {
   const { clock, network, options, own } = context
   if (options.libvirtSockets === undefined) return undefined
-  const admitDomain = async (from: NodeId): Promise<void> => {
-    await requireTrusted(context, from, 'domains of libvirt')
-    network.links.use(from)
+  const admitDomain = async (from: Principal): Promise<void> => {
+    context.rights.requireTrustedSender(from, 'domains of libvirt')
+    network.links.use(from.nodeId)
   }
   return own(await openRelay({ directory: options.libvirtSockets, transport: network.transport, codec, admit: admitDomain, clock }))
-}
-
-async function requireTrusted({ domains, options }: NodeContext, from: NodeId, what: string): Promise<void> {
-  if ((await domains.whyNotTrusted(from)) === undefined) return
-  throw new DwcpError('ERR_CORE_DENIED', `${options.id} takes ${what} only from the trusted domain, and ${from} is not in it`)
 }
 
 function asHosted(workload: Workload): HostedWorkload {

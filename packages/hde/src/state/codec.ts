@@ -232,7 +232,7 @@ function checkLimits({ frameBytes, chunkBytes }: DecodeLimits): void {
 }
 
 function logBackends(kernels: Kernels, logger: Logger): Kernels {
-  logger.info({ ...kernels.backends }, 'codecs loaded')
+  logger.debug({ ...kernels.backends }, 'codecs loaded')
   if (!kernels.zstdEncodes)
     logger.warn({ zstd: kernels.backends.zstd }, 'no zstd encoder is available: LZ4 is used instead, and frames are larger')
   return kernels

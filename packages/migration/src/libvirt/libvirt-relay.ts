@@ -14,6 +14,7 @@ import {
   isDwcpError,
   type MessageTransport,
   type NodeId,
+  type Principal,
   type StateCodec,
   systemClock,
 } from '@dwcp/interface'
@@ -41,7 +42,7 @@ export interface LibvirtRelayOptions {
   readonly transport: MessageTransport
   readonly codec: StateCodec
   /** Throw to refuse a peer, whose stream would reach the loader of a QEMU on this host. */
-  readonly admit: (from: NodeId) => Promise<void>
+  readonly admit: (from: Principal) => Promise<void>
   readonly clock?: Clock
 }
 
@@ -113,9 +114,9 @@ export class LibvirtRelay implements Disposable {
       transport,
       channel: QUESTION_CHANNEL,
       clock,
-      answer: (from, body) => this.#welcome(from, body),
+      answer: (_from, body, principal) => this.#welcome(principal, body),
     })
-    this.#receiver = transport.receiveObject(STREAM_CHANNEL, ({ nodeId }, object) => this.#receive(nodeId, object))
+    this.#receiver = transport.receiveObject(STREAM_CHANNEL, (from, object) => this.#receive(from, object))
   }
 
   /**
@@ -183,14 +184,15 @@ export class LibvirtRelay implements Disposable {
     return welcome
   }
 
-  async #welcome(from: NodeId, body: unknown): Promise<Welcome> {
+  async #welcome(from: Principal, body: unknown): Promise<Welcome> {
     await this.#options.admit(from)
     const question = parseQuestion(body)
     if (question === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'this version does not know this question about a domain')
     return { directory: this.#directory, have: this.#options.codec.baselines(baselineName(question.domain)) }
   }
 
-  async #receive(from: NodeId, { stream }: IncomingObject): Promise<void> {
+  async #receive(principal: Principal, { stream }: IncomingObject): Promise<void> {
+    const from = principal.nodeId
     const { admit, codec, transport } = this.#options
     const { signal } = this.#closing
     const frames = readFrames(stream, MIGRATION_LIMITS.maxFrameBytes, MAX_HEADER_BYTES)
@@ -204,7 +206,7 @@ export class LibvirtRelay implements Disposable {
       this.#unanswered.delete(key)
       return feedSocket(socket, frames)
     }
-    await admit(from)
+    await admit(principal)
     const path = socketPath(this.#directory, header.token, header.kind)
     const socket = await connectToQemu(path, transport.self, signal)
     if (header.kind === 'memory') {

@@ -1,0 +1,159 @@
+import { tracingChannel } from 'node:diagnostics_channel'
+import * as v from 'valibot'
+import { expect, onTestFinished, test } from 'vitest'
+import { type DwcpNode, type Health, type NodeOptions, type OperationTrace } from '../src/index.ts'
+import { createCluster } from './cluster.ts'
+import { COUNT, counting, TRAP } from './durable/counting-program.ts'
+import { acquainted, eventually, places, states, TestNodes } from './fleet/nodes.ts'
+
+const program = counting()
+const fails = (call: Promise<unknown>, code: string, message = ''): Promise<void> =>
+  expect(call).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
+const healthOf = async (node: DwcpNode): Promise<Health> => (await node.operations.call('fleet')) as Health
+
+function traced(): readonly OperationTrace[] {
+  const seen: OperationTrace[] = []
+  const { asyncEnd } = tracingChannel('dwcp:operation')
+  const note = (trace: unknown): void => void seen.push(trace as OperationTrace)
+  asyncEnd.subscribe(note)
+  onTestFinished(() => asyncEnd.unsubscribe(note))
+  return seen
+}
+
+test('a workload is revived, upgraded, moved and ended from a node that does not run it', async () => {
+  const [a, b, c] = await new TestNodes().three()
+  const seen = traced()
+  let sequence = 0
+  const ask = (node: DwcpNode, what: number) =>
+    node.workload('w')?.request({ client: 'c', sequence: ++sequence, payload: new Uint8Array(what) })
+  await a.run(program, { id: 'w', on: 'b', durable: true })
+  await ask(b, COUNT)
+  await expect(ask(b, TRAP)).rejects.toThrow('unreachable')
+  await eventually(async () =>
+    expect((await healthOf(a)).problems).toMatchObject([{ message: expect.stringMatching(/^w on b has failed: /) }]),
+  )
+  await fails(a.end('w'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'it is on b')
+
+  expect(await a.fleet.revive('w')).toMatchObject({ id: 'w', state: 'running' })
+  expect((await healthOf(a)).problems).toEqual([])
+  await fails(a.fleet.upgrade('w', new Uint8Array(8)), 'ERR_MIGRATION_UNSUPPORTED')
+  // A custom section of 2 MiB makes the module larger than a message.
+  const large = Buffer.concat([counting({ waitMs: 5 }), Uint8Array.of(0, 0x80, 0x80, 0x80, 1), new Uint8Array(1 << 21)])
+  await a.fleet.upgrade('w', large)
+  await fails(a.run(program, { id: 'w', durable: true }), 'ERR_CORE_OTHER_PROGRAM')
+  expect(await a.fleet.migrate('w', 'c')).toMatchObject({ from: 'b', to: 'c' })
+  expect(await ask(c, COUNT)).toEqual(Uint8Array.of(2))
+
+  const origin = { tenant: 'shop', trace: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01' }
+  await a.operations.call('end', { workload: 'w', reason: 'enough' }, origin)
+  expect(c.workloads()).toMatchObject([{ id: 'w', state: 'ended', reason: 'enough' }])
+  expect(places(a)).not.toContain('w on c')
+  expect(seen.filter(({ operation }) => operation === 'end')).toMatchObject([
+    { node: 'c', workload: 'w', principal: { nodeId: 'a' }, ...origin },
+    { node: 'a', workload: 'w', principal: undefined, ...origin },
+  ])
+  await fails(a.fleet.end('w'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'no node of the fleet runs w')
+})
+
+test('an order hits no workload whose name two peers use', async () => {
+  const nodes = new TestNodes()
+  const [b, c] = await Promise.all([nodes.start('b'), nodes.start('c')])
+  const a = await nodes.start('a', { peers: { b: b.address, c: c.address } })
+  await Promise.all([b, c].map((node) => node.run(program, { id: 'job' })))
+  await eventually(() => expect(places(a)).toHaveLength(2))
+  await fails(a.fleet.end('job'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'each run a workload named job')
+  expect([b, c].map((node) => node.workloads()[0]?.state)).toEqual(['running', 'running'])
+})
+
+test('what a node took with it is down, and what it had moved away is not', async () => {
+  const nodes = new TestNodes()
+  const a = await nodes.start('a')
+  const b = await nodes.start('b', { join: [a.address] })
+  await acquainted(a, b)
+  for (const id of ['moves', 'stays']) await a.run(program, { id, on: 'b', durable: true })
+  const published = async (): Promise<void> => {
+    for await (const { kind, node } of a.fleet.changes()) if (kind === 'workloads' && node === 'a') return
+  }
+  await Promise.all([published(), b.migrate('moves', 'a').then(() => b.close())])
+  await eventually(() => expect(states(a)).toContain('b gone'))
+  await a.end('moves')
+  expect(await healthOf(a)).toMatchObject({
+    down: [{ id: 'stays', node: 'b', isDurable: true }],
+    problems: [{ message: 'node b is gone' }, { message: 'stays is down: it was on b, which is gone' }],
+  })
+  await fails(a.fleet.end('stays'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'it was on b, which is gone')
+})
+
+test('results have the form that the table says, and wrong calls are refused with the cause', async () => {
+  const nodes = new TestNodes()
+  const { operations } = await nodes.start('a', { group: { members: ['a'] } })
+  const file = `${nodes.home}/backup`
+  const calls = Object.entries({
+    run: { program: 'kv' },
+    end: { workload: 'kv' },
+    'kv.put': { key: 'k', value: 'AQ==' },
+    'kv.range': { prefix: '' },
+    'kv.changes': { key: 'k' },
+    'kv.settings': {},
+    'kv.backup': { file },
+    'kv.delete': { key: 'k' },
+    'state.write': { map: 'm', key: 'k', value: 1 },
+    'state.get': { map: 'm', key: 'k' },
+    'state.maps': {},
+    'state.list': { map: 'm' },
+    'state.conflicts': { map: 'm', key: 'k' },
+    'state.consistency': { map: 'm' },
+    'group.status': {},
+    status: {},
+    fleet: {},
+    drain: {},
+  })
+  for (const [name, args] of calls) {
+    const schema = operations.list().find((one) => one.name === name)?.result as v.GenericSchema
+    expect(v.safeParse(schema, await operations.call(name, args)).issues, name).toBeUndefined()
+  }
+  await fails(operations.call('peer.find', { workload: 'w' }), 'ERR_CORE_OPERATION', 'there is no operation "peer.find"; there are status')
+  await fails(operations.call('end'), 'ERR_CORE_OPERATION', '"workload" is missing')
+  await fails(operations.call('run', { program: 'kv', seed: 1.5 }), 'ERR_CORE_OPERATION', '"seed" has an invalid value')
+  await fails(operations.call('kv.backup', { file }), 'ERR_CORE_FILE', 'exists')
+  const principal = { nodeId: 'a', roles: [], domain: 'trusted' } as const
+  await fails(operations.call('kv.put', { key: 'k' }, { principal }), 'ERR_CORE_DENIED')
+  await fails(operations.call('run', { program: file }, { principal }), 'ERR_CORE_DENIED')
+})
+
+test('peers have their default rights, unless a node takes them away', async () => {
+  const nodes = new TestNodes()
+  const [op, strictMember, plainMember, guestMember] = await createCluster(3_600_000, 'strict', 'plain', 'guest')
+  if (!op || !strictMember || !plainMember || !guestMember) throw new Error('the cluster is incomplete')
+  const start = (id: string, { home, identity, trust }: typeof op, options: Partial<NodeOptions> = {}) =>
+    nodes.start(id, { tls: identity, trust, membership: home, ...options })
+  const first = await start('op', op)
+  const join = [first.address]
+  const rights = { deploy: { roles: ['ops'] }, send: 'trusted', request: 'nobody' } as const
+  const [strict, guest] = await Promise.all([start('strict', strictMember, { join, rights }), start('guest', guestMember, { join })])
+  await acquainted(first, strict, guest)
+  await Promise.all([first, strict, guest].map((node) => node.run(program, { id: `of-${node.id}` })))
+
+  for (const order of [guest.fleet.end('of-op'), guest.fleet.revive('of-op'), guest.fleet.upgrade('of-op', program)].map((one) =>
+    fails(one, 'ERR_CORE_DENIED', 'not in the trusted domain'),
+  ))
+    await order
+  await fails(first.fleet.end('of-strict'), 'ERR_CORE_DENIED', 'lacks the role ops')
+  await fails(first.run(program, { on: 'strict' }), 'ERR_CORE_DENIED', 'lacks the role ops')
+  await strict.operations.call('run', { program: 'kv' }, { principal: { nodeId: 'op', roles: ['ops'], domain: 'trusted' } })
+
+  await expect(guest.migrate('of-guest', 'strict')).rejects.toThrow(
+    'strict takes no workloads from guest, which is not in the trusted domain',
+  )
+  await guest.migrate('of-guest', 'op')
+  await first.migrate('of-guest', 'strict')
+})
+
+test.each([
+  [{ deplo: 'nobody' }, 'rights has no "deplo"'],
+  [{ deploy: 'everyone' }, "must be 'nobody', 'trusted', or { roles }"],
+  [{ send: { roles: [] } }, 'at least one role'],
+  [{ request: 'trusted' }, 'only with a trust store'],
+])('the restriction %j, which would have no effect, is refused', async (rights, message) => {
+  await expect(new TestNodes().start('a', { rights: rights as never })).rejects.toThrow(message)
+})

@@ -120,7 +120,7 @@ async function waitForLinks(node: DwcpNode, names: readonly string[], signal: Ab
   } catch (error) {
     if (!late.aborted) throw error
     const { members, protocol } = node.group.status()
-    const address = writeAddress(node.address)
+    const address = writeAddress(node.fleet.nodes().find(({ isSelf }) => isSelf)?.address ?? node.address)
     const how =
       protocol === 'pbft'
         ? `--group ${members.incoming.join(',')} --protocol pbft --join ${address}`

@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { Clock } from '@dwcp/interface'
+import { setTimeout } from 'node:timers/promises'
 import { asError, isSystemError } from './error-text.js'
-import { sleep } from './sleep.js'
 
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
@@ -62,7 +61,6 @@ export async function replaceFile(
 
 /** Options of {@link untilRoom}. */
 export interface UntilRoomOptions {
-  readonly clock: Clock
   readonly signal?: AbortSignal | undefined
   /** Called when the first attempt has found the disk full. */
   readonly onFull: (error: unknown) => void
@@ -70,8 +68,8 @@ export interface UntilRoomOptions {
 
 const ROOM_RETRY_MS = 500
 
-/** Repeats `write` for as long as it finds the disk full. @throws its other errors, and `signal.reason` */
-export async function untilRoom<Result>(write: () => Promise<Result>, { clock, onFull, signal }: UntilRoomOptions): Promise<Result> {
+/** Repeats `write` for as long as it finds the disk full, and keeps the process alive meanwhile. @throws its other errors, and `signal.reason` */
+export async function untilRoom<Result>(write: () => Promise<Result>, { onFull, signal }: UntilRoomOptions): Promise<Result> {
   // Repeats until there is room, or the signal aborts.
   for (let isFirst = true; ; isFirst = false) {
     try {
@@ -80,7 +78,7 @@ export async function untilRoom<Result>(write: () => Promise<Result>, { clock, o
       if (!isDiskFull(error)) throw error
       if (isFirst) onFull(error)
     }
-    await sleep(clock, ROOM_RETRY_MS, signal)
+    await setTimeout(ROOM_RETRY_MS, undefined, { signal }).catch(() => signal?.throwIfAborted())
   }
 }
 

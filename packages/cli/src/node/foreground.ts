@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { disposable, isAddressInUse, messageOf, unlessAborted, untilRoom, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions } from '@dwcp/core'
-import { type Address, type Logger, type NetworkMode, systemClock } from '@dwcp/interface'
+import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { watchGroup } from '../group/group-watch.js'
@@ -56,7 +56,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
   const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
-  await using node = await untilRoom(() => startListening(options, log.logger), { clock: systemClock, signal, onFull })
+  await using node = await untilRoom(() => startListening(options, log.logger), { signal, onFull })
   const following = logChanges(node, log, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
   if (options.invitation) output.line(invitationText(options.invitation))

@@ -32,7 +32,7 @@ export class LazyDurable implements AsyncDisposable {
 
   /** Call this when the node can run workloads. */
   start(candidates: (workload: WorkloadId) => readonly NodeId[]): void {
-    const { clock, group, logger } = this.#parts
+    const { group, logger } = this.#parts
     const { signal } = this.#closing
     const onFull = (error: unknown): void =>
       logger.warn({ error }, 'this node keeps no copies of durable workloads until its disk has room')
@@ -40,7 +40,7 @@ export class LazyDurable implements AsyncDisposable {
     this.#current?.start()
     group?.ownership
       .durableInUse({ signal })
-      .then(() => untilRoom(() => this.open(), { clock, signal, onFull }))
+      .then(() => untilRoom(() => this.open(), { signal, onFull }))
       .catch((error: unknown) => {
         if (!signal.aborted) logger.error({ error }, 'the store of durable workloads could not be opened; this node keeps no copies')
       })

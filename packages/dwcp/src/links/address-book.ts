@@ -1,7 +1,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isAddressInUse, untilRoom } from '@dwcp/base'
-import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
+import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
@@ -58,7 +58,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
         // The loop ends with the node. Nothing waits for it.
         while (!signal.aborted) {
           const change = changes.next()
-          saving = untilRoom(() => save(peers, self?.port), { clock: systemClock, signal, onFull: warn }).catch((error: unknown) => {
+          saving = untilRoom(() => save(peers, self?.port), { signal, onFull: warn }).catch((error: unknown) => {
             if (!signal.aborted) warn(error)
           })
           await saving

@@ -85,10 +85,10 @@ export class StatementExchange {
     const statements = text === '' ? [] : text.split('\n')
     if (statements.length > MAX_STATEMENTS) throw new RangeError(`${statements.length} statements are more than ${MAX_STATEMENTS}`)
     const before = this.digest
-    const { clock, logger, signal } = this.#context
+    const { logger, signal } = this.#context
     const onFull = (error: unknown): void => logger.error({ peer, error }, 'new members and revocations wait until the disk has room')
     // The peer sends the same statements only once.
-    const contradicting = await untilRoom(() => this.#trust.accept(statements), { clock, signal, onFull })
+    const contradicting = await untilRoom(() => this.#trust.accept(statements), { signal, onFull })
     this.#computed = undefined
     for (const error of contradicting) logger.debug({ peer, error }, 'a statement contradicts what is known')
     if (this.digest !== before) this.#announce(this.#connected)

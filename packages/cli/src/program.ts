@@ -13,6 +13,7 @@ import { addDrainCommand } from './node/drain-command.js'
 import { addDurableCommands } from './node/durable-commands.js'
 import { addEndCommand } from './node/end-command.js'
 import { addMigrateCommand } from './node/migrate-command.js'
+import { addPrefetchCommand } from './node/prefetch-command.js'
 import { addPsCommand } from './node/ps-command.js'
 import { addRequestCommand } from './node/request-command.js'
 import { addStartCommand } from './node/start-command.js'
@@ -38,6 +39,7 @@ export function createProgram(version: string): Command {
   addNodeCommands(program)
   addStartCommand(program)
   addMigrateCommand(program)
+  addPrefetchCommand(program)
   addPsCommand(program)
   addFleetCommand(program)
   addRequestCommand(program)

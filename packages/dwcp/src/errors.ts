@@ -4,6 +4,7 @@ import type { AssErrorCode } from '@dwcp/ass'
 import type { HdeErrorCode } from '@dwcp/hde'
 import type { ItpErrorCode } from '@dwcp/itp'
 import type { DurableErrorCode, MigrationErrorCode, WasmErrorCode } from '@dwcp/migration'
+import type { MachineErrorCode } from '@dwcp/migration/qemu'
 import type { PbaErrorCode } from '@dwcp/pba'
 import type { SecurityErrorCode } from '@dwcp/security'
 
@@ -52,6 +53,7 @@ export type DwcpErrorCode =
   | HdeErrorCode
   | ItpErrorCode
   | KvErrorCode
+  | MachineErrorCode
   | MigrationErrorCode
   | PbaErrorCode
   | SecurityErrorCode

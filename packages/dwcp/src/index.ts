@@ -111,6 +111,8 @@ export type {
   MigrationProgress,
   MigrationReport,
   MigrationRound,
+  PrefetchOptions,
+  PrefetchReport,
   WasmDriverOptions,
   WasmStats,
   WasmWorkload,

@@ -54,6 +54,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   encodingChoice: oneOf('learned', 'profile'),
   sharedBaselines: count,
   siblingBaselines: count,
+  baselineBytes: amount,
   baselineStoreBytes: amount,
   group: checkObject,
   libvirtSockets: checkName,

@@ -15,7 +15,7 @@ import type {
   TrafficClass,
   WorkloadId,
 } from '@dwcp/interface'
-import type { MigrateOptions, MigrationLimits } from '@dwcp/migration'
+import type { MigrateOptions, MigrationLimits, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { WorkloadClient } from '../client/client.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
@@ -96,6 +96,8 @@ export interface NodeOptions extends KindOptions {
   readonly sharedBaselines?: number
   /** @deprecated Use {@link NodeOptions.sharedBaselines}. */
   readonly siblingBaselines?: number
+  /** How many bytes of baselines are kept in memory. A larger one is only stored, and is read when it is needed. @defaultValue 1 GiB */
+  readonly baselineBytes?: number
   /**
    * How many bytes of baselines of earlier workloads are kept in `dataDirectory`. A workload that comes back, even after a restart,
    * then brings only what has changed since. 0 keeps them in memory only. @defaultValue 4 GiB
@@ -202,6 +204,11 @@ export interface DwcpNode extends AsyncDisposable {
   migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
   /** Sends a request to a workload, wherever it runs. It promises and throws what `request` of a client does. */
   readonly request: WorkloadClient['request']
+  /**
+   * Gives a peer a baseline of a workload that runs here, so that a migration to it sends only what has changed since. It takes only
+   * the share of the link that other traffic is forecast to leave. @throws `ERR_CORE_UNKNOWN_WORKLOAD`; otherwise as `prefetch` of @dwcp/migration.
+   */
+  prefetch(workload: WorkloadId, to: NodeId | Address, options?: PrefetchOptions): Promise<PrefetchReport>
   /** Ends a workload that is here; its name is free again. The state of a durable one is deleted. */
   end(workload: WorkloadId, reason?: string): Promise<void>
   /**

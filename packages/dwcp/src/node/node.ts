@@ -104,6 +104,12 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     workload: workloadOf,
     migrate,
     request: (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options)),
+    async prefetch(workload, to, options = {}) {
+      checkString('workload', workload)
+      checkTarget(to)
+      checkMigrateOptions(options)
+      return whileOpen(() => scheduler.prefetch(workload, to, options))
+    },
     async end(workload, reason = 'ended by its operator') {
       checkString('workload', workload)
       checkString('reason', reason)

@@ -179,7 +179,7 @@ async function openCodec({ isV1, logger, network: { advisor, links }, options, o
   if (store !== undefined) own(store)
   return own(
     createCodec({
-      ...withoutUndefined({ store }),
+      ...withoutUndefined({ store, baselineBytes: options.baselineBytes }),
       profile: (link) => (isV1('compression') ? 'v1' : links.mode(link ?? '')),
       ...(options.encodingChoice === 'profile' ? {} : { shareBytesPerSecond }),
       sharedBaselines: options.sharedBaselines ?? options.siblingBaselines ?? 0,

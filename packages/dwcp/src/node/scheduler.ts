@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { Placer } from '@dwcp/itp'
-import type { MigrateOptions, MigrationReport } from '@dwcp/migration'
+import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import type { FlagsFile } from '../flags/flags-file.js'
@@ -119,6 +119,13 @@ export class Scheduler {
     if (this.#isAuto(to)) return this.moveAway(workload, options)
     const here = this.localWorkload(workload)
     return this.#migrateTo(here, await this.peerAt(to, options.signal), options)
+  }
+
+  async prefetch(workload: WorkloadId, to: NodeId | Address, options: PrefetchOptions): Promise<PrefetchReport> {
+    const here = this.localWorkload(workload)
+    const target = await this.peerAt(to, options.signal)
+    await this.#requireTarget(workload, target)
+    return this.#parts.migrator.prefetch(here, target, options)
   }
 
   /** Finds the name of a node that is given by its name or its address. */
@@ -299,13 +306,19 @@ export class Scheduler {
     })
   }
 
-  async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
-    const { closing, group, migrator, network, progress, publisher, reputation, room, view } = this.#parts
+  /** Refuses a node that may not get the workload's state. */
+  async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
+    const { group, network, reputation, room } = this.#parts
     group?.requireMember(target)
-    if (reputation.isExcluded(target)) throw noRoom(workload.id, { [target]: 'it is excluded' })
+    if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
     network.links.use(target)
+    await this.#requireDomain({ workload, needs: room.needsOf(workload) }, target)
+  }
+
+  async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
+    const { closing, migrator, network, progress, publisher, room, view } = this.#parts
+    await this.#requireTarget(workload.id, target)
     const needs = room.needsOf(workload.id)
-    await this.#requireDomain({ workload: workload.id, needs }, target)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
       const { fleet, greetings } = network

@@ -113,6 +113,15 @@ export const WORKLOAD_OPERATIONS: Operations = {
     },
   }),
 
+  prefetch: operation({
+    summary: 'Gives a node a baseline of a workload of this node. Events tell the progress.',
+    right: 'administer',
+    args: v.object({ workload: Text, to: Text }),
+    result: Described('PrefetchReport'),
+    handle: async ({ workload, to }, { emit, node, signal }) =>
+      node.prefetch(workload, to.includes(':') ? parseAddress(to) : to, { signal, onProgress: throttle(emit, ({ phase }) => phase) }),
+  }),
+
   drain: operation({
     summary: 'Moves all workloads and copies away. Events tell the progress.',
     right: 'administer',

@@ -19,7 +19,6 @@ export interface DurableParts {
   readonly room: Room
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
-  readonly isReachable: (node: NodeId) => boolean
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger

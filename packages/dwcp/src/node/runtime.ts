@@ -87,7 +87,7 @@ const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
 const CLASSIFY_TIMEOUT_MS = 200
 
 /** Opens the runtime. It accepts migrations from now on. */
-export async function openRuntime(context: NodeContext, journal: Journal, isReachable: (node: NodeId) => boolean): Promise<Runtime> {
+export async function openRuntime(context: NodeContext, journal: Journal): Promise<Runtime> {
   const { changes, clock, closing, group, kinds, logger, network, options, own, room, survivors } = context
   const { advisor, links, peers, transport } = network
   const { id, dataDirectory } = options
@@ -100,9 +100,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, isReac
     phase: (workload) => migrator.phase(workload),
     kind: (workload) => room.needsOf(workload).kind,
   })
-  const durable = own(
-    new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room, isReachable }),
-  )
+  const durable = own(new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room }))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   const codec = await openCodec(context)

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
 import { disposable, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
+import { type Address, DwcpError, silentLogger, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
@@ -150,8 +150,7 @@ async function openParts(
     }),
   )
 
-  const isReachable = (peer: NodeId): boolean => network.isConnected(peer) && (membership.member(peer)?.state ?? 'alive') === 'alive'
-  const runtime = own(await openRuntime(context, journal, isReachable))
+  const runtime = own(await openRuntime(context, journal))
   const fleet = own(
     openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags, state: shared.state }),
   )

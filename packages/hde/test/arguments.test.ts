@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { silentLogger } from '@dwcp/interface'
+import { silentLogger, systemClock } from '@dwcp/interface'
 import { mishandled, type ValidCall } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import * as hde from '../src/index.ts'
@@ -45,6 +45,7 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
   ]
   const deltas = { level: 'fast', link: nothing, baselines: store, memories: false }
   const ask = (question: Uint8Array): Promise<Uint8Array> => hde.createChunkDecoder().answer(question)
+  const regions = [{ maxLengthBytes: 4096, pageBytes: 4096 }]
 
   const exported: Record<Functions, ValidCall> = {
     bytesBase: [hde.bytesBase, bytes],
@@ -55,7 +56,21 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
       (options: never) => all(hde.createChunkEncoder(options).encode(bytes)),
       { chunks: 'pages', digest: 'blake3', level: 3 },
     ],
-    createCodec: [hde.createCodec],
+    createCodec: [
+      (options: never) => hde.createCodec(options).close(),
+      {
+        profile: () => 'hybrid',
+        shareBytesPerSecond: nothing,
+        explorationRatio: 0,
+        clock: systemClock,
+        baselineBytes: 1,
+        baselinesPerWorkload: 1,
+        sharedBaselines: 1,
+        store,
+        limits: hde.DEFAULT_DECODE_LIMITS,
+        logger: silentLogger,
+      },
+    ],
     createDecoder: [hde.createDecoder, { baselines: store, dictionaries, digests: ['blake3'], limits: { pages: 1 } }],
     createDeltaDecoder: [
       (options: never) => all(hde.createDeltaDecoder(options).decode(delta, { base })),
@@ -94,6 +109,7 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
     v1DiskPackets: [(transfer: Uint8Array) => all(hde.v1DiskPackets(transfer)), new Uint8Array()],
     v1MemoryBaselineId: [hde.v1MemoryBaselineId, 'vm'],
   }
+  await using codec = hde.createCodec()
   const pages = { pages: [0], pageBytes: 64, lengthBytes: bytes.length, bytes }
   const methods: Record<string, ValidCall> = {
     'delta encode': [method('encode', hde.createDeltaEncoder), bytes, { base, lengthBytes: 7, signal, lends: false, onProgress: nothing }],
@@ -116,6 +132,9 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
     use: [method('use', () => dictionaries), 'other', dictionary],
     sample: [method('sample', () => dictionaries), 'other', 'bytes', () => bytes],
     train: [method('train', () => dictionaries), 'unknown', { signal }],
+    baselines: [method('baselines', () => codec), 'w'],
+    encoder: [method('encoder', () => codec), { workload: 'w', regions, link: 'b', have: [digest] }],
+    decoder: [method('decoder', () => codec), { workload: 'w', regions, limits: hde.DEFAULT_DECODE_LIMITS }],
   }
   expect(await mishandled({ ...exported, ...methods })).toEqual([])
 })

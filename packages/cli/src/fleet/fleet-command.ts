@@ -28,7 +28,7 @@ export function addFleetCommand(program: Command): void {
     .addOption(new Option('--check', 'fail unless all is well').conflicts('watch'))
     .option('--json', 'print one JSON object; with --watch, one on each line')
     .action(async ({ dir, check, watch = false, json = false }: FleetFlags) => {
-      using interruption = listenForInterruption()
+      using interruption = listenForInterruption({ isWatching: watch })
       const { signal } = interruption
       const output = outputFor(json)
       let shown = ''

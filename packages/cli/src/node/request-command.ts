@@ -1,5 +1,5 @@
 import { writeAddress } from '@dwcp/base'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
@@ -15,6 +15,7 @@ interface RequestFlags extends SecurityFlags {
   readonly hex?: string
   readonly timeout: number
   readonly json?: boolean
+  readonly raw?: boolean
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -31,6 +32,7 @@ export function addRequestCommand(program: Command): void {
     .option('--nodes <list>', 'comma-separated host:port of the nodes that may run it (default: all nodes of this user)')
     .option('--timeout <duration>', 'how long to wait for the answer', (text) => parseDuration(text, '--timeout'), DEFAULT_TIMEOUT_MS)
     .option('--json', 'print one JSON object')
+    .addOption(new Option('--raw', 'write the bytes of the answer as they are, without a line end').conflicts('json'))
     .action(async (workload: string, text: string | undefined, flags: RequestFlags) => {
       using interruption = listenForInterruption()
       const { signal } = interruption
@@ -42,6 +44,7 @@ export function addRequestCommand(program: Command): void {
       await using client = await connectClient({ nodes, ...(await readSecurity(flags)) })
       const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
       const bytes = Buffer.from(answer.payload)
+      if (flags.raw) return void process.stdout.write(bytes)
       output.value(asText(bytes) ?? bytes.toString('hex'))
       if (output.live) output.line(output.palette.dim(`${bytes.length} bytes from ${answer.node} in ${formatDuration(answer.ms)}`))
       output.record({

@@ -1,6 +1,6 @@
-import { readFile, rename, writeFile } from 'node:fs/promises'
+import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, untilRoom } from '@dwcp/base'
+import { isAddressInUse, readFileLimited, untilRoom } from '@dwcp/base'
 import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
@@ -22,7 +22,7 @@ const BookSchema = v.object({ port: v.optional(v.number()), peers: v.record(v.st
 /** Opens the address book. It only saves the operator some work, so the node runs without it if the file cannot be read or written. */
 export async function openAddressBook(directory: string, logger: Logger): Promise<AddressBook> {
   const path = join(directory, 'addresses.json')
-  let text = await readFile(path, 'utf8').catch(() => '')
+  let text = await readFileLimited(path, { maxBytes: MAX_PEERS * 1024 }).then(String, () => '')
   const former = parse(text)
   const closing = new AbortController()
   const { signal } = closing

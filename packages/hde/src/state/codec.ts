@@ -1,3 +1,4 @@
+import { checkArray, checkFields, checkFunction, checkPositive, checkString, listOf, numberIn, withMethods } from '@dwcp/base'
 import {
   type Clock,
   type DecodeLimits,
@@ -9,6 +10,7 @@ import {
   systemClock,
 } from '@dwcp/interface'
 import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import { checkLimit, checkOptions } from '../arguments.js'
 import { LiveChoice } from '../choice/live-choice.js'
 import { type Kernels, loadKernels } from '../kernels.js'
 import type { BaselineStore } from '../store/store.js'
@@ -73,6 +75,9 @@ export interface CodecOptions {
 /** The default of `CodecOptions.baselineBytes`. It is enough for a few small workloads. @public */
 export const DEFAULT_BASELINE_BYTES: number = 1024 ** 3
 
+/** The numbers of the regions may come from a peer, so `numberPages` refuses them with an error of this package. */
+const TRANSFER = { workload: checkString, regions: checkArray }
+
 /** A {@link StateCodec} whose encoders have more statistics, and whose decoders can write pages straight into a memory. @public */
 export interface PageCodec extends StateCodec, AsyncDisposable {
   encoder(options: Parameters<StateCodec['encoder']>[0]): PageEncoder
@@ -107,6 +112,18 @@ export function createCodec(options: CodecOptions = {}): PageCodec {
 
 /** @internal Does the same as {@link createCodec}, with kernels that the caller provides. */
 export function createCodecOn(load: () => Promise<Kernels>, options: CodecOptions = {}): PageCodec {
+  checkOptions(options, {
+    profile: checkFunction,
+    shareBytesPerSecond: checkFunction,
+    explorationRatio: numberIn({ min: 0, max: 1 }),
+    clock: withMethods('monotonicMs'),
+    baselineBytes: checkLimit,
+    baselinesPerWorkload: checkLimit,
+    sharedBaselines: checkLimit,
+    siblingBaselines: checkLimit,
+    store: withMethods('put', 'base'),
+    logger: withMethods('debug', 'info', 'warn'),
+  })
   const {
     profile = () => 'hybrid' as const,
     baselineBytes = DEFAULT_BASELINE_BYTES,
@@ -118,10 +135,6 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     shareBytesPerSecond,
   } = options
   const logger = options.logger ?? silentLogger
-  if (!(baselineBytes >= 0)) throw new RangeError(`baselineBytes is ${baselineBytes}: it must be 0 or more`)
-  if (!(baselinesPerWorkload >= 0)) throw new RangeError(`baselinesPerWorkload is ${baselinesPerWorkload}: it must be 0 or more`)
-  if (!(sharedBaselines >= 0)) throw new RangeError(`sharedBaselines is ${sharedBaselines}: it must be 0 or more`)
-  if (!(explorationRatio >= 0 && explorationRatio <= 1)) throw new RangeError(`explorationRatio is ${explorationRatio}: it must be 0 to 1`)
   checkLimits(limits)
   const baselines = new Baselines(baselineBytes, baselinesPerWorkload, sharedBaselines)
   let loading: Promise<Kernels> | undefined
@@ -157,8 +170,13 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     logger.debug({ workload, digest, why }, 'no baseline of this transfer was kept in memory')
   }
   return {
-    baselines: (workload) => [...new Set([...ownOf(workload), ...baselines.list(workload)])],
-    encoder({ workload, regions, link, have = [], keepsImage = false }) {
+    baselines(workload) {
+      checkString('workload', workload)
+      return [...new Set([...ownOf(workload), ...baselines.list(workload)])]
+    },
+    encoder(wanted) {
+      checkFields('options', wanted, TRANSFER, { link: checkString, have: listOf(checkString) })
+      const { workload, regions, link, have = [], keepsImage = false } = wanted
       const chosen = profileNamed(profile(link))
       const layout = numberPages(regions)
       // `have` lists the newest baseline first, and so does this list.
@@ -195,7 +213,9 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     },
     close,
     [Symbol.asyncDispose]: close,
-    decoder({ workload, regions, limits: decoderLimits = limits }) {
+    decoder(wanted) {
+      checkFields('options', wanted, TRANSFER)
+      const { workload, regions, limits: decoderLimits = limits } = wanted
       checkLimits(decoderLimits)
       return new StateDecoder({
         kernels,
@@ -227,8 +247,9 @@ function profileNamed(name: EncodingProfile): Profile {
   return PROFILES[name]
 }
 
-function checkLimits({ frameBytes, chunkBytes }: DecodeLimits): void {
-  if (!(frameBytes > 0 && chunkBytes > 0)) throw new RangeError(`limits of ${frameBytes} and ${chunkBytes} bytes: both must be above 0`)
+function checkLimits(limits: DecodeLimits): void {
+  const limit = (name: string, bytes: unknown): void => checkPositive(name, bytes, { max: Infinity })
+  checkFields('limits', limits, { frameBytes: limit, chunkBytes: limit })
 }
 
 function logBackends(kernels: Kernels, logger: Logger): Kernels {

@@ -5,6 +5,8 @@ import type { Case, Metric, Suite, SuiteContext } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
 import type { WanSettings } from '../wanlab/settings.js'
 import { debianDisk, debianFiles } from './machines/debian-files.js'
+import { dwcpMover } from './machines/dwcp-mover.js'
+import { largeDiskCase } from './machines/large-disk-case.js'
 import { movesCase } from './machines/moves-case.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
@@ -17,11 +19,11 @@ const metric = (name: string, unit: string): Metric => ({ name, unit, better: 'l
 /** The guest runs by the clock, so not even the bytes are the same in two runs. */
 const METRICS: readonly Metric[] = [
   ...['first move', 'way back'].flatMap((move) => [
-    metric(`${move}: bytes`, 'B'),
+    metric(`${move}: bytes`, 'MiB'),
     metric(`${move}: time`, 'ms'),
     metric(`${move}: longest wait`, 'ms'),
   ]),
-  metric('memory of a node', 'B'),
+  metric('memory of a node', 'MiB'),
 ]
 
 export const suite: Suite = {
@@ -37,16 +39,20 @@ export const suite: Suite = {
       name: '512 MiB, loopback',
       metrics: METRICS,
       machine: guest,
-      movers: [qemuMover('plain TCP')],
+      movers: [dwcpMover('default'), dwcpMover('TCP only', { carriers: [] }), qemuMover('plain TCP')],
     })
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
-    return [...(hasLab ? await slowCases(context, guest) : []), loopback]
+    return [
+      ...(hasLab ? await slowCases(context, guest) : []),
+      loopback,
+      largeDiskCase('disk with 10 GiB', short ? 64 * MIB : 10_240 * MIB),
+    ]
   },
 }
 
 async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: number; readonly records: number }): Promise<readonly Case[]> {
   const { short } = context
-  const slow = { metrics: METRICS, link: SLOW_LINK, movers: [qemuMover('multifd with zstd')] }
+  const slow = { metrics: METRICS, link: SLOW_LINK, movers: [dwcpMover('dwcp'), qemuMover('multifd with zstd')] }
   const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: true })]
   const [large, withDisk] = [`2 GiB with program files, ${SLOW}`, `disk with Debian's files, ${SLOW}`]
   try {
@@ -56,7 +62,7 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
     }
     if (context.wanted(withDisk)) {
       const disk = await debianDisk((short ? 16 : 1024) * MIB)
-      const movers = [qemuMover('mirror, multifd with zstd')]
+      const movers = [dwcpMover('dwcp'), qemuMover('mirror, multifd with zstd')]
       cases.push(movesCase({ ...slow, name: withDisk, movers, machine: { ...guest, dataDiskBytes: disk.bytes }, dataDisk: disk.path }))
     }
   } catch (error) {

@@ -26,6 +26,7 @@ interface RunPlan extends Omit<Stage, 'lab'> {
 }
 
 export const RUN_TIMEOUT_MS = 1_800_000
+const MIB = 2 ** 20
 const FILE_KIB = 64
 /** The client is watched before a move and after it, since the emulator must translate the guest's code again in a new process. */
 const SETTLE_MS = 2_000
@@ -43,7 +44,7 @@ export function movesCase({ name, metrics, machine: recipe, movers, dataDisk, li
       const wan = link === undefined ? undefined : await openWanLab(link)
       const plan = { machine, dataDisk, wan, comesBack, short: context.short }
       return {
-        data: { kind: describe(recipe), bytes: recipe.memoryMiB * 2 ** 20 + (recipe.dataDiskBytes ?? 0) },
+        data: { kind: describe(recipe), bytes: recipe.memoryMiB * MIB + (recipe.dataDiskBytes ?? 0) },
         contenders: movers.map((mover) => ({
           name: mover.name,
           ours: mover.ours,
@@ -78,7 +79,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   const measurement = { ...there, ...back, ...(await nodeMemory(moving)) }
   console.error(
     `  ${Object.entries(measurement)
-      .map(([figure, value]) => `${figure} ${Math.round(value)}`)
+      .map(([figure, value]) => `${figure} ${value.toFixed(1)}`)
       .join(', ')}`,
   )
 
@@ -104,11 +105,11 @@ async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: (
   const time = performance.now() - beganMs
   await Promise.all([client.answers(1), delay(short ? SHORT_MS : SETTLE_MS)])
   const waitMs = client.takeLongestWaitMs()
-  return { ...(wan && { bytes: (await linkBytes()) - bytesBefore }), time, 'longest wait': waitMs }
+  return { ...(wan && { bytes: ((await linkBytes()) - bytesBefore) / MIB }), time, 'longest wait': waitMs }
 }
 
 async function nodeMemory({ nodePids }: MovableMachine): Promise<Measurement> {
-  return nodePids.length === 0 ? {} : { 'memory of a node': Math.max(...(await Promise.all(nodePids.map(peakMemoryBytes)))) }
+  return nodePids.length === 0 ? {} : { 'memory of a node': Math.max(...(await Promise.all(nodePids.map(peakMemoryBytes)))) / MIB }
 }
 
 function describe({ memoryMiB, records, heldFiles, dataDiskBytes }: MachineRecipe): string {

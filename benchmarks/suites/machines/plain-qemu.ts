@@ -33,7 +33,16 @@ export async function startPlainQemu(definition: GuestDefinition, options: Plain
     '-device',
     `virtio-blk-pci,drive=disk${index}`,
   ])
-  const machine = ['-machine', 'pc', '-accel', definition.accelerator, '-m', definition.memory.replace('KiB', 'K'), '-display', 'none']
+  const machine = [
+    '-machine',
+    'pc,suppress-vmdesc=on',
+    '-accel',
+    definition.accelerator,
+    '-m',
+    definition.memory.replace('KiB', 'K'),
+    '-display',
+    'none',
+  ]
   const [program = QEMU, ...words] = around([QEMU, ...machine, '-serial', 'null', '-qmp', 'stdio', ...drives, ...definition.args, ...args])
   const child = spawn(program, words, { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')

@@ -1,12 +1,10 @@
-import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { promisify } from 'node:util'
+import { inspectHost } from '@dwcp/core/machines'
 import { cliError } from '../errors.js'
 import { type BuildGuestOptions, buildGuest } from './build-guest.js'
-import { type GuestNetwork, openGuestNetwork, QEMU } from './guest-network.js'
+import { type GuestNetwork, openGuestNetwork } from './guest-network.js'
 import { CHECK_FILES } from './guest-scripts.js'
 import { runInGuest, type ShellOptions } from './guest-shell.js'
 
@@ -30,12 +28,11 @@ export interface GuestDefinition extends Required<Pick<GuestOptions, 'disks' | '
 }
 
 /**
- * A temporary folder and a network for one test guest, whichever QEMU runs it. Closing it ends those QEMUs and removes the folder.
+ * The network of one test guest, with its definition and the means to ask it, whichever QEMU runs it.
  *
  * @beta
  */
 export interface GuestLab extends GuestNetwork {
-  readonly directory: string
   /** Writes `<directory>/<folder>/guest.json`, beside links to the kernel. That folder is what `dwcp node --machines` takes. */
   define(options?: GuestOptions, folder?: string): Promise<{ readonly folder: string; readonly definition: GuestDefinition }>
   /** Waits until the guest answers, and resolves to an identifier that changes only when it boots again. */
@@ -61,19 +58,15 @@ const FIRST_EXACT_QEMU = 9
  * @beta
  */
 export async function openGuestLab(options: BuildGuestOptions = {}): Promise<GuestLab> {
-  const paddingKiB = (await qemuMajorVersion()) < FIRST_EXACT_QEMU ? 8 : 0
+  const { problem, version = '' } = await inspectHost()
+  if (problem !== undefined) throw cliError('ERR_CLI_NO_GUEST', problem)
+  const paddingKiB = Number.parseInt(version, 10) < FIRST_EXACT_QEMU ? 8 : 0
   const files = await buildGuest(options)
-  const directory = await mkdtemp(join(tmpdir(), 'dwcp-guest-'))
-  const remove = (): Promise<void> => rm(directory, { recursive: true, force: true, maxRetries: 5 })
-  const network = await openGuestNetwork(directory).catch(async (error: unknown) => {
-    await remove()
-    throw error
-  })
+  const network = await openGuestNetwork()
   return {
     ...network,
-    directory,
     async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [] } = {}, name = 'machines') {
-      const folder = join(directory, name)
+      const folder = join(network.directory, name)
       if ((await mkdir(folder, { recursive: true })) !== undefined)
         for (const file of ['vmlinuz', 'initrd']) await symlink(join(files, file), join(folder, file))
       const append = ['console=ttyS0 quiet mitigations=off no_timer_check cryptomgr.notests', ...kernelArgs].join(' ')
@@ -94,22 +87,6 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
       const [good = Number.NaN, all = Number.NaN] = (await runInGuest(network.httpPort, CHECK_FILES)).split(' ').map(Number)
       return { good, bad: all - good }
     },
-    async [Symbol.asyncDispose]() {
-      await network[Symbol.asyncDispose]()
-      await remove()
-    },
-  }
-}
-
-async function qemuMajorVersion(): Promise<number> {
-  try {
-    return Number(/version (\d+)/.exec((await promisify(execFile)(QEMU, ['--version'])).stdout)?.[1])
-  } catch (cause) {
-    throw cliError(
-      'ERR_CLI_NO_GUEST',
-      `${QEMU} does not start: install it, on Debian with apt-get install qemu-system-x86 qemu-utils`,
-      cause,
-    )
   }
 }
 

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtemp } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { cliError } from '../errors.js'
@@ -13,6 +15,8 @@ import { openGuestSwitch } from './guest-switch.js'
  * @beta
  */
 export interface GuestNetwork extends AsyncDisposable {
+  /** A temporary folder, which is removed with the network. */
+  readonly directory: string
   /** QEMU's arguments for a network card in this network. */
   readonly args: readonly string[]
   /** The ports on 127.0.0.1 that lead to the guest's servers. */
@@ -22,24 +26,26 @@ export interface GuestNetwork extends AsyncDisposable {
   processes(): readonly number[]
 }
 
-export const QEMU = 'qemu-system-x86_64'
+const QEMU = 'qemu-system-x86_64'
 const REDIS_PORT = 6379
 const HTTP_PORT = 80
 const END_POLL_MS = 20
 /**
- * Waits until its input is closed, and ends the QEMUs whose command lines name our sockets. Machines outlive their nodes, so nothing else
- * would end them if this process were killed. In that case it looks a second time, since a node may just have been starting one.
+ * Waits until its input is closed, ends the QEMUs whose command lines name our sockets, and removes the folder. Machines outlive their
+ * nodes, so nothing else would end them if this process were killed. It then looks twice, since a node may just have been starting one.
  */
 const REAPER = `end() { kill -9 $(printf %s "$SOCKETS" | grep -lFf - /proc/[0-9]*/cmdline | cut -d/ -f3); }
 read -r _ || { end; sleep 3; }
-end`
+end
+rm -rf "$DIRECTORY"`
 
-/** Opens the network, with its sockets in `directory`. A QEMU without a machine holds QEMU's user network, which needs no root. */
-export async function openGuestNetwork(directory: string): Promise<GuestNetwork> {
+/** Opens the network. A QEMU without a machine holds QEMU's user network, which needs no root. */
+export async function openGuestNetwork(): Promise<GuestNetwork> {
+  const directory = await mkdtemp(join(tmpdir(), 'dwcp-guest-'))
   const stream = (name: string): string =>
     `stream,id=${name},server=off,addr.type=unix,addr.path=${join(directory, name).replaceAll(',', ',,')}`
   const guestSwitch = await openGuestSwitch(join(directory, 'uplink'), join(directory, 'guest'))
-  const env = { ...process.env, SOCKETS: `${stream('uplink')}\n${stream('guest')}` }
+  const env = { ...process.env, DIRECTORY: directory, SOCKETS: `${stream('uplink')}\n${stream('guest')}` }
   const reaper = spawn('sh', ['-c', REAPER], { env, stdio: ['pipe', 'ignore', 'ignore'], detached: true })
   const reaped = once(reaper, 'exit')
   const processes = (): readonly number[] => processesWith(stream('guest'))
@@ -52,7 +58,7 @@ export async function openGuestNetwork(directory: string): Promise<GuestNetwork>
   }
   try {
     const args = ['-netdev', stream('guest'), '-device', 'virtio-net-pci,netdev=guest,romfile=']
-    return { args, ...(await startUserNetwork(stream('uplink'))), processes, [Symbol.asyncDispose]: close }
+    return { directory, args, ...(await startUserNetwork(stream('uplink'))), processes, [Symbol.asyncDispose]: close }
   } catch (error) {
     await close()
     throw error

@@ -1,0 +1,56 @@
+import { join } from 'node:path'
+import type { MigrationReport, NodeOptions } from '@dwcp/core'
+import { machineDirectory } from '@dwcp/core/machines'
+import { type Peer, startPeer } from '../../harness/process.js'
+import type { WanSide } from '../../wanlab/place.js'
+import { aroundFor, hostOf, type Mover, type Stage } from './mover.js'
+import { disksIn } from './saved-machine.js'
+
+const NAME = 'guest'
+
+/** Two nodes with their default settings, each in a process of its own. */
+export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers'> = {}): Mover {
+  return {
+    name,
+    ours: true,
+    async start(stage) {
+      const { lab, machine, dataDisk } = stage
+      const folderOn = (side: WanSide): string => machineDirectory(join(lab.directory, side, 'machines'), NAME)
+      const { folder } = await lab.define({ ...machine.guest, args: machine.loadArgs })
+      await machine.placeDisks(folderOn('a'), dataDisk)
+      const nodes = { a: startNodeProcess(stage, 'a'), b: startNodeProcess(stage, 'b') }
+      const open = (id: WanSide): Promise<string> => {
+        const place = { id, dataDirectory: join(lab.directory, id), machines: folder, listen: { host: hostOf(stage, id), port: 0 } }
+        return nodes[id].ask({ method: 'open', argument: { ...place, plaintext: 'trusted-network', ...options } })
+      }
+      const addresses = { a: await open('a'), b: await open('b') }
+      await nodes.a.ask({ method: 'run', argument: NAME })
+      await lab.define(machine.guest)
+      return {
+        nodePids: [nodes.a.pid, nodes.b.pid],
+        disksOn: (side) => disksIn(folderOn(side), machine.diskBytes),
+        async move(from, to) {
+          const report = await nodes[from].ask<MigrationReport>({ method: 'move', argument: { workload: NAME, to: addresses[to] } })
+          console.error(`  ${describe(report)}`)
+        },
+        async [Symbol.asyncDispose]() {
+          // The process ends instead of answering.
+          await Promise.allSettled(Object.values(nodes).map((node) => node.ask({ method: 'exit' })))
+        },
+      }
+    },
+  }
+}
+
+/** With `DWCP_PROFILES`, the process leaves a CPU profile in that folder. */
+function startNodeProcess(stage: Stage, side: WanSide): Peer {
+  const profiles = process.env['DWCP_PROFILES']
+  const flags = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${join(profiles, side)}`]
+  return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
+}
+
+function describe({ rounds, pause, encoding }: MigrationReport): string {
+  const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
+  const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
+  return `rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms; profile ${encoding.profile}`
+}

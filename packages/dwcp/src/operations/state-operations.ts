@@ -1,3 +1,4 @@
+import { isUint8Array } from 'node:util/types'
 import { isRecord } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -99,7 +100,7 @@ export const STATE_OPERATIONS: Operations = {
 
 /** JSON has no bytes, so they become `{ hex }`. The state limits how deeply values nest. */
 function toJson(value: unknown): unknown {
-  if (value instanceof Uint8Array) return { hex: Buffer.from(value).toString('hex') }
+  if (isUint8Array(value)) return { hex: Buffer.from(value).toString('hex') }
   if (Array.isArray(value)) return value.map(toJson)
   return isRecord(value) ? Object.fromEntries(Object.entries(value).map(([name, field]) => [name, toJson(field)])) : value
 }

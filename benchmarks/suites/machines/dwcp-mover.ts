@@ -49,8 +49,8 @@ function startNodeProcess(stage: Stage, side: WanSide): Peer {
   return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
 }
 
-function describe({ rounds, pause, encoding }: MigrationReport): string {
+function describe({ rounds, pause }: MigrationReport): string {
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
-  return `rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms; profile ${encoding.profile}`
+  return `rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
 }

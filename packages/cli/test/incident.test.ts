@@ -73,7 +73,7 @@ test('status, lists, checks and log follow a group that loses its members', { ti
 
   await b.close()
   const status = await vi.waitUntil(async () => {
-    const said = await on('a', 'cluster', 'status', '--json')
+    const said = await on('a', 'cluster', 'status', '--json', '--timeout', '100ms')
     return said.status === 1 && said
   }, WAIT)
   expect(lastObject(status)).toMatchObject({ hasMajority: false, answering: ['a'] })

@@ -1,7 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import * as v from 'valibot'
 import { expect, onTestFinished, test } from 'vitest'
-import { type DwcpNode, type Health, type NodeOptions, type OperationTrace } from '../src/index.ts'
+import { connectClient, type DwcpNode, type Health, type NodeOptions, type OperationTrace } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 import { COUNT, counting, TRAP } from './durable/counting-program.ts'
 import { acquainted, eventually, places, states, TestNodes } from './fleet/nodes.ts'
@@ -147,6 +147,10 @@ test('peers have their default rights, unless a node takes them away', async () 
   )
   await guest.migrate('of-guest', 'op')
   await first.migrate('of-guest', 'strict')
+
+  await using client = await connectClient({ nodes: [first.address, strict.address], tls: plainMember.identity, trust: op.trust })
+  await client.request('of-op', new Uint8Array(COUNT))
+  await fails(client.request('of-strict', new Uint8Array(COUNT)), 'ERR_CORE_DENIED', 'strict takes no requests from plain')
 })
 
 test.each([

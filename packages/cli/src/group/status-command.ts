@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Evidence } from '@dwcp/core/consensus'
 import type { Command } from 'commander'
 import { type Output, outputFor } from '../output.js'
@@ -7,6 +8,9 @@ import { evidenceText } from './evidence-command.js'
 import { addMemberFlags, type MemberFlags, type MemberStatus, reachMembers } from './members.js'
 import { quorumText } from './quorum.js'
 
+/** A group that is electing a leader or switching its protocol has no majority for a moment, which is no reason to fail. */
+const ELECTION_MS = 2000
+const POLL_MS = 100
 const SHOWN_ABOVE = ['majority', 'member', 'group']
 
 export function addStatusCommand(cluster: Command): void {
@@ -17,11 +21,14 @@ export function addStatusCommand(cluster: Command): void {
     .action(showStatus)
 }
 
-async function showStatus({ dir, json = false }: MemberFlags): Promise<void> {
+async function showStatus({ dir, json = false, timeout }: MemberFlags): Promise<void> {
   const output = outputFor(json)
-  const reached = await reachMembers(dir)
-  for (const { caller } of reached) caller.close()
-  const statuses = reached.map(({ status }) => status)
+  const untilMs = performance.now() + Math.min(timeout, ELECTION_MS)
+  let statuses = await statusesIn(dir)
+  while (!statuses.some(hasMajority) && performance.now() < untilMs) {
+    await delay(POLL_MS)
+    statuses = await statusesIn(dir)
+  }
   // Members may disagree for a moment. The one that knows the newest epoch and term is right.
   // One that is cut off may have gone through terms that count for nothing.
   const working = statuses.filter(hasMajority)
@@ -48,6 +55,12 @@ async function showStatus({ dir, json = false }: MemberFlags): Promise<void> {
     answering: latest.answering,
   })
   if (working.length === 0) failCheck(`the group has no majority: ${whyNoMajority(latest)}`)
+}
+
+async function statusesIn(directories: readonly string[]): Promise<readonly MemberStatus[]> {
+  const reached = await reachMembers(directories)
+  for (const { caller } of reached) caller.close()
+  return reached.map(({ status }) => status)
 }
 
 const hasMajority = (status: MemberStatus): boolean => status.hasMajority ?? (status.leader !== undefined && status.contact !== 'cut off')

@@ -42,7 +42,7 @@ async function openHost(lab: GuestLab, id: string, ...words: readonly string[]):
     mkdirSync(directory, { recursive: true })
   writeFileSync(join(home, 'config/libvirt/libvirtd.conf'), `host_uuid = "${randomUUID()}"\n`)
   writeFileSync(join(home, 'config/libvirt/qemu.conf'), 'stdio_handler = "file"\nmax_core = 0\n')
-  await execute('qemu-img', ['create', '-q', '-f', 'qcow2', join(home, 'host/disk.qcow2'), '256M'])
+  await execute('qemu-img', ['create', '-q', '-f', 'qcow2', join(home, 'host/disk.qcow2'), '64M'])
   const env = {
     PATH: `${process.env['PATH']}:/usr/sbin`,
     HOME: home,
@@ -53,9 +53,9 @@ async function openHost(lab: GuestLab, id: string, ...words: readonly string[]):
     // libvirtd runs in session mode only if it is not root.
     const script = 'mount --bind "$1" "$2" && shift 2 && exec unshare --map-user=65534 --map-group=65534 "$@"'
     const args = ['--map-root-user', '--mount', 'sh', '-c', script, 'sh', join(home, 'host'), shared, ...command]
-    const child = spawn('unshare', args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = spawn('unshare', args, { env, stdio: ['ignore', 'pipe', command[0] === 'libvirtd' ? 'ignore' : 'inherit'] })
     const closed = once(child, 'exit')
-    onTestFinished(async () => void (child.kill('SIGTERM') && (await closed)))
+    onTestFinished(async () => void (child.kill('SIGKILL') && (await closed)))
     return child
   }
   startOnHost('libvirtd')
@@ -87,12 +87,16 @@ const virsh = async ({ uri }: Host, ...args: readonly string[]): Promise<string>
 
 function migrate(from: Host, to: Host, ...words: readonly string[]): ReturnType<typeof execute> {
   const args = ['migrate', '--libvirt', 'web', '--to', to.id, '--connect', to.uri, '--dir', join(from.home, 'node'), '--json', ...words]
-  return execute(process.execPath, [MAIN, ...args], { env: { ...process.env, LIBVIRT_DEFAULT_URI: from.uri } })
+  return execute(process.execPath, [MAIN, ...args], {
+    timeout: 90_000,
+    killSignal: 'SIGKILL',
+    env: { ...process.env, LIBVIRT_DEFAULT_URI: from.uri },
+  })
 }
 
 test.runIf(process.env['DWCP_LIBVIRT'] === '1')(
   'a domain moves there and back with its disk, and stays when it is told to',
-  { timeout: 900_000 },
+  { timeout: 240_000 },
   async () => {
     const lab = await openGuestLab()
     onTestFinished(async () => lab[Symbol.asyncDispose]())

@@ -2,6 +2,7 @@ import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import type { LibvirtProgress, LibvirtReport, LibvirtSockets } from '@dwcp/core/machines'
+import { isDwcpError } from '@dwcp/interface'
 import { answerWith, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import { packedLine } from '../migration-text.js'
@@ -9,7 +10,7 @@ import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration } from '../units.js'
 import { findOnlyNode } from './running-node.js'
-import { checkVirshOptions, virsh } from './virsh.js'
+import { checkVirshOptions, virsh, virshMigrate } from './virsh.js'
 
 export interface DomainMove {
   readonly domain: string
@@ -50,18 +51,15 @@ export async function migrateDomain(move: DomainMove, output: Output, signal: Ab
       throw usageError(
         `libvirt uses one path on both hosts, and --libvirt-sockets is ${dirname(memory)} here and ${targetDirectory} on ${to}`,
       )
-    if (downtime !== undefined) await virsh(['migrate-setmaxdowntime', '--domain', domain, '--downtime', `${Math.ceil(downtime)}`], signal)
+    if (downtime !== undefined) await virsh('migrate-setmaxdowntime', '--domain', domain, '--downtime', `${Math.ceil(downtime)}`)
     const copiesDisks = virshOptions.some((word) => /^--copy-storage-(all|inc)$/.test(word))
     const uris = ['--desturi', connect, '--migrateuri', `unix://${memory}`, ...(copiesDisks ? ['--disks-uri', `unix://${disks}`] : [])]
     const beganMs = performance.now()
     display.begin(`${domain} → ${to}`)
-    await virsh(['migrate', '--live', '--domain', domain, ...uris, ...virshOptions.filter((word) => word !== '--live')], signal).catch(
-      async (error: unknown) => {
-        if (signal.aborted) throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${messageOf(error)}`, error)
-        const reason = await carriedWithin(REASON_MS).then(() => '', messageOf)
-        throw reason === '' ? error : cliError('ERR_CLI_LIBVIRT', `${messageOf(error)}. The node says: ${reason}`, error)
-      },
-    )
+    await virshMigrate(domain, [...uris, ...virshOptions], signal).catch(async (error: unknown) => {
+      const reason = isDwcpError(error, 'ERR_CLI_LIBVIRT') ? await carriedWithin(REASON_MS).then(() => '', messageOf) : ''
+      throw reason === '' ? error : cliError('ERR_CLI_LIBVIRT', `${messageOf(error)}. The node says: ${reason}`, error)
+    })
     const totalMs = performance.now() - beganMs
     const answer = await carriedWithin(REPORT_MS).catch(() => undefined)
     display.end()

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { codeOf, onAbort } from '@dwcp/base'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { codeOf, messageOf, onAbort } from '@dwcp/base'
 import { cliError, usageError } from '../errors.js'
 
 /** The options of `virsh migrate` that leave its streams as they are, and whether each takes a value. */
@@ -29,6 +30,7 @@ const OPTIONS: Readonly<Record<string, boolean>> = {
 }
 const CHANGES_STREAM = /^(parallel|comp|tls|postcopy|timeout-postcopy|zerocopy|tunn?ell?ed)/
 const MAX_ERROR_CHARACTERS = 4096
+const ABORT_EVERY_MS = 500
 
 /** @throws `ERR_CLI_USAGE` for an option with which the nodes could not read the stream, or would not get it. */
 export function checkVirshOptions(words: readonly string[]): void {
@@ -45,22 +47,41 @@ export function checkVirshOptions(words: readonly string[]): void {
 }
 
 /**
- * Runs virsh, which can ask for passwords at the terminal. The signal interrupts it, and libvirt decides what that means.
- * @returns what it has printed. @throws `ERR_CLI_LIBVIRT` with its own words.
+ * Runs `virsh migrate` until libvirt has moved the domain or given up. virsh handles Ctrl-C at a terminal itself and ignores signals,
+ * so the signal makes libvirt abort the job. That is repeated, since the job may not have begun.
+ * @throws `ERR_CLI_INTERRUPTED`, `ERR_CLI_LIBVIRT`
  */
-export async function virsh(args: readonly string[], signal: AbortSignal): Promise<string> {
+export async function virshMigrate(domain: string, args: readonly string[], signal: AbortSignal): Promise<void> {
   signal.throwIfAborted()
-  const child = spawn('virsh', args, { stdio: ['inherit', 'pipe', 'pipe'], env: { ...process.env, LC_ALL: 'C' } })
-  const printed = { stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
-    child[name].setEncoding('utf8').on('data', (text: string) => (printed[name] = (printed[name] + text).slice(-MAX_ERROR_CHARACTERS)))
-  using _interrupt = onAbort(signal, () => child.kill('SIGINT'))
+  const over = new AbortController()
+  const abortJob = async (): Promise<void> => {
+    while (!over.signal.aborted) {
+      await virsh('domjobabort', '--domain', domain).catch(() => undefined)
+      await sleep(ABORT_EVERY_MS, undefined, { signal: over.signal }).catch(() => undefined)
+    }
+  }
+  using _abort = onAbort(signal, () => void abortJob())
+  try {
+    await virsh('migrate', '--live', '--domain', domain, ...args.filter((word) => word !== '--live'))
+  } catch (error) {
+    if (!signal.aborted && !messageOf(error).includes('canceled by client')) throw error
+    throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${messageOf(error)}`, error)
+  } finally {
+    over.abort()
+  }
+}
+
+/** Runs virsh, which can ask for passwords at the terminal. @throws `ERR_CLI_LIBVIRT` with its own words. */
+export async function virsh(...args: readonly string[]): Promise<void> {
+  const child = spawn('virsh', args, { stdio: ['inherit', 'ignore', 'pipe'], env: { ...process.env, LC_ALL: 'C' } })
+  let printed = ''
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (printed = (printed + text).slice(-MAX_ERROR_CHARACTERS)))
   const [code] = await once(child, 'close').catch((cause: unknown) => {
     throw codeOf(cause) === 'ENOENT'
       ? cliError('ERR_CLI_LIBVIRT', 'virsh is not installed: Debian has it in libvirt-clients', cause)
       : cause
   })
-  if (code === 0) return printed.stdout.trim()
-  const lines = printed.stderr.split('\n').flatMap((line) => line.replace(/^error: /, '').trim() || [])
+  if (code === 0) return
+  const lines = printed.split('\n').flatMap((line) => line.replace(/^error: /, '').trim() || [])
   throw cliError('ERR_CLI_LIBVIRT', `virsh says: ${lines.join('; ') || 'nothing, and has failed'}`)
 }

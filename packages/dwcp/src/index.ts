@@ -220,7 +220,7 @@ export type {
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
 export type { KindOptions } from './kinds/kinds.js'
-export type { Runnable, RunSpec } from './kinds/run-spec.js'
+export type { MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'

@@ -156,6 +156,7 @@ async function openRelayFor(context: NodeContext, codec: StateCodec): Promise<Re
   if (options.libvirtSockets === undefined) return undefined
   const admitDomain = async (from: Principal): Promise<void> => {
     context.rights.requireTrustedSender(from, 'domains of libvirt')
+    context.rights.require(from, 'send')
     network.links.use(from.nodeId)
   }
   return own(await openRelay({ directory: options.libvirtSockets, transport: network.transport, codec, admit: admitDomain, clock }))

@@ -121,8 +121,10 @@ test('a stream that is unknown or cut, a target without a socket and a cancel ea
 
   const cancel = new AbortController()
   const cancelled = await carry(a, 'b', cancel.signal)
+  await listenAs(cancelled.disks, cancelled, () => undefined)
   cancel.abort(new Error('virsh has failed'))
   await expect(cancelled.report).rejects.toThrow('virsh has failed')
+  await eventually(() => expect(readdirSync(cancelled.targetDirectory)).toEqual([]))
   const open = await carry(a, 'b')
   await a.close()
   await expect(open.report).rejects.toThrow('clos')

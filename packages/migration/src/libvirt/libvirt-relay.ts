@@ -165,6 +165,7 @@ export class LibvirtRelay implements Disposable {
       return { domain, from: transport.self, to, ...progress, ...sent }
     } finally {
       ending.abort()
+      this.#questions.request(to, { domain, over: token }, { timeoutMs: ASK_MS }).catch(() => undefined)
     }
   }
 
@@ -188,6 +189,10 @@ export class LibvirtRelay implements Disposable {
     await this.#options.admit(from)
     const question = parseQuestion(body)
     if (question === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'this version does not know this question about a domain')
+    const { over } = question
+    // A QEMU that libvirt ends leaves its sockets behind.
+    if (over !== undefined)
+      for (const kind of ['memory', 'disks'] as const) await rm(socketPath(this.#directory, over, kind), { force: true })
     return { directory: this.#directory, have: this.#options.codec.baselines(baselineName(question.domain)) }
   }
 
@@ -209,11 +214,7 @@ export class LibvirtRelay implements Disposable {
     await admit(principal)
     const path = socketPath(this.#directory, header.token, header.kind)
     const socket = await connectToQemu(path, transport.self, signal)
-    if (header.kind === 'memory') {
-      // QEMU accepts one connection, and may leave the file behind.
-      await rm(path, { force: true }).catch(() => undefined)
-      return receiveMemory(socket.resume(), frames, { codec, ...header })
-    }
+    if (header.kind === 'memory') return receiveMemory(socket.resume(), frames, { codec, ...header })
     // A failure of either direction ends the socket, and with it the other one.
     sendSocket(socket, { ...header, kind: 'replies' }, { transport, to: from, signal }).catch(() => undefined)
     return feedSocket(socket, frames)

@@ -28,7 +28,10 @@ export const MAX_PAGES: number = 2 ** 30
 const Token = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))
 const DigestSchema = v.custom<Digest>((value) => typeof value === 'string' && /^[a-z0-9-]{1,32}:[0-9a-f]{8,128}$/.test(value))
 
-export const parseQuestion: Parser<{ readonly domain: string }> = parserOf(v.object({ domain: Name }))
+/** With `over`, the source says that the migration of this token has ended. */
+export const parseQuestion: Parser<{ readonly domain: string; readonly over?: string }> = parserOf(
+  v.object({ domain: Name, over: v.exactOptional(Token) }),
+)
 export const parseWelcome: Parser<Welcome> = parserOf(v.object({ directory: v.string(), have: v.array(DigestSchema) }))
 const HeaderSchema = v.variant('kind', [
   v.object({ kind: v.literal('memory'), token: Token, domain: Name, pages: v.pipe(Count, v.maxValue(MAX_PAGES)) }),

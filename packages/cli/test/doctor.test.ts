@@ -5,7 +5,8 @@ import { expect, test } from 'vitest'
 import { checkRdma } from '../src/doctor/carrier-checks.ts'
 import { runCheck } from '../src/doctor/check.ts'
 import { hasEverythingNeeded } from '../src/doctor/doctor.ts'
-import { checkQemuVersion, storageCheck } from '../src/doctor/host-checks.ts'
+import { storageCheck } from '../src/doctor/host-checks.ts'
+import { checkKvm, checkQemu } from '../src/doctor/machine-checks.ts'
 import { lastObject, run } from './command-line.ts'
 
 const IDS = [
@@ -25,6 +26,7 @@ const IDS = [
   'tun',
   'compiler',
   'qemu',
+  'kvm',
   'storage',
 ]
 
@@ -66,13 +68,14 @@ test('a data directory that is not there yet is measured where it will be, and n
   }
 })
 
-test('QEMU before 9.0 is warned of, because it can corrupt memory', () => {
-  expect(checkQemuVersion('QEMU emulator version 7.2.22 (Debian 1:7.2+dfsg-7)')).toMatchObject({
-    status: 'warning',
-    detail: expect.stringContaining('corrupt'),
-  })
-  expect(checkQemuVersion('QEMU emulator version 10.0.2')).toEqual({ status: 'ok', detail: 'version 10.0.2' })
-  expect(checkQemuVersion('what?').status).toBe('warning')
+test('says what a host lacks for machines, and warns of a QEMU that corrupts memory under emulation', () => {
+  const emulating = { version: '7.2.22', accelerator: 'tcg', whyNoKvm: 'there is no /dev/kvm', types: {} } as const
+  const withKvm = { version: '7.2.22', accelerator: 'kvm', types: {} } as const
+  expect(checkQemu(emulating)).toMatchObject({ status: 'warning', remedy: expect.stringContaining('add 8 KiB') })
+  expect(checkQemu({ ...emulating, version: '10.0.2' })).toEqual({ status: 'ok', detail: 'version 10.0.2' })
+  expect(checkQemu({ ...withKvm, problem: 'qemu-img is missing' })).toMatchObject({ status: 'missing', detail: 'qemu-img is missing' })
+  expect(checkKvm(emulating)).toMatchObject({ status: 'missing', detail: 'there is no /dev/kvm' })
+  expect([checkQemu(withKvm).status, checkKvm(withKvm).status]).toEqual(['ok', 'ok'])
 })
 
 test('RDMA is ok only where sessions can use it, and each obstacle has its remedy', () => {

@@ -19,6 +19,7 @@ interface DemoFlags {
   readonly loss?: number
   readonly downtime?: number
   readonly keep?: boolean
+  readonly vm?: boolean
   readonly json?: boolean
 }
 
@@ -50,7 +51,7 @@ export function addDemoCommand(program: Command): void {
     )
     .option(
       '--downtime <duration>',
-      `the longest time that a workload should be stopped (default: 100ms; --link wan: ${WAN_DOWNTIME_MS}ms)`,
+      `the longest time that a workload should be stopped (default: 100ms; --vm: that of machines; --link wan: ${WAN_DOWNTIME_MS}ms)`,
       (text) => parseDuration(text, '--downtime'),
     )
     .addOption(
@@ -63,6 +64,14 @@ export function addDemoCommand(program: Command): void {
     .option('--loss <share>', 'the share of packets that the emulated network loses (lan: 0, wan: 0.01%)', (text) =>
       parseRatio(text, '--loss'),
     )
+    .addOption(
+      new Option('--vm', 'move a virtual machine instead: Linux with Redis and a disk (needs QEMU)').conflicts([
+        'workload',
+        'bytes',
+        'dirtyRate',
+        'keep',
+      ]),
+    )
     .option('--keep', 'keep the nodes running, and print how to use them')
     .option('--json', 'print one JSON object on each line; the last one is the report')
     .action(async (flags: DemoFlags) => {
@@ -71,11 +80,9 @@ export function addDemoCommand(program: Command): void {
       const options = readOptions(flags)
       const { warnAboutMissingAddon: tellMissingAddon } = await import('../missing-addon.js')
       tellMissingAddon()
-      const { runDemo } = await import('./demo.js')
       using display = await createProgressDisplay(output)
-      const report = await runDemo({ ...options, signal: interruption.signal, onStep: createStepPrinter(output, display) })
-      for (const line of summaryLines(report, output.palette)) output.line(line)
-      if (report.cleanUp !== undefined) printNextCommands(report, output)
+      const show = flags.vm ? (await import('./machine-demo.js')).showMachine : showPrograms
+      const report = await show({ ...options, signal: interruption.signal }, output, display)
       output.record(report)
       if (!report.verified) throw cliError('ERR_CLI_NOT_VERIFIED', 'the state or an answer is not right; the report says which')
     })
@@ -83,6 +90,16 @@ export function addDemoCommand(program: Command): void {
     const { runClientProcess } = await import('./client-process.js')
     await runClientProcess({ input: process.stdin, output: process.stdout })
   })
+}
+
+async function showPrograms(options: DemoOptions, output: Output, display: ProgressDisplay): Promise<DemoReport> {
+  const { runDemo } = await import('./demo.js')
+  const report = await runDemo({ ...options, onStep: createStepPrinter(output, display) })
+  for (const line of summaryLines(report, output.palette)) output.line(line)
+  if (report.cleanUp !== undefined) printNextCommands(report, output)
+  output.line()
+  output.line('To see a virtual machine move: dwcp demo --vm, or in a clone npm start -- --vm')
+  return report
 }
 
 function readOptions(flags: DemoFlags): DemoOptions {

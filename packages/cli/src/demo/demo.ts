@@ -1,12 +1,13 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { unlessAborted, writeAddress } from '@dwcp/base'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import { callMigrate, statusOf } from '../node/running-node.js'
-import { type Child, ownCommand, startClientProcess, startNodeProcess } from './child.js'
+import { callMigrate } from '../node/running-node.js'
+import { ownCommand, startClientProcess } from './child.js'
+import { withCleanUp } from './clean-up.js'
 import { type DemoNetwork, openDemoNetwork } from './demo-network.js'
-import type { Conversation, DemoLink, DemoMigration, DemoNode, DemoOptions, DemoReport, DemoStep, Proof } from './demo-options.js'
+import { type DemoNodeProcess, type NodeSetup, nodeOf, startDemoNode } from './demo-node.js'
+import type { Conversation, DemoLink, DemoMigration, DemoOptions, DemoReport, DemoStep, Proof } from './demo-options.js'
 import { summarize } from './demo-report.js'
 import { type PlannedWorkload, planWorkloads } from './workload-plan.js'
 
@@ -19,10 +20,6 @@ const ANSWERS_AFTER = 20
 const SETTLE_MAX_MS = 1_500
 const DEFAULT_DOWNTIME_MS = 100
 const SEED = 2024
-
-interface DemoNodeProcess extends DemoNode {
-  readonly child: Child
-}
 
 /**
  * Starts two node processes, workloads, and a client that sends requests all the time. It moves each workload to the other node and back,
@@ -43,33 +40,14 @@ export async function runDemo(options: DemoOptions = {}): Promise<DemoReport> {
   const { keep = false, link = { kind: 'loopback' }, downtimeMs = DEFAULT_DOWNTIME_MS, onStep = () => undefined } = options
   const signal = options.signal ?? new AbortController().signal
   const plan = planWorkloads(options)
-  const undo: (() => PromiseLike<unknown>)[] = []
-  const undoAll = async (): Promise<void> => {
-    for (let step = undo.pop(); step !== undefined; step = undo.pop()) await step()
-  }
-  const show = runSteps({ keep, link, downtimeMs, signal, onStep, plan, later: (step) => undo.push(step) })
-  try {
-    const report = await unlessAborted(signal, show)
-    if (!keep) await undoAll()
-    return report
-  } catch (error) {
-    await undoAll()
-    // `show` fails soon, because its processes are gone. Whatever it has started in the meantime is undone too.
-    await show.catch(() => undefined)
-    await undoAll()
-    throw error
-  }
+  return withCleanUp({ keep, signal }, (later) => runSteps({ keep, link, downtimeMs, signal, onStep, plan, later }))
 }
 
-interface DemoSetup {
-  readonly keep: boolean
+interface DemoSetup extends NodeSetup {
   readonly link: DemoLink
   readonly downtimeMs: number
-  readonly signal: AbortSignal
   readonly onStep: (step: DemoStep) => void
   readonly plan: readonly PlannedWorkload[]
-  /** Registers a step of the cleaning up. The steps run in reverse order. */
-  readonly later: (step: () => PromiseLike<unknown>) => void
 }
 
 async function runSteps(setup: DemoSetup): Promise<DemoReport> {
@@ -112,29 +90,6 @@ interface RunningDemo extends Pick<DemoSetup, 'plan' | 'downtimeMs' | 'signal' |
   readonly a: DemoNodeProcess
   readonly b: DemoNodeProcess
   readonly client: ControlCaller
-}
-
-async function startDemoNode(
-  side: 'a' | 'b',
-  network: DemoNetwork,
-  directory: string,
-  { keep, signal, later }: DemoSetup,
-): Promise<DemoNodeProcess> {
-  const id = `demo-${side}`
-  const home = join(directory, side)
-  await mkdir(home)
-  const listen = `${network.address(side)}:0`
-  const plaintext = network.plaintext === true ? 'loopback' : network.plaintext
-  const words = ['--node-id', id, '--dir', home, '--listen', listen, '--plaintext', plaintext, '--json', ...(keep ? [] : ['--attached'])]
-  const command = ownCommand('node', ...words)
-  const child = await startNodeProcess({ command: network.command(side, command), directory: home, signal, stay: keep })
-  later(() => child[Symbol.asyncDispose]())
-  const { address, pid } = await statusOf(child)
-  return { id, address: writeAddress(address), pid, directory: home, child }
-}
-
-function nodeOf({ id, address, pid, directory }: DemoNodeProcess): DemoNode {
-  return { id, address, pid, directory }
 }
 
 /** Starts the workloads on the first node, and lets the client prepare their state and begin to send requests. */

@@ -6,8 +6,6 @@ import { type CheckDefinition, missing, ok, warning } from './check.js'
 import { hostCommand } from './host-command.js'
 
 const OLDEST_NODE = { major: 20, minor: 19 }
-/** QEMU before 9.0 can corrupt a guest’s RAM when it migrates under software emulation (fixed by 03bfc2188f06). */
-const FIRST_GOOD_QEMU = 9
 const SYNC_TRIES = 20
 /** The names of file systems by their type in statfs, in hexadecimal (linux/magic.h). */
 const FILE_SYSTEMS: Readonly<Record<string, string>> = {
@@ -51,27 +49,7 @@ export const toolChecks: readonly CheckDefinition[] = [
         : missing(`${absent.join(', ')} not here`, 'only to build the addon: apt-get install build-essential python3')
     },
   },
-  {
-    id: 'qemu',
-    title: 'QEMU',
-    find: async () => {
-      const answer = await hostCommand('qemu-system-x86_64', '--version')
-      if (answer === undefined)
-        return missing('qemu-system-x86_64 is not here', 'only for virtual machines: apt-get install qemu-system-x86, version 9.0 or later')
-      return checkQemuVersion(answer.stdout)
-    },
-  },
 ]
-
-export function checkQemuVersion(version: string): ReturnType<typeof ok> {
-  const [text, major] = /version (\d+)[.\d]*/.exec(version) ?? []
-  if (text === undefined) return warning(`it does not say its version: ${version.slice(0, 60)}`, 'install version 9.0 or later')
-  if (Number(major) >= FIRST_GOOD_QEMU) return ok(text)
-  return warning(
-    `${text}: migration under software emulation (TCG) can corrupt the guest’s RAM without an error`,
-    'use QEMU 9.0 or later (Debian 12: bookworm-backports), or real KVM',
-  )
-}
 
 /** Checks the file system that contains `directory`, or will contain it, and measures how long a durable write takes there. */
 export function storageCheck(directory: string): CheckDefinition {

@@ -6,6 +6,8 @@ import { formatAddress } from '../links/peer-directory.js'
 
 interface ContactParts {
   readonly network: Network
+  /** Whether gossip says that the node lives. */
+  readonly isAlive: (peer: NodeId) => boolean
   readonly clock: Clock
   readonly logger: Logger
   readonly signal: AbortSignal
@@ -24,7 +26,7 @@ export async function keepDialling(peers: readonly NodeId[], { network, clock, s
 }
 
 /**
- * Stays connected to whichever node listens at `address`.
+ * Connects to whichever node listens at `address`, whenever that one is neither connected nor a live member.
  * @param onAttempt - Called after each attempt, with the name of the node if it has answered.
  */
 export async function keepJoined(address: Address, parts: ContactParts, onAttempt: (peer: NodeId | undefined) => void): Promise<void> {
@@ -32,10 +34,10 @@ export async function keepJoined(address: Address, parts: ContactParts, onAttemp
   let peer: NodeId | undefined
   const reported = new Set<string>()
   for (let attempt = 0; !signal.aborted; attempt++) {
-    if (peer === undefined || !network.isConnected(peer)) {
+    if (peer === undefined || !(network.isConnected(peer) || parts.isAlive(peer))) {
       try {
         peer = await network.resolve(address, signal)
-        network.links.use(peer)
+        network.links.use(peer, 'joining')
         network.greetings.dial(peer)
       } catch (error) {
         // A node that was away may now answer and refuse, which is news.

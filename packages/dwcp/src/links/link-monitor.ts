@@ -33,7 +33,9 @@ export interface Links extends Disposable {
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
   isInMemory(peer: NodeId): boolean
   /** Measures the link to a node from now on. The others carry only gossip or requests, which are not worth probes and parallel streams. */
-  use(peer: NodeId): void
+  use(peer: NodeId, purpose?: 'work' | 'joining'): void
+  /** Whether the link has carried workloads or a group's log, so that its session is worth keeping. */
+  isUsedForWork(peer: NodeId): boolean
   isUsed(peer: NodeId): boolean
   /** Resolves when the class of the link is certain, or after `withinMs`. */
   classified(peer: NodeId, withinMs: number): Promise<void>
@@ -69,7 +71,7 @@ export function createLinks(parts: {
   const { forced, isV1, clock, logger, onChange } = parts
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
-  const used = new Map<NodeId, true>()
+  const used = new Map<NodeId, 'work' | 'joining'>()
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
   const closing = new AbortController()
@@ -160,6 +162,8 @@ export function createLinks(parts: {
         up.delete(peer)
         // A client without a certificate has a new name each time, which is never used again.
         if (peer.startsWith(CLIENT_NAME_PREFIX)) classifiers.delete(peer)
+        // Nothing is wrong with this link, so it must not be listed as down.
+        if (change.reason === 'idle' && used.get(peer) !== 'work') for (const notes of [classifiers, used]) notes.delete(peer)
       } else {
         up.add(peer)
         if (used.has(peer)) startMeasuring(transport, peer)
@@ -180,11 +184,12 @@ export function createLinks(parts: {
     observe,
     mode,
     isInMemory,
-    use(peer) {
-      if (used.has(peer)) return
-      setBounded(used, peer, true)
-      if (watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
+    use(peer, purpose = 'work') {
+      const former = used.get(peer)
+      if (former !== 'work') setBounded(used, peer, purpose)
+      if (former === undefined && watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
     },
+    isUsedForWork: (peer) => used.get(peer) === 'work',
     isUsed: (peer) => used.has(peer),
     classified,
     applyModes: () => [...used.keys()].forEach(applyMode),

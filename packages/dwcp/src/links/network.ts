@@ -22,6 +22,7 @@ import {
   parseAdvertised,
   resolveHost,
 } from './advertised-address.js'
+import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { CLIENT_SERVICE, createLinks, type Links } from './link-monitor.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
@@ -77,6 +78,8 @@ const V1_STREAMS = 16
 const TRANSPORT_LIMITS = { chunkBytes: (5 << 20) / 4, initialWindowBytes: 5 << 20, objectWindowBytes: 8 << 20 }
 /** Gossip finds dead nodes, so a quiet stream needs pings only for the proxies and routers that drop it after a minute. */
 const REST_MS = 50_000
+/** Membership probes each of its neighbours within about 10 s, so their sessions never reach this. */
+const IDLE_MS = 30_000
 /** So many contacts show in which network the node is. Each name costs a look-up. */
 const CONTACTS_LOOKED_AT = 32
 
@@ -113,6 +116,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         // Without TLS, everyone who can connect is trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
         services: { [CLIENT_SERVICE]: (session) => serveClient(session) },
+        idle: { afterMs: IDLE_MS, mayClose: (peer) => mayClose(peer) },
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
@@ -132,6 +136,11 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     ...resolved.flat().filter((contact) => !isLoopback(contact)),
     ...[...greetings.fleets.keys()].flatMap((peer) => peers.lookup(peer)).filter((address) => !contacts.includes(address)),
   ]
+  const doubt = (): ReturnType<Network['doubt']> => doubtAbout(advertised, { named: host, bound: bound.host }, others())
+  // A node that others may be unable to dial keeps all of its sessions.
+  const mayClose = (peer: NodeId): boolean =>
+    greetings.fleets.get(peer) === fleet && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && doubt() === undefined
+  own(watchClocks({ transport, greetings, clock, logger }))
   const dialling = { nodeId: options.id, streams: 1, ...security }
   return {
     fleet,
@@ -141,7 +150,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     advisor,
     greetings,
     advertised,
-    doubt: () => doubtAbout(advertised, { named: host, bound: bound.host }, others()),
+    doubt,
     seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
     isConnected,
     serveClients: (serve) => void (serveClient = serve),

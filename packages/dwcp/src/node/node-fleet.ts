@@ -159,7 +159,7 @@ async function joinFleet(
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
   own(disposable(() => closing.abort()))
-  const parts = { network, clock, logger, signal: closing.signal }
+  const parts = { network, isAlive: (peer: NodeId) => view.isAlive(peer), clock, logger, signal: closing.signal }
   const isOther = (peer: NodeId): boolean => peer !== options.id
   void keepDialling(Object.keys(options.peers ?? {}).filter(isOther), parts)
   const answers = new Map<number, NodeId | undefined>()

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { checkArray, checkObject, checkString, LinkedAbort, onAbort } from '@dwcp/base'
+import { checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -157,7 +157,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     try {
       options.onPhase?.(workload, phase)
     } catch (error) {
-      logger.error({ workload, phase, error }, 'a callback for the phases of migrations threw')
+      reportThrown(logger, { workload, phase, error }, 'a callback for the phases of migrations threw')
     }
   }
   const requireIdle = (workload: WorkloadId): void => {

@@ -16,6 +16,8 @@ export interface Roster {
   /** Returns the same array until something changes. */
   members(): readonly RosterEntry[]
   onChange(listener: (member: RosterEntry) => void): Disposable
+  /** The few members to which this node stays connected anyway. Together they connect the fleet. It is the same array until they change. */
+  neighbours?(): readonly NodeId[]
 }
 
 /** Signs in this node's name, and verifies what other nodes have signed, whoever has relayed it. Nodes without TLS have none. */

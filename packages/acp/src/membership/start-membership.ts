@@ -105,6 +105,10 @@ class SwimMembership implements Membership {
     return this.#list
   }
 
+  neighbours(): readonly NodeId[] {
+    return this.#swim.neighbours
+  }
+
   member(id: NodeId): Member | undefined {
     return this.#members.get(id)
   }

@@ -70,6 +70,10 @@ export class Swim {
     return this.#own.current
   }
 
+  get neighbours(): readonly NodeId[] {
+    return this.#table.neighbours()
+  }
+
   /** Returns what has to be carried out since the last call. */
   drain(): SwimOutput[] {
     this.#spread()

@@ -1,18 +1,26 @@
 import type { NodeId, Random, RosterEntry } from '@dwcp/interface'
 import { viewSize } from './tuning.js'
 
+/** How many peers a node draws besides its neighbours. Liars can choose names that make them neighbours, but cannot choose these. */
+const DRAWN_BESIDES_NEIGHBOURS = 2
+/** One in this many comparisons is with any member, at the price of a connection. */
+const DIALLING_ROUNDS = 24
+
 /**
  * The members, and the few of them that this node gossips with. The first half of those stay for as long as they are members, so that a
  * flood of new members cannot surround the node. The others are drawn anew, so that a bad first draw does not last.
+ * A node that has neighbours gossips with those and draws only a few more, so that its connections do not grow with the fleet.
  */
 export class PeerView {
   readonly #random: Random
+  readonly #neighbours: () => readonly NodeId[] | undefined
   #members = new Map<NodeId, RosterEntry>()
   #present: NodeId[] = []
   #peers: NodeId[] = []
 
-  constructor(random: Random) {
+  constructor(random: Random, neighbours: () => readonly NodeId[] | undefined = () => undefined) {
     this.#random = random
+    this.#neighbours = neighbours
   }
 
   /** The members that are not gone. */
@@ -21,7 +29,15 @@ export class PeerView {
   }
 
   get peers(): readonly NodeId[] {
-    return this.#peers
+    const neighbours = this.#neighbours()?.filter((id) => this.isPresent(id))
+    return neighbours === undefined ? this.#peers : [...new Set([...neighbours, ...this.#peers])]
+  }
+
+  /** The peer with which to compare in this round. */
+  partner(round: number): NodeId | undefined {
+    const neighbours = this.#neighbours()?.filter((id) => this.isPresent(id))
+    if (neighbours === undefined) return this.#peers[round % this.#peers.length]
+    return neighbours.length === 0 || round % DIALLING_ROUNDS === 0 ? this.#draw() : neighbours[round % neighbours.length]
   }
 
   member(id: NodeId): RosterEntry | undefined {
@@ -37,7 +53,8 @@ export class PeerView {
     const appeared = members.filter(({ id, state }) => state === 'alive' && this.member(id)?.state !== 'alive').map(({ id }) => id)
     this.#members = new Map(members.map((member) => [member.id, member]))
     this.#present = [...this.#members.keys()].filter((id) => this.isPresent(id))
-    const size = viewSize(this.#present.length)
+    const count = this.#present.length
+    const size = this.#neighbours() === undefined ? viewSize(count) : Math.min(count, DRAWN_BESIDES_NEIGHBOURS)
     this.#peers = this.#peers.filter((id) => this.isPresent(id)).slice(0, size)
     while (this.#peers.length < size) {
       const drawn = this.#draw()
@@ -48,9 +65,9 @@ export class PeerView {
     return appeared
   }
 
-  /** Replaces one of the peers that do not stay. */
+  /** Replaces one of the peers that do not stay. With neighbours all stay, since each new peer needs a connection. */
   rotate(): void {
-    const drawn = this.#draw()
+    const drawn = this.#neighbours() === undefined ? this.#draw() : undefined
     if (drawn !== undefined) this.#admit(drawn)
   }
 

@@ -164,7 +164,7 @@ export class StateSync {
         ),
       suspect: (peer, reason) => onSuspicion?.(peer, reason),
       pushesEverything,
-      isConnected: (peer) => this.#channel.isConnected(peer),
+      neighbours: () => this.#options.roster.neighbours?.(),
     }
   }
 

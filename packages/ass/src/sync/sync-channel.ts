@@ -12,7 +12,6 @@ export class SyncChannel implements Disposable {
   readonly #transport: MessageTransport
   readonly #receivers: readonly Disposable[]
   readonly #closed = new AbortController()
-  readonly #connected = new Set<NodeId>()
   readonly #objectCounts = new Map<string, number>()
 
   constructor(transport: MessageTransport, core: Pick<SyncCore, 'hears' | 'receive'>) {
@@ -28,12 +27,6 @@ export class SyncChannel implements Disposable {
         }),
       ),
     ]
-    // It ends with the signal or the transport.
-    this.#followPeers().catch(() => undefined)
-  }
-
-  isConnected(peer: NodeId): boolean {
-    return this.#connected.has(peer)
   }
 
   async send(to: NodeId, bytes: Uint8Array): Promise<void> {
@@ -46,13 +39,6 @@ export class SyncChannel implements Disposable {
   [Symbol.dispose](): void {
     this.#closed.abort()
     for (const receiver of this.#receivers) receiver[Symbol.dispose]()
-  }
-
-  async #followPeers(): Promise<void> {
-    for await (const { kind, peer } of this.#transport.peers({ signal: this.#closed.signal })) {
-      if (kind === 'down') this.#connected.delete(peer.nodeId)
-      else this.#connected.add(peer.nodeId)
-    }
   }
 
   async #limited(direction: string, transfer: () => Promise<unknown>): Promise<void> {

@@ -23,8 +23,6 @@ export interface SyncCoreOptions {
 
 /** After this many rounds of anti-entropy, records whose endorsement failed are tried again. */
 const RECONSIDER_ROUNDS = 60
-/** One in this many rounds compares with a peer of the view, even if that needs a connection. So the connected ones cannot hide records. */
-const DIALLING_ROUNDS = 24
 
 /** The protocol by which replicas become equal (docs/wire/state-sync.md). Time, randomness, the network and the disk come from the host. */
 export class SyncCore implements Disposable {
@@ -52,7 +50,7 @@ export class SyncCore implements Disposable {
     this.#self = self
     this.#replica = replica
     const links = new PeerLinks(host, fleet, tuning)
-    this.#context = { host, tuning, links, index: new RecordIndex(replica), view: new PeerView(host.random) }
+    this.#context = { host, tuning, links, index: new RecordIndex(replica), view: new PeerView(host.random, () => host.neighbours()) }
     this.#inbox = new Inbox(this.#context, replica)
     this.#gossip = new Gossip(this.#context)
     this.#antiEntropy = new AntiEntropy(this.#context, this.#inbox)
@@ -231,17 +229,9 @@ export class SyncCore implements Disposable {
     if (++this.#rounds % RECONSIDER_ROUNDS === 0) this.#inbox.reconsider()
     this.heartbeats.round()
     view.rotate()
-    const peer = this.#partner()
+    const peer = view.partner(this.#rounds)
     if (peer === undefined) return
     if (host.pushesEverything()) this.#antiEntropy.pushEverything(peer)
     else this.#antiEntropy.pull(peer)
-  }
-
-  /** Prefers the connections that membership keeps anyway. A new one for each round would cost more than all comparisons. */
-  #partner(): NodeId | undefined {
-    const { host, view } = this.#context
-    const connected = this.#rounds % DIALLING_ROUNDS === 0 ? [] : view.present.filter((peer) => host.isConnected(peer))
-    const peers = connected.length > 0 ? connected : view.peers
-    return peers[host.random.uint32() % peers.length]
   }
 }

@@ -20,6 +20,6 @@ export interface SyncHost {
   verify(items: readonly Endorsement[], done: (results: readonly boolean[]) => void): void
   suspect(peer: NodeId, reason: string): void
   pushesEverything(): boolean
-  /** Whether a message to the peer needs no new connection. */
-  isConnected(peer: NodeId): boolean
+  /** The members to which the node stays connected anyway, if the roster knows them. */
+  neighbours(): readonly NodeId[] | undefined
 }

@@ -26,6 +26,7 @@ export class Member {
   core!: SyncCore
   disk: readonly Uint8Array[] = []
   pushesEverything = false
+  neighbours: readonly string[] | undefined
   /** Changes or drops what this member sends. */
   tamper: ((bytes: Uint8Array, to: string) => Uint8Array | undefined) | undefined
 
@@ -42,6 +43,7 @@ export class Member {
         save: (onSaved) => this.#save(onSaved),
         suspect: (peer) => this.suspects.add(peer),
         pushesEverything: () => this.pushesEverything,
+        neighbours: () => this.neighbours,
       })
       this.core = new SyncCore(this.replica, host, { self: id, fleet: 'fleet', region, tuning })
       this.core.setMembers(fleet.roster)
@@ -114,6 +116,18 @@ export class SimFleet {
       const first = idsOf(members[0] as Member)
       return members.every((member) => idsOf(member) === first)
     }, withinMs)
+  }
+
+  /** Gives each member its neighbours on three random rings, as membership does. */
+  formRings(): void {
+    for (let ring = 0; ring < 3; ring++) {
+      const order = this.members.map((member) => ({ member, place: this.world.random.uint32() })).sort((a, b) => a.place - b.place)
+      for (const [at, { member }] of order.entries()) {
+        const adjacent = [at - 1, (at + 1) % order.length].map((index) => order.at(index)?.member.id ?? '')
+        member.neighbours = [...new Set([...(member.neighbours ?? []), ...adjacent])]
+      }
+    }
+    for (const { core } of this.members) core.setMembers(this.roster)
   }
 
   declare(member: Member, state: MemberState): void {

@@ -49,6 +49,37 @@ describe('a simulated fleet', () => {
     expect(fleet.converges(fleet.members, 3000)).toBe(true)
   })
 
+  test('with neighbours, talks to few other members while it writes, and to none at rest', () => {
+    const fleet = new SimFleet(40)
+    fleet.formRings()
+    fleet.run(5000)
+    const strangers = new Set<string>()
+    for (const member of fleet.members)
+      member.tamper = (bytes, to) => {
+        if (!member.neighbours?.includes(to)) strangers.add([member.id, to].sort().join())
+        return bytes
+      }
+    fleet.run(30_000)
+    expect(strangers.size).toBe(0)
+    for (const [at, writer] of fleet.members.slice(0, 3).entries()) {
+      writer.write('k', at)
+      expect(fleet.converges(fleet.members, 2500)).toBe(true)
+    }
+    expect(strangers.size).toBeLessThanOrEqual(2 * 40)
+  })
+
+  test('with neighbours, reaches a member all of whose peers withhold what they have', () => {
+    const fleet = new SimFleet(16)
+    fleet.formRings()
+    const [victim] = fleet.members
+    const honest = fleet.members.filter(
+      ({ id, core }) => !victim.core.stats().peers.includes(id) && !core.stats().peers.includes(victim.id),
+    )
+    for (const member of fleet.members) if (!honest.includes(member)) member.tamper = (bytes, to) => (to === victim.id ? undefined : bytes)
+    honest.at(-1)?.write('k', 1)
+    expect(fleet.reaches(() => victim.get('k') === 1, 3_600_000)).toBe(true)
+  })
+
   test('sends under 12 bytes a second from each idle node', () => {
     const fleet = new SimFleet(6)
     const sent = (): number => fleet.members.reduce((sum, { core }) => sum + core.stats().sentBytes, 0)

@@ -47,6 +47,7 @@ export function startGossip({ network, metadata, region, signer, reputation, own
     if (parsed !== undefined && !(network.isConnected(id) && greetings.fleets.has(id))) peers.learn(id, parsed)
   }
   own(membership.onChange(learnAddress))
+  own(membership.onChange(({ id, state }) => state === 'gone' && links.lose(id)))
 
   const warned = new Map<string, true>()
   const warnOnce = (message: string): void => {

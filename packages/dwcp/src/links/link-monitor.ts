@@ -37,6 +37,8 @@ export interface Links extends Disposable {
   /** Whether the link has carried workloads or a group's log, so that its session is worth keeping. */
   isUsedForWork(peer: NodeId): boolean
   isUsed(peer: NodeId): boolean
+  /** Lists the link to a member that is gone as down, if it has no session whose end would do that. */
+  lose(peer: NodeId): void
   /** Resolves when the class of the link is certain, or after `withinMs`. */
   classified(peer: NodeId, withinMs: number): Promise<void>
   /** The status of all links, or only of the one to `peer`. */
@@ -158,12 +160,13 @@ export function createLinks(parts: {
       const peer = change.peer.nodeId
       if (change.kind === 'path') continue
       probing.delete(peer)
-      if (change.kind === 'down') {
+      // Nothing is wrong with a link whose session was only idle. One that is in use stays listed as up until its peer is gone.
+      if (change.kind === 'down' && change.reason === 'idle') {
+        if (!used.has(peer)) for (const notes of [up, classifiers]) notes.delete(peer)
+      } else if (change.kind === 'down') {
         up.delete(peer)
         // A client without a certificate has a new name each time, which is never used again.
         if (peer.startsWith(CLIENT_NAME_PREFIX)) classifiers.delete(peer)
-        // Nothing is wrong with this link, so it must not be listed as down.
-        if (change.reason === 'idle' && used.get(peer) !== 'work') for (const notes of [classifiers, used]) notes.delete(peer)
       } else {
         up.add(peer)
         if (used.has(peer)) startMeasuring(transport, peer)
@@ -188,6 +191,9 @@ export function createLinks(parts: {
       const former = used.get(peer)
       if (former !== 'work') setBounded(used, peer, purpose)
       if (former === undefined && watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
+    },
+    lose(peer) {
+      if (watched?.carrier(peer) === undefined && up.delete(peer)) onChange(peer)
     },
     isUsedForWork: (peer) => used.get(peer) === 'work',
     isUsed: (peer) => used.has(peer),

@@ -1,6 +1,6 @@
 // The control protocol was released as a part of the command, so its errors have the command's codes.
 import { DwcpError } from '@dwcp/interface'
-import { codeOf, messageOf } from '../error-text.js'
+import { asError, codeOf, messageOf } from '../error-text.js'
 
 /** An error as it is sent to another process or printed as JSON. */
 export interface ErrorRecord {
@@ -25,3 +25,10 @@ export const errorRecord = (error: unknown): ErrorRecord => ({
   code: WIRE_CODES[codeOf(error)] ?? codeOf(error),
   message: messageOf(error),
 })
+
+/** An operation refuses an argument with a TypeError or a RangeError, whose class does not get through the socket. */
+export function operationErrorRecord(error: unknown): ErrorRecord {
+  const record = errorRecord(error)
+  const isRefusal = record.code === 'ERR_UNKNOWN' && ['TypeError', 'RangeError'].includes(asError(error).name)
+  return isRefusal ? { ...record, code: 'ERR_CLI_USAGE' } : record
+}

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { isRecord } from '../is-record.js'
-import { controlError, type ErrorRecord, errorRecord } from './control-errors.js'
+import { controlError, type ErrorRecord, errorRecord, operationErrorRecord } from './control-errors.js'
 import { readJsonLines } from './json-lines.js'
 
 /** The unchecked arguments of a call. */
@@ -70,7 +70,7 @@ export async function serveControl(
       try {
         send({ id, result: (await handler(args, { signal: controller.signal, emit, send: sendEvent })) ?? null })
       } catch (error) {
-        send({ id, error: errorRecord(error) })
+        send({ id, error: operationErrorRecord(error) })
       } finally {
         open.delete(id)
       }

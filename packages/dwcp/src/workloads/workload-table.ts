@@ -310,8 +310,9 @@ export class WorkloadTable {
       entry.watch.abort()
       entry.isCut = true
     } else if (grant !== undefined && this.#isOwn(grant)) this.#watchGrant(entry, grant)
-    // A paused copy may be left if this node closes before the target has said that the workload runs there.
-    else void this.#free(entry)
+    // A paused copy may be left if this node closes before the target has said that the workload runs there. One that outlives
+    // the node goes only when it is released, since a failed hand-over may have left no other.
+    else if (entry.workload.detach === undefined) void this.#free(entry)
   }
 
   /** Lets go of a workload. If it is certain that it was not given away, it runs on while this node is down. */

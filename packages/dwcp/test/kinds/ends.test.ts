@@ -22,7 +22,8 @@ test('a program that has trapped or was closed ends with its thread, and one tha
     ...systemClock,
     after: (delayMs, then) => (delayMs === 60_000 && timers.push(then), systemClock.after(delayMs, then)),
   }
-  const node = await new TestNodes().start('a', { clock })
+  const nodes = new TestNodes()
+  let node = await nodes.start('a', { clock })
   const before = threads()
   const reasons = (): readonly string[] => node.workloads().map(({ id, state, reason = '' }) => `${id} ${state} ${reason.split(':')[0]}`)
   for (const id of ['trapped', 'closed', 'finished']) await node.run(module, { id })
@@ -42,6 +43,9 @@ test('a program that has trapped or was closed ends with its thread, and one tha
 
   await node.run(module, { id: 'durable', durable: true })
   await ask(node, 'durable', FINISH)
+  await eventually(() => expect(reasons()).toContain('durable ended finished'))
+  await node.close()
+  node = await nodes.start('a')
   await eventually(() => expect(reasons()).toContain('durable ended finished'))
 })
 
@@ -63,7 +67,7 @@ test('whatever overlaps with close() settles, nothing of the node runs when that
   const nodes = new TestNodes()
   const b = await nodes.start('b', { drivers: [createHostingMemoryDriver()] })
   const before = threads()
-  for (const turns of process.env['DWCP_WHOLE'] ? [0, 1, 2, 3, 5, 8, 13, 21, 34, 55, 89, 144, 233] : [0, 3, 30]) {
+  for (const turns of process.env['DWCP_WHOLE'] ? [0, 1, 2, 3, 5, 8, 13, 21, 34, 55, 89, 144, 233] : [3, 30]) {
     const running = new Set<string>()
     const onRunning = (id: string, isRunning: boolean): void => void (isRunning ? running.add(id) : running.delete(id))
     const a = await nodes.start(`a${turns}`, { join: [b.address], drivers: [createHostingMemoryDriver({ onRunning })] })

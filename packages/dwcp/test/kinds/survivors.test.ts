@@ -124,9 +124,9 @@ describe('without a group', () => {
 const QUICK = { members: ['a', 'b'], electionTimeoutMs: 200, heartbeatMs: 20, ownership: { timeoutMs: 500 } }
 const PHASES: readonly MigrationPhase[] = ['copying', 'stopped', 'transferring', 'starting']
 
-describe.each([
+describe.each<[string, object]>([
   ['without a group', {}],
-  ['in a group', { group: QUICK }],
+  ...(isWhole ? [['in a group', { group: QUICK }] as [string, object]] : []),
 ])('%s', (_where, options) => {
   test('whichever node closes in whichever phase of a migration, the workload runs once after its restart', async () => {
     const hosts = new Hosts(options)
@@ -134,7 +134,9 @@ describe.each([
     await eventually(() => nodes.a.run(SPEC))
     const cuts = PHASES.flatMap((phase) => [true, false].map((isSource) => ({ phase, isSource })))
     // A closing target waits a second for its source in some phases.
-    for (const { phase, isSource } of isWhole ? cuts : cuts.filter((cut) => cut.isSource && ['stopped', 'starting'].includes(cut.phase))) {
+    for (const { phase, isSource } of isWhole
+      ? cuts
+      : cuts.filter((cut) => cut.isSource && ['stopped', 'starting'].includes(cut.phase))) {
       const [from, to] = hosts.copies()[0] === 'a runs' ? (['a', 'b'] as const) : (['b', 'a'] as const)
       const closing = isSource ? from : to
       await acquainted(nodes.a, nodes.b)

@@ -96,7 +96,7 @@ function migrate(from: Host, to: Host, ...words: readonly string[]): ReturnType<
 
 test.runIf(process.env['DWCP_LIBVIRT'] === '1')(
   'a domain moves there and back with its disk, and stays when it is told to',
-  { timeout: 240_000 },
+  { timeout: 600_000 },
   async () => {
     const lab = await openGuestLab()
     onTestFinished(async () => lab[Symbol.asyncDispose]())

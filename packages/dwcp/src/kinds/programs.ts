@@ -25,7 +25,7 @@ export function createProgramDriver(options: WasmDriverOptions | undefined, logg
   }
 }
 
-export const maxModuleBytesOf = (options: WasmDriverOptions | undefined): number => options?.maxModuleBytes ?? MAX_MODULE_BYTES
+const maxModuleBytesOf = (options: WasmDriverOptions | undefined): number => options?.maxModuleBytes ?? MAX_MODULE_BYTES
 
 /** Reads the module of a spec. @throws `ERR_MIGRATION_UNSUPPORTED` if it is too large. */
 export async function programOf({ id, image, seed }: WorkloadSpec, options: WasmDriverOptions | undefined): Promise<WasmRunOptions> {

@@ -102,7 +102,7 @@ export function checkListening(options: { readonly signal?: AbortSignal } = {}):
 }
 
 /** Accepts a string that is not empty. */
-export function checkName(name: string, value: unknown): void {
+function checkName(name: string, value: unknown): void {
   checkString(name, value)
   if (value === '') throw new RangeError(`${name} must not be empty`)
 }

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, test } from 'vitest'
-import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
+import { type DwcpNode, startNode } from '../../src/index.ts'
 import { counting, FINISH, TRAP } from '../durable/counting-program.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 

@@ -186,6 +186,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
 
   test('does not move with a drive that would stay behind, nor start from disks that its definition does not describe', async () => {
     const [a, b] = await pair({ definition: { disks: [{ size: '1MiB' }], args: ['-drive', 'file=own.qcow2,if=virtio'] } })
+    await expect(a.run()).rejects.toThrow(/QEMU has ended: .*own.qcow2/)
+    await a.expectNothing()
     await qemuImg('create', '-f', 'qcow2', join(a.definitions, 'own.qcow2'), '1M')
     await a.run()
     await expect(a.node.migrate('vm', b.node.address)).rejects.toThrow(/writes to own.qcow2, which is not among its "disks"/)

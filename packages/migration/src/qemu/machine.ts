@@ -67,6 +67,7 @@ export class Machine implements HostedWorkload {
   async start(): Promise<void> {
     // The arguments may have QEMU load a saved machine.
     while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
+    await this.#files.removeMark()
     await startGuest(this.#qemu.qmp)
   }
 

@@ -52,17 +52,21 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     const advice = `Start it on that node. To start it here with new disks, delete ${files.directory}; with these, only ${files.markFile}`
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
-  await files.create()
-  await files.removeMark()
-  await Promise.all([files.writeRecord(record), createDisks(files, record.definition, false)])
-  const qemu = await QemuProcess.launch(files, launch)
+  const isNew = !files.hasDisks
+  let qemu: QemuProcess | undefined
   try {
+    await files.create()
+    // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.
+    if (isNew) await files.writeMark({ disks: 'copy' })
+    await Promise.all([files.writeRecord(record), createDisks(files, record.definition, false)])
+    qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
+    return new Machine(record, files, qemu)
   } catch (error) {
-    await qemu.end()
+    await qemu?.end()
+    if (isNew) await files.remove()
     throw error
   }
-  return new Machine(record, files, qemu)
 }
 
 async function recover({ directory }: MachineSite): Promise<readonly HostedWorkload[]> {

@@ -87,7 +87,7 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
     for (const digest of [digestOf(1), digestOf(2)]) {
       const [encoder, decoder] = [source.encoder({ ...of, have: target.baselines('w') }), target.decoder(of)]
       for (const [index, content] of contents.entries()) {
-        const [chunk] = await pass(encoder, decoder, { ...pagesOf(content, range(PAGES)), region: index })
+        const [chunk] = await pass(encoder, decoder, pagesOf(content, range(PAGES), index))
         expect(chunk?.kind === 'pages' && Buffer.compare(chunk.bytes, content)).toBe(0)
       }
       pagesSent.push(encoder.stats().pages.full)

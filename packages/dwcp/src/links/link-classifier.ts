@@ -1,7 +1,7 @@
 import type { LinkSample, NetworkMode } from '@dwcp/interface'
 
 /** A datacenter link is near and has a gigabit, and an internet link is far or slow. A gigabit port delivers 0.94 Gbit/s of payload at best. */
-const DATACENTER_RTT_MS = 10
+export const DATACENTER_RTT_MS = 10
 export const DATACENTER_BYTES_PER_SECOND: number = 0.9e9 / 8
 const INTERNET_RTT_MS = 50
 

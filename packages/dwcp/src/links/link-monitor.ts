@@ -5,7 +5,7 @@ import { LinkedAbort, Notifier, unlessAborted, withoutUndefined } from '@dwcp/ba
 import type { Clock, LinkSample, Logger, NetworkMode, NodeId } from '@dwcp/interface'
 import { isLoopback } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
-import { DATACENTER_BYTES_PER_SECOND, LinkClassifier } from './link-classifier.js'
+import { DATACENTER_BYTES_PER_SECOND, DATACENTER_RTT_MS, LinkClassifier } from './link-classifier.js'
 
 /** What is known of the link to one peer. */
 export interface LinkStatus {
@@ -26,6 +26,9 @@ export interface LinkStatus {
   readonly carrierProblems?: SessionStats['carrierProblems']
 }
 
+/** Why a link is measured. `state` says that the state of a workload is about to cross it. */
+type LinkPurpose = 'work' | 'state' | 'joining'
+
 /** The links of one node, with their measured classes. */
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
@@ -33,7 +36,7 @@ export interface Links extends Disposable {
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
   isInMemory(peer: NodeId): boolean
   /** Measures the link to a node from now on. The others carry only gossip or requests, which are not worth probes and parallel streams. */
-  use(peer: NodeId, purpose?: 'work' | 'joining'): void
+  use(peer: NodeId, purpose?: LinkPurpose): void
   /** Whether the link has carried workloads or a group's log, so that its session is worth keeping. */
   isUsedForWork(peer: NodeId): boolean
   isUsed(peer: NodeId): boolean
@@ -73,7 +76,7 @@ export function createLinks(parts: {
   const { forced, isV1, clock, logger, onChange } = parts
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
-  const used = new Map<NodeId, 'work' | 'joining'>()
+  const used = new Map<NodeId, LinkPurpose>()
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
   const closing = new AbortController()
@@ -87,6 +90,10 @@ export function createLinks(parts: {
     return classifier
   }
   const isUncertain = (peer: NodeId): boolean => !classifierOf(peer).isDecided || classifierOf(peer).isDoubtful
+  // A far link is no datacenter link, which is all that an encoder must know at first. A probe would end within TCP's slow start, and
+  // the encoder would plan with that rate.
+  const needsProbe = (peer: NodeId): boolean =>
+    isUncertain(peer) && !(used.get(peer) === 'state' && (watched?.sessionStats(peer)?.minRttMs ?? 0) >= DATACENTER_RTT_MS)
   const isInMemory = (peer: NodeId): boolean => watched?.carrier(peer) === 'shared-memory'
   // A slow probe through shared memory shows a busy host, and no slow link.
   const mode = (peer: NodeId): NetworkMode => forced ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
@@ -139,7 +146,7 @@ export function createLinks(parts: {
     probing.add(peer)
     try {
       let lengthBytes = PROBE_FIRST_BYTES
-      while (isUncertain(peer) && up.has(peer) && (transport.sessionStats(peer)?.objectsOpen ?? 0) === 0) {
+      while (needsProbe(peer) && up.has(peer) && (transport.sessionStats(peer)?.objectsOpen ?? 0) === 0) {
         const tookMs = await probe(transport, peer, lengthBytes)
         if (tookMs < PROBE_MS) lengthBytes = Math.min(PROBE_MAX_BYTES, lengthBytes * 4)
       }
@@ -176,7 +183,7 @@ export function createLinks(parts: {
   }
 
   const classified = async (peer: NodeId, withinMs: number): Promise<void> => {
-    if (forced !== undefined || isInMemory(peer) || !isUncertain(peer)) return
+    if (forced !== undefined || isInMemory(peer) || !needsProbe(peer)) return
     // Other traffic may have stopped the last probes early.
     if (watched !== undefined) void measure(watched, peer)
     using late = new LinkedAbort().abortAfter(clock, withinMs, () => undefined)
@@ -189,13 +196,13 @@ export function createLinks(parts: {
     isInMemory,
     use(peer, purpose = 'work') {
       const former = used.get(peer)
-      if (former !== 'work') setBounded(used, peer, purpose)
+      if (former !== 'work' && (former === undefined || purpose !== 'joining')) setBounded(used, peer, purpose)
       if (former === undefined && watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
     },
     lose(peer) {
       if (watched?.carrier(peer) === undefined && up.delete(peer)) onChange(peer)
     },
-    isUsedForWork: (peer) => used.get(peer) === 'work',
+    isUsedForWork: (peer) => (used.get(peer) ?? 'joining') !== 'joining',
     isUsed: (peer) => used.has(peer),
     classified,
     applyModes: () => [...used.keys()].forEach(applyMode),

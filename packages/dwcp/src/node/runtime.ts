@@ -148,7 +148,7 @@ async function admit(context: NodeContext, workload: WorkloadId, { isPrefetch, m
   await group?.recovered
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
-  network.links.use(from)
+  network.links.use(from, 'state')
 }
 
 async function openRelayFor(context: NodeContext, codec: StateCodec): Promise<Relay | undefined> {

@@ -311,7 +311,7 @@ export class Scheduler {
     const { group, network, reputation, room } = this.#parts
     group?.requireMember(target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
-    network.links.use(target)
+    network.links.use(target, 'state')
     await this.#requireDomain({ workload, needs: room.needsOf(workload) }, target)
   }
 

@@ -68,7 +68,9 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
   return (facts) => {
     rounds++
     const measurable = facts.roundBytes >= MEASURABLE_BYTES
-    if (measurable) msPerByte = Math.max(0, facts.roundMs - facts.rttMs) / facts.roundBytes
+    // A workload that is slow to stop also spends time on each round that does not depend on its bytes.
+    const overheadMs = Math.min(options.fixedPauseMs ?? 0, facts.roundMs / 2)
+    if (measurable) msPerByte = Math.max(0, facts.roundMs - facts.rttMs - overheadMs) / facts.roundBytes
     // A round of few bytes says nothing about the rate. A last round of as few bytes takes as long as it did.
     const carryMs = measurable
       ? facts.rttMs + facts.remainingBytes * msPerByte
@@ -83,7 +85,8 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
     const converges = facts.remainingBytes <= previousBytes * CONVERGING_RATIO
     previousBytes = facts.remainingBytes
     if (fits && isSure) {
-      const worthMore = facts.remainingBytes > 0 && (shrinks || rounds === 1) && extra < MAX_EXTRA_ROUNDS && rounds < options.maxRounds
+      const mayGain = facts.remainingBytes > 0 && carryMs - facts.rttMs >= (options.fixedPauseMs ?? 0)
+      const worthMore = mayGain && (shrinks || rounds === 1) && extra < MAX_EXTRA_ROUNDS && rounds < options.maxRounds
       if (!worthMore) return { action: 'stop', downtimeMsPredicted }
       extra++
       return { action: 'continue', downtimeMsPredicted, throttleRatio: THROTTLE_STEPS[step] ?? 0 }

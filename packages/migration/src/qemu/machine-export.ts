@@ -22,7 +22,7 @@ export interface ExportParts {
 const MEMORY_SOCKET = 'out.sock'
 /** The memory is begun when no more than this is left of the disks, or when passes over them gain little. */
 const SMALL_DISK_PASS_BYTES = 4 << 20
-/** What QEMU may have put into the socket beyond what has been read. */
+/** What QEMU may have put into the socket beyond what has been read, unless a whole round was smaller. */
 const SOCKET_BYTES = 256 << 10
 /** With less left, a slower guest gains nothing, and QEMU would take one of its pauses for the stop. */
 const THROTTLED_BYTES = 1 << 20
@@ -67,7 +67,11 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
     const [{ ram }, diskBytes] = await Promise.all([qmp.query(Progress, 'query-migrate'), disks.writtenBytes(), pause.look()])
     const leftBytes = ram.remaining + diskBytes
     const nowMs = performance.now()
-    yield { kind: 'round', remainingBytes: leftBytes + SOCKET_BYTES, dirtyBytesPerSecond: (leftBytes * 1000) / (nowMs - beganMs) }
+    yield {
+      kind: 'round',
+      remainingBytes: leftBytes + Math.min(SOCKET_BYTES, reader.takeReadBytes()),
+      dirtyBytesPerSecond: (leftBytes * 1000) / (nowMs - beganMs),
+    }
     beganMs = nowMs
     return leftBytes
   }

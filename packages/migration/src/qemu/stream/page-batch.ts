@@ -4,8 +4,8 @@ import { PAGE_BYTES, type PagesChunk } from './stream-format.js'
 
 /** The size of the first batch, which gives the link work soon, and of all batches that are sent raw, which then stay in the cache. */
 const SMALL_PAGES = 256
-/** Batches that are packed grow to this size, since the codec finds more in larger ones. */
-const LARGE_PAGES = 2048
+/** Batches that are packed have this size. Larger ones save hardly any bytes, and leave the link idle between their frames. */
+const LARGE_PAGES = 512
 /** The room before and after the pages, in which an encoder makes a frame of them without a copy. */
 const HEAD_BYTES = 4096
 const TAIL_BYTES = 16

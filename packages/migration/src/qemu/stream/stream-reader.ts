@@ -34,6 +34,7 @@ export class StreamReader {
   /** Commands among the pages, which the target gets with the devices. */
   readonly #commands: Buffer[] = []
   #block: RamBlock | undefined
+  #readPages = 0
 
   private constructor(input: SocketReader, head: StreamHead, batch: PageBatch) {
     this.#input = input
@@ -70,10 +71,17 @@ export class StreamReader {
     if ((type !== SECTION.part && type !== SECTION.end) || !(await input.read(4)).equals(this.#head.sectionId))
       throw unknownInStream(`a section of type ${type} among the pages`)
     this.isAtDevices = type === SECTION.end
-    for (let next = this.#readPages(); next !== 'end'; next = this.#readPages()) {
+    for (let next = this.#takePages(); next !== 'end'; next = this.#takePages()) {
       if (next === 'full') yield* this.#batch.take()
       else await input.need(next)
     }
+  }
+
+  /** Returns the bytes of the pages with content that were read since the last call. */
+  takeReadBytes(): number {
+    const bytes = this.#readPages * PAGE_BYTES
+    this.#readPages = 0
+    return bytes
   }
 
   /** Yields the pages that have been read and have not filled a batch. */
@@ -95,7 +103,7 @@ export class StreamReader {
   }
 
   /** Takes pages for as long as they are there. @returns why it stopped, or how many bytes the next page needs */
-  #readPages(): 'end' | 'full' | number {
+  #takePages(): 'end' | 'full' | number {
     const input = this.#input
     while (!this.#batch.isFull) {
       if (!input.has(ADDRESS_BYTES)) return ADDRESS_BYTES
@@ -122,6 +130,7 @@ export class StreamReader {
       if (kind === PAGE_FLAG.full) this.#batch.add(this.#block.firstPage + index, bytes, at + contentAt)
       else if (bytes[at + contentAt] === 0) this.#batch.addZeros(this.#block.firstPage + index)
       else throw unknownInStream('a page that is filled with another byte than zero')
+      if (kind === PAGE_FLAG.full) this.#readPages++
       input.at += length
     }
     return 'full'

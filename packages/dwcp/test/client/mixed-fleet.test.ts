@@ -14,7 +14,9 @@ const PATIENCE = { timeout: 60_000, interval: 50 }
 
 async function securities(kind: string, ...names: readonly string[]): Promise<readonly Partial<NodeOptions>[]> {
   if (kind === 'plaintext') return []
-  return (await createCluster(600_000, ...names)).map(({ identity, trust }) => ({ tls: identity, trust }))
+  const members = await createCluster(600_000, ...names)
+  // Only the first one knows all the others.
+  return members.map(({ identity }) => ({ tls: identity, ...(members[0] && { trust: members[0].trust }) }))
 }
 
 describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last release, in %s', { timeout: 180_000 }, (kind) => {

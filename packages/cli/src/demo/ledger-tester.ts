@@ -12,6 +12,8 @@ const VALUE_BYTES = 32 * 1024
 export function createLedgerTester(bytes: number): WorkloadTester {
   const values = Math.ceil(bytes / VALUE_BYTES)
   let count = 0
+  /** What the last increment that was sent raises the number to. */
+  let sent = 0
   return {
     async prepare(ask, onProgress) {
       for (let index = 0; index < values; index++) {
@@ -19,7 +21,10 @@ export function createLedgerTester(bytes: number): WorkloadTester {
         onProgress((index + 1) * VALUE_BYTES, values * VALUE_BYTES)
       }
     },
-    next: () => kv.cas(KEY, count === 0 ? undefined : numberBytes(count), numberBytes(count + 1)),
+    next() {
+      sent = count + 1
+      return kv.cas(KEY, count === 0 ? undefined : numberBytes(count), numberBytes(sent))
+    },
     judge(reply) {
       const { status, value } = kv.decode(reply)
       if (status === 'done') {
@@ -31,9 +36,9 @@ export function createLedgerTester(bytes: number): WorkloadTester {
       return 'repeated'
     },
     async verify(ask, onProgress) {
+      // The client goes on incrementing the number. Requests begin in the order of their calls, so this one sees all that were sent.
+      const expectedNumber = sent
       const found = numberIn(kv.decode(await ask(kv.get(KEY))).value)
-      // The client continues to increment the number while the values are read.
-      const expectedNumber = count
       let unchanged = 0
       for (let index = 0; index < values; index++) {
         const { value } = kv.decode(await ask(kv.get(`value-${index}`)))

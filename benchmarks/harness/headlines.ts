@@ -59,6 +59,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       metric: 'last one answered',
     },
   ],
+  requests: ['64 requests open on one client', '64 clients', 'one request at a time'].map((name) => ({
+    what: `Puts of 100 bytes, ${name}`,
+    suite: 'requests',
+    case: name,
+    metric: 'answers',
+  })),
   transport: [
     { what: 'One object over loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'The same on one stream', ...LOOPBACK, case: 'loopback, plaintext, amst ×1', like: /×1/ },
@@ -175,7 +181,8 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 /** These contenders are no competitors: they are variants of DWCP, or bounds that no program can reach. */
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
-const BASELINE = /^(stop-and-copy|plain socket copy|tcp|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+const BASELINE =
+  /^(stop-and-copy|plain socket copy|tcp|node:http|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {

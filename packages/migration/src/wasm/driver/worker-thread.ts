@@ -4,6 +4,7 @@ import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
 import type { DwcpError, Logger } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
+import { Hatch } from '../worker/hatch.js'
 import { BATCH_BYTES, readAnswers, writeRequest } from '../worker/request-batches.js'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
@@ -54,7 +55,9 @@ export class WorkerThread {
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
   /** The requests of this turn of the event loop. */
-  #requests: ByteWriter | undefined
+  #requests = new ByteWriter()
+  #requestCount = 0
+  readonly #hatch = new Hatch()
 
   constructor(options: WorkerThreadOptions) {
     this.#options = options
@@ -62,6 +65,7 @@ export class WorkerThread {
     this.#worker = new Worker(options.file ?? workerFile(), {
       name: `dwcp ${options.workload}`,
       execArgv: [],
+      workerData: this.#hatch.buffer,
       resourceLimits: { stackSizeMb: options.stackSizeMb ?? 4 },
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
@@ -89,7 +93,7 @@ export class WorkerThread {
       const id = ++this.#lastId
       const command: Command<Name> = { id, name, value }
       this.#postRequests()
-      this.#worker.postMessage(command, transfer)
+      this.#post(command, transfer)
       this.#calls.set(id, { name, resolve, reject, abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)) })
     })
   }
@@ -100,9 +104,9 @@ export class WorkerThread {
       signal?.throwIfAborted()
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
-      if (this.#requests === undefined) setImmediate(this.#postRequests)
-      this.#requests ??= new ByteWriter()
+      if (this.#requestCount === 0) setImmediate(this.#passRequests)
       writeRequest(this.#requests, id, request)
+      this.#requestCount++
       if (this.#requests.length >= BATCH_BYTES) this.#postRequests()
       this.#calls.set(id, {
         name: 'request',
@@ -138,9 +142,24 @@ export class WorkerThread {
     await this.#exited
   }
 
-  readonly #postRequests = (): void => {
-    if (this.#requests !== undefined) this.#worker.postMessage(this.#requests.finish(), [])
-    this.#requests = undefined
+  readonly #passRequests = (): void => {
+    const answers = this.#requestCount === 1 ? this.#hatch.pass(this.#requests.view()) : undefined
+    if (answers === undefined) return this.#postRequests()
+    this.#requests.drain()
+    this.#requestCount = 0
+    readAnswers(answers, this.#answer)
+  }
+
+  #postRequests(): void {
+    if (this.#requestCount === 0) return
+    this.#post(this.#requests.finish())
+    this.#requests = new ByteWriter()
+    this.#requestCount = 0
+  }
+
+  #post(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
+    this.#worker.postMessage(message, transfer)
+    this.#hatch.countMessage()
   }
 
   readonly #answer = (id: number, payload: Uint8Array): void => this.#settle(id)?.resolve(payload)

@@ -46,11 +46,12 @@ export const kv = {
 function encode(operation: number, key: string, ...values: readonly Uint8Array[]): Uint8Array {
   checkString('key', key)
   for (const value of values) checkBytes('value', value)
-  const name = new TextEncoder().encode(key)
+  const name = Buffer.from(key)
   if (name.length > 0xffff) throw new RangeError(`a key of ${name.length} bytes; 65,535 are allowed`)
   const bytes = new Uint8Array(3 + name.length + values.reduce((sum, value) => sum + value.length, 0))
   bytes[0] = operation
-  new DataView(bytes.buffer).setUint16(1, name.length, true)
+  bytes[1] = name.length
+  bytes[2] = name.length >> 8
   bytes.set(name, 3)
   let offset = 3 + name.length
   for (const value of values) {

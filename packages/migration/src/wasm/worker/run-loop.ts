@@ -83,6 +83,16 @@ export class RunLoop {
     if (this.#running && this.#immediate === undefined && this.#pauseDueMs < MIN_PAUSE_MS) this.#runSoon()
   }
 
+  /** Runs the slice that is due at once, if one is. @returns whether the program then waits for a request or a time. */
+  runDue(): boolean {
+    if (this.#immediate !== undefined) this.#runSlice()
+    return this.isIdle
+  }
+
+  get isIdle(): boolean {
+    return this.#running && this.#immediate === undefined && this.#throttleRatio === 0
+  }
+
   /** @param ratio - Share of its running time that the program gives up, 0..1. */
   throttle(ratio: number): void {
     this.#throttleRatio = Math.min(MAX_THROTTLE, Math.max(0, ratio))

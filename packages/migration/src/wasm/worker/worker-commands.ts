@@ -46,6 +46,11 @@ export class WorkerWorkload {
     this.#events = events
   }
 
+  /** The run loop, unless answers have to wait for a record. */
+  get directLoop(): Pick<RunLoop, 'isIdle' | 'runDue'> | undefined {
+    return this.#recorder === undefined && !this.#setup?.recording ? this.#loop : undefined
+  }
+
   readonly handlers: Handlers = {
     load: (setup) => {
       this.#setup = setup

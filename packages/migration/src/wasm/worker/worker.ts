@@ -1,26 +1,29 @@
 import { isUint8Array } from 'node:util/types'
-import { type MessagePort, parentPort } from 'node:worker_threads'
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { ByteWriter, messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { WORKLOAD_ERROR_CODES } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
+import { Hatch } from './hatch.js'
 import { BATCH_BYTES, readRequests, writeAnswer } from './request-batches.js'
 import { WorkerWorkload } from './worker-commands.js'
 import { type Command, type CommandName, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
 
+/** The worker returns to its event loop after so many requests through the hatch. */
+const HATCH_REQUESTS = 1000
+const NOTHING = new Uint8Array(0)
+
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
 async function serve(port: MessagePort): Promise<void> {
+  const hatch = new Hatch(workerData)
   let answers: ByteWriter | undefined
+  /** Whether the main thread waits at the hatch. That ends when anything else is posted, which answers must not overtake. */
+  let isAtHatch = false
   const postAnswers = (): void => {
-    if (answers !== undefined) port.postMessage(answers.finish(), [])
+    if (answers !== undefined && answers.length > 0) port.postMessage(answers.finish(), [])
     answers = undefined
-  }
-  const answer = (id: number, payload: Uint8Array): void => {
-    if (answers === undefined) queueMicrotask(postAnswers)
-    answers ??= new ByteWriter()
-    writeAnswer(answers, id, payload)
-    if (answers.length >= BATCH_BYTES) postAnswers()
+    isAtHatch = false
   }
   const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => {
     postAnswers()
@@ -28,9 +31,11 @@ async function serve(port: MessagePort): Promise<void> {
   }
   const workload = new WorkerWorkload(await loadHash(), {
     answered: (id, payload, isLast) => {
-      answer(id, payload)
+      if (answers === undefined && !isAtHatch) queueMicrotask(postAnswers)
+      answers ??= new ByteWriter()
+      writeAnswer(answers, id, payload)
       // The slice may go on for long with work of its own.
-      if (isLast) postAnswers()
+      if (answers.length >= BATCH_BYTES || (isLast && !isAtHatch)) postAnswers()
     },
     recorded: (input) => post({ kind: 'record', input: { ...input, requests: input.requests.map(withOwnPayload) } }),
     sliced: ({ data, busyMs, replies }) => {
@@ -51,8 +56,34 @@ async function serve(port: MessagePort): Promise<void> {
       post({ kind: 'refused', id, error: plain(error) })
     }
   }
-  const request = (id: number, value: WorkloadRequest): void => obey({ id, name: 'request', value })
-  port.on('message', (message) => (isUint8Array(message) ? readRequests(message, request) : obey(message)))
+  let requests = 0
+  const request = (id: number, value: WorkloadRequest): void => {
+    requests++
+    obey({ id, name: 'request', value })
+  }
+  const serveHatch = (): void => {
+    for (let left = workload.directLoop?.isIdle ? HATCH_REQUESTS : 0; left > 0; left--) {
+      const batch = hatch.take()
+      if (batch === undefined) break
+      isAtHatch = true
+      readRequests(batch, request)
+      const isIdle = workload.directLoop?.runDue()
+      const given = isAtHatch ? answers?.drain() : undefined
+      const isTaken = hatch.give(given ?? NOTHING)
+      if (!isTaken && given !== undefined) port.postMessage(given.slice(), [])
+      if (!isTaken || !given?.length || !isIdle) break
+    }
+    hatch.close()
+    postAnswers()
+  }
+  port.on('message', (message) => {
+    hatch.countMessage()
+    if (!isUint8Array(message)) return obey(message)
+    requests = 0
+    readRequests(message, request)
+    // This runs after the request's slice.
+    if (requests === 1) setImmediate(serveHatch)
+  })
 }
 
 const withOwnPayload = (request: WorkloadRequest): WorkloadRequest => ({ ...request, payload: request.payload.slice() })

@@ -1,3 +1,18 @@
+export type {
+  Index,
+  KvChange,
+  KvChanges,
+  LeaseOptions,
+  LogEntry,
+  LogId,
+  LogSnapshot,
+  LogWrite,
+  MemberId,
+  RecoveredLog,
+  StoredState,
+  Term,
+  WalLog,
+} from '@dwcp/acp'
 export {
   type AccessRule,
   type Condition,
@@ -39,3 +54,4 @@ export {
   type WalErrorCode,
   type WalOptions,
 } from '@dwcp/acp'
+export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } from '@dwcp/interface'

@@ -1,3 +1,4 @@
+export type { BaselineSource, DeltaDecoderOptions, DeltaEncoderOptions, LevelChoice } from '@dwcp/hde'
 export {
   bytesBase,
   createDeltaDecoder,

@@ -2,6 +2,7 @@ export type { CarrierKind, DirectCarrierKind } from '@dwcp/amst'
 export type {
   Consistency,
   DocumentPath,
+  EventualOptions,
   FieldRule,
   FlushOptions,
   MapChange,
@@ -16,6 +17,8 @@ export type {
   SharedSet,
   State,
   StateStatus,
+  StrongOptions,
+  WaitOptions,
   WrittenValue,
 } from '@dwcp/ass'
 export {
@@ -104,18 +107,78 @@ export {
   /** @deprecated Import it from `@dwcp/core/delta`. */
   joinedBase,
 } from '@dwcp/hde/delta'
+export type {
+  Action,
+  Address,
+  ByteSource,
+  ClassOptions,
+  Clock,
+  ClusterId,
+  CredentialSource,
+  Decision,
+  Digest,
+  DriverCapabilities,
+  EncoderStats,
+  Evidence,
+  ExportControl,
+  ExportSteering,
+  Grant,
+  GrantChange,
+  HostedEnd,
+  HostedWorkload,
+  HostingDriver,
+  HostingTarget,
+  IncomingObject,
+  KeyId,
+  LentMemory,
+  LinkForecast,
+  LinkId,
+  LinkSample,
+  Logger,
+  MemberState,
+  MessageTransport,
+  NetworkMode,
+  NodeId,
+  ObjectProgress,
+  ObjectReceipt,
+  PageCopy,
+  PeerChange,
+  PeerTrust,
+  Principal,
+  Quantiles,
+  Region,
+  SignedItem,
+  SigningDomain,
+  StateChunk,
+  TlsCredentials,
+  TrafficClass,
+  TrustChange,
+  TrustDomain,
+  Workload,
+  WorkloadId,
+  WorkloadImage,
+  WorkloadManifest,
+  WorkloadSpec,
+  WorkloadTarget,
+  WorkloadTiming,
+} from '@dwcp/interface'
 export { DwcpError, type DwcpErrorOptions, isDwcpError } from '@dwcp/interface'
 export type {
   MigrateOptions,
+  MigrationLimits,
   MigrationPhase,
   MigrationProgress,
   MigrationReport,
   MigrationRound,
   PrefetchOptions,
   PrefetchReport,
+  SliceInput,
   WasmDriverOptions,
+  WasmErrorCode,
   WasmStats,
   WasmWorkload,
+  WorkloadEnd,
+  WorkloadRequest,
 } from '@dwcp/migration'
 export {
   /** @deprecated Import it from `@dwcp/core/samples`. */
@@ -225,6 +288,7 @@ export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
+export type { MembershipTransport } from './membership/membership-transport.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { DownWorkload, GroupHealth, Health, Problem } from './node/health-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'

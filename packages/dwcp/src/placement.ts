@@ -1,3 +1,15 @@
+export type {
+  FleetNode,
+  FleetTask,
+  FleetTraffic,
+  GeoLocation,
+  GpuDemand,
+  GpuDevice,
+  MaintenanceWindow,
+  Resources,
+  ServicePlace,
+  Topology,
+} from '@dwcp/interface'
 export {
   type Constraint,
   createPlacer,

@@ -1,3 +1,4 @@
+export type { RecordOptions, SecurityError } from '@dwcp/security'
 export {
   type Authority,
   type AuthorityOptions,

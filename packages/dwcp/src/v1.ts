@@ -16,6 +16,7 @@ export {
   type V1Terms,
   type V1Transfer,
 } from '@dwcp/amst'
+export type { V1Baseline, V1DecodeOptions, V1EncodeOptions, V1Object, V1Tier } from '@dwcp/hde'
 export {
   createV1Decoder,
   decodeV1Packet,

@@ -37,6 +37,7 @@ export {
 export { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from './documents/session.js'
 export type { HdeErrorCode } from './errors.js'
 export type { DocumentSet } from './object/document-set.js'
+export type { Frames } from './object/object-decoder.js'
 export {
   createDecoder,
   type DecoderOptions,

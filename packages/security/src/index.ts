@@ -25,6 +25,7 @@ export {
   revokeMember,
   rotateAuthority,
 } from './operator.js'
+export type { RecordOptions } from './record-file.js'
 export { createReputation, type Reputation, type ReputationOptions } from './reputation.js'
 export { isStatement } from './statements.js'
 export { createTrustStore, hasTrustStore, openTrustStore } from './trust-store.js'

@@ -9,6 +9,7 @@ const RENEWALS = 3
 /** The part of the time to live after which a holder gives up. The rest is for stopping, and for clocks that run faster elsewhere. */
 const HOLD_RATIO = 0.9
 
+/** The options of a lease. */
 export interface LeaseOptions {
   readonly ttlMs: number
   /** Called each time the group has confirmed the lease. If no further confirmation comes, `signal` aborts after `holdsMs`. */

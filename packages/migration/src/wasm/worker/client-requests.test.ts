@@ -2,6 +2,7 @@ import { isDwcpError } from '@dwcp/interface'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ClientRequests, type MailboxLimits } from './client-requests.js'
+import { decodeHostState, encodeHostState } from './host-state.js'
 import { laneName } from './lanes.js'
 
 const LIMITS: MailboxLimits = { maxClients: 3, maxRequestBytes: 8, maxReplyBytes: 8, maxMailboxBytes: 20 }
@@ -151,4 +152,16 @@ test('lanes do not push other clients out, and a request whose answer was forgot
   answerLanes(moved, 24, 25)
   expect(codeOf(() => moved.accept(onLane('a', 1)))).toBe('ERR_WORKLOAD_STALE_REQUEST')
   expect(moved.accept(onLane('a', 2))).toEqual(bytes())
+})
+
+test('the answers beyond maxClients travel in a last field of the host state, which former versions do not read', () => {
+  const clientRequests = new ClientRequests(LIMITS)
+  for (let sequence = 1; sequence <= 5; sequence++) {
+    clientRequests.accept(onLane('a', sequence))
+    serve(clientRequests)
+  }
+  const times = { nowMs: 0, sinceMs: 0, wakeMs: undefined, slices: 0, budget: 1, inputDigest: new Uint8Array(16) }
+  const rest = { begun: true, finished: false, more: false, memoryPages: 1, globals: [], seed: 1, random: [1, 2, 3, 4] } as const
+  const { mailbox } = decodeHostState(encodeHostState({ ...times, ...rest, mailbox: clientRequests.state() }), LIMITS)
+  expect([mailbox.olderAnswers, mailbox.answers].map((list) => list?.map(({ sequence }) => sequence).join())).toEqual(['1,2', '3,4,5'])
 })

@@ -66,6 +66,8 @@ test.each([
 ])('a Raft group has its store and its strong state, and a durable workload goes on from $who', async ({ ids }) => {
   const node = await startMembers(ids, { members: ['a', 'b', 'c'] })
   expect(await textsOf(node)).toEqual(KEYS)
+  // The owner may have a newer copy, so its keeper waits until it is buried.
+  if (!ids.includes('a')) await node.ownership.endEverythingOfDeadNode('a')
   await expectEveryAnswer(node)
   expect(await node.state.map('leases').get('first', { consistency: 'strong' })).toBe('strong')
 })

@@ -6,6 +6,8 @@ import { ALONE, project } from './vitest.shared.ts'
 /** Files that take longest. They begin first, so that no core waits for one of them in the end. */
 const SLOWEST = [
   'cli/test/group.test.ts',
+  'cli/test/machines/linux-guest.test.ts',
+  'cli/test/machines/demo.test.ts',
   'dwcp/test/group/ownership.test.ts',
   'native-rdma/test/core.test.ts',
   'migration/test/engine.test.ts',

@@ -1,0 +1,68 @@
+// `npm run test:machines` runs 200 of these rounds. DWCP_MACHINE_FAULTS sets their number, and DWCP_SEED draws the same ones again.
+import { setTimeout as delay } from 'node:timers/promises'
+import { SeededRandom } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import { canRunGuest, type Moment, startTwoNodes, type TwoNodes } from './two-nodes.ts'
+
+const ROUNDS = Number(process.env['DWCP_MACHINE_FAULTS'] ?? 0)
+const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const ROUND_LIMIT_MS = 180_000
+const LONGEST_CUT_MS = 1_000
+/** How long after each moment a fault may come, which is about how long it takes until the next one. */
+const SPREAD_MS: Readonly<Record<Moment, number>> = {
+  preparing: 200,
+  copying: 500,
+  stopped: 50,
+  arrived: 0,
+  transferring: 10,
+  starting: 10,
+}
+/** The link class of a restarted node. Only `internet` uses baselines, but it costs more processor time. */
+const MODES = ['datacenter', 'datacenter', 'datacenter', 'internet'] as const
+
+const FAULTS: Readonly<Record<string, (nodes: TwoNodes, share: number) => Promise<unknown>>> = {
+  'kill the source': ({ owner }) => owner.kill(),
+  'kill the target': ({ other }) => other.kill(),
+  'kill both': ({ owner, other }) => Promise.all([owner.kill(), other.kill()]),
+  cancel: ({ owner }) => owner.call('cancel'),
+  async cut({ owner, other }, share) {
+    for (const node of [owner, other]) node.cut()
+    await delay(share * LONGEST_CUT_MS)
+    for (const node of [owner, other]) node.cut(false)
+  },
+}
+
+test.skipIf(ROUNDS === 0 || !canRunGuest)(
+  'random kills, cuts and cancels leave exactly one guest, which has lost nothing',
+  { timeout: (ROUNDS + 1) * ROUND_LIMIT_MS },
+  async () => {
+    const random = new SeededRandom(SEED).stream('machine faults')
+    const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
+    await using nodes = await startTwoNodes()
+    let [caused, moved] = [0, 0]
+    for (let round = 1; round <= ROUNDS; round++) {
+      const [name, fault] = pick(Object.entries(FAULTS))
+      const [at, spreadMs] = pick(Object.entries(SPREAD_MS)) as [Moment, number]
+      const [afterMs, share, mode] = [Math.round(random.unit() * spreadMs), random.unit(), pick(MODES)]
+      const [{ owner }, beganMs] = [nodes, performance.now()]
+      process.stdout.write(`seed ${SEED}, round ${round}: ${name} ${afterMs} ms after "${at}"`)
+      const cause = async (): Promise<void> => {
+        if (afterMs > 0) await delay(afterMs)
+        caused++
+        await fault(nodes, share)
+        // A source that has offered the machine waits for its target, so this cannot wait for the end of the migration.
+        await nodes.restart({ mode })
+      }
+      const outcome = await nodes.move({ at, cause }).then(
+        () => 'done',
+        (error: Error) => error.message,
+      )
+      await nodes.expectOneGuest()
+      if (nodes.owner !== owner) moved++
+      const seconds = ((performance.now() - beganMs) / 1000).toFixed(1)
+      process.stdout.write(`; ${nodes.owner === owner ? 'stayed' : 'moved'} after ${seconds} s: ${outcome.slice(0, 100)}\n`)
+      expect(caused, 'the migration has ended before its fault').toBe(round)
+    }
+    process.stdout.write(`${caused} faults, ${moved} moves, memory and disk equal at ${nodes.comparisons} arrivals\n`)
+  },
+)

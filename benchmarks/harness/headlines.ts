@@ -15,6 +15,11 @@ interface Headline {
 
 const COPY = { suite: 'migration', case: 'there and back' } as const
 const BUSY = { suite: 'migration', case: 'loopback' } as const
+const MACHINE = { suite: 'machines', case: '512 MiB there and back, 100 Mbit/s and 40 ms' } as const
+const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
+const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
+const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
+const LARGE_DISK = { suite: 'machines', case: 'disk with 10 GiB' } as const
 const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
 const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
 const RELEASE = { suite: 'delta', metric: 'bytes' } as const
@@ -34,6 +39,11 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A program of 256 MiB moves: its clients wait for', ...BUSY, metric: 'downtime p50' },
     { what: 'A program of 512 MiB moves to a node that has never seen it', ...COPY, metric: 'there' },
     { what: '… and back', ...COPY, metric: 'back' },
+    { what: 'A virtual machine of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
+    { what: '… its client waits for', ...MACHINE, metric: 'first move: longest wait' },
+    { what: '… and it comes back in', ...MACHINE, metric: 'way back: time' },
+    { what: 'The same machine with 1 GiB of files on its disk', ...MACHINE_DISK },
+    { what: 'The same machine without a disk, over loopback', ...MACHINE_LOOPBACK },
     { what: 'Sending over 500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY, metric: 'goodput' },
     { what: 'Sending over loopback, four streams', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'Writes to a store on three nodes, by 64 clients', ...WRITES, metric: 'commits' },
@@ -65,6 +75,24 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     case: name,
     metric: 'answers',
   })),
+  machines: [
+    { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
+    { what: '… put on the link', ...MACHINE, metric: 'first move: bytes' },
+    { what: "… the client's longest wait", ...MACHINE, metric: 'first move: longest wait' },
+    { what: 'The way back, 10 s later', ...MACHINE, metric: 'way back: time' },
+    { what: '… put on the link', ...MACHINE, metric: 'way back: bytes' },
+    { what: "… the client's longest wait", ...MACHINE, metric: 'way back: longest wait' },
+    {
+      what: '2 GiB that hold 1.5 GiB of program files, on that link',
+      ...MACHINE_TIME,
+      case: '2 GiB with program files, 100 Mbit/s and 40 ms',
+    },
+    { what: "512 MiB and a disk with 1 GiB of a Debian system's files, on that link", ...MACHINE_DISK },
+    { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
+    { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
+    { what: 'The most memory that a node holds for the 512 MiB on the slow link', ...MACHINE, metric: 'memory of a node' },
+    { what: 'The same for 128 MiB and a disk with 10 GiB of data, over loopback', ...LARGE_DISK, metric: 'memory of a node' },
+  ],
   transport: [
     { what: 'One object over loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'The same on one stream', ...LOOPBACK, case: 'loopback, plaintext, amst ×1', like: /×1/ },
@@ -186,7 +214,9 @@ const BASELINE =
 
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {
-  const measured = Object.entries(HEADLINES).filter(([, [first]]) => results.some(({ suite }) => suite === first?.suite))
+  const isMeasured = (headline: Headline): boolean => results.some(({ suite }) => suite === headline.suite)
+  const all = Object.entries(HEADLINES).map(([name, headlines]) => [name, headlines.filter(isMeasured)] as const)
+  const measured = all.filter(([, headlines]) => headlines.length > 0)
   return new Map(
     measured.map(([name, headlines]) => {
       const table = tableOf(headlines, results)

@@ -31,6 +31,8 @@ function putCase(name: string, clients: number, openEach: number): Case {
       { name: 'CPU of both ends', unit: 'µs', better: 'lower', exact: false },
     ],
     runs: 7,
+    // V8 needs some 20,000 requests to compile either side.
+    warmups: 3,
     async open({ short }) {
       const directory = await mkdtemp(join(tmpdir(), 'dwcp-bench-requests-'))
       const values = randomBytes(SEED, KEYS * VALUE_BYTES)

@@ -9,7 +9,7 @@ import { encodeMessage, parseReply, type StandbyReply, WORKLOAD_CHANNEL, type Wo
 import type { NodeLink, OpenLink } from './node-link.js'
 
 /** What a client learns from its nodes. */
-export interface NodeListener<Reply = WorkloadReply> {
+interface NodeListener<Reply = WorkloadReply> {
   /** A link has been opened, or could not be opened. */
   onLink(node: KnownNode): void
   onReply(node: KnownNode, reply: Reply): void

@@ -56,7 +56,6 @@ export class WorkerThread {
   #lastId = 0
   /** The requests of this turn of the event loop. */
   #requests = new ByteWriter()
-  #requestCount = 0
   readonly #hatch = new Hatch()
 
   constructor(options: WorkerThreadOptions) {
@@ -104,16 +103,20 @@ export class WorkerThread {
       signal?.throwIfAborted()
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
-      if (this.#requestCount === 0) setImmediate(this.#passRequests)
-      writeRequest(this.#requests, id, request)
-      this.#requestCount++
-      if (this.#requests.length >= BATCH_BYTES) this.#postRequests()
       this.#calls.set(id, {
         name: 'request',
         resolve,
         reject,
         abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)),
       })
+      const isFirst = this.#requests.length === 0
+      writeRequest(this.#requests, id, request)
+      const answers = isFirst ? this.#hatch.pass(this.#requests.view()) : undefined
+      if (answers !== undefined) {
+        this.#requests.drain()
+        readAnswers(answers, this.#answer)
+      } else if (this.#requests.length >= BATCH_BYTES) this.#postRequests()
+      else if (isFirst) setImmediate(this.#postRequests)
     })
   }
 
@@ -142,19 +145,10 @@ export class WorkerThread {
     await this.#exited
   }
 
-  readonly #passRequests = (): void => {
-    const answers = this.#requestCount === 1 ? this.#hatch.pass(this.#requests.view()) : undefined
-    if (answers === undefined) return this.#postRequests()
-    this.#requests.drain()
-    this.#requestCount = 0
-    readAnswers(answers, this.#answer)
-  }
-
-  #postRequests(): void {
-    if (this.#requestCount === 0) return
+  readonly #postRequests = (): void => {
+    if (this.#requests.length === 0) return
     this.#post(this.#requests.finish())
     this.#requests = new ByteWriter()
-    this.#requestCount = 0
   }
 
   #post(message: unknown, transfer: readonly ArrayBuffer[] = []): void {

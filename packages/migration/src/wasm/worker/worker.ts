@@ -12,6 +12,8 @@ import { type Command, type CommandName, LATER, type PlainError, type WorkerMess
 
 /** The worker returns to its event loop after so many requests through the hatch. */
 const HATCH_REQUESTS = 1000
+/** The hatch opens when one client has sent so many requests in a row, each after the answer to the one before. */
+const LONE_REQUESTS = 4
 const NOTHING = new Uint8Array(0)
 
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
@@ -56,9 +58,11 @@ async function serve(port: MessagePort): Promise<void> {
       post({ kind: 'refused', id, error: plain(error) })
     }
   }
-  let requests = 0
+  /** Who asked last, and how often in a row. Many clients are served faster by messages, for which the main thread does not wait. */
+  const last = { client: '', times: 0 }
   const request = (id: number, value: WorkloadRequest): void => {
-    requests++
+    last.times = value.client === last.client ? last.times + 1 : 0
+    last.client = value.client
     obey({ id, name: 'request', value })
   }
   const serveHatch = (): void => {
@@ -71,7 +75,7 @@ async function serve(port: MessagePort): Promise<void> {
       const given = isAtHatch ? answers?.drain() : undefined
       const isTaken = hatch.give(given ?? NOTHING)
       if (!isTaken && given !== undefined) port.postMessage(given.slice(), [])
-      if (!isTaken || !given?.length || !isIdle) break
+      if (!isTaken || !given?.length || !isIdle || last.times === 0) break
     }
     hatch.close()
     postAnswers()
@@ -79,10 +83,9 @@ async function serve(port: MessagePort): Promise<void> {
   port.on('message', (message) => {
     hatch.countMessage()
     if (!isUint8Array(message)) return obey(message)
-    requests = 0
     readRequests(message, request)
     // This runs after the request's slice.
-    if (requests === 1) setImmediate(serveHatch)
+    if (last.times >= LONE_REQUESTS) setImmediate(serveHatch)
   })
 }
 

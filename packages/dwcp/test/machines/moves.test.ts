@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { rename, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StateChunk } from '@dwcp/interface'
+import { createQemuDriver } from '@dwcp/migration/qemu'
 import { describe, expect, test } from 'vitest'
 import { host, moveChecked, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -182,6 +183,42 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await expect(a.node.migrate('vm', b.node.address)).rejects.toThrow(/has disks of its own for a machine named vm/)
     expect(existsSync(b.disk)).toBe(true)
     await a.expectRunning()
+  })
+
+  test('builds on an old copy only if that has all disks, over the base of the definition', async () => {
+    const disks = (base: string) => ({ disks: [{ size: '1MiB', base }, { size: '1MiB' }] })
+    const [a, b] = await pair({ definition: disks('base') })
+    for (const site of [a, b]) await writeFile(join(site.definitions, 'base'), Buffer.alloc(MIB, 1))
+    const data = (site: Site) => join(site.directory, 'disk-1.qcow2')
+    await a.run()
+    await a.monitor('human-monitor-command', {
+      'command-line': 'qemu-io -d /machine/peripheral-anon/device[1]/virtio-backend "write -P 5 0 64k"',
+    })
+    await moveChecked(a, b)
+    await rename(join(a.definitions, 'base'), join(a.definitions, 'old base'))
+    await writeFile(join(a.definitions, 'base'), Buffer.alloc(MIB, 2))
+    await a.define(disks('old base'))
+    await expect(b.node.migrate('vm', a.node.address, { downtimeMs: 10_000 })).rejects.toThrow(/disk-0.qcow2 has 1 MiB over .*old base/)
+    await rm(data(a))
+    await moveChecked(b, a)
+    expect(await qemuImg('compare', '-U', data(a), data(b))).toContain('identical')
+  })
+
+  test('keeps its disks when another machine has taken its name, and when it fails to start without the first one', async () => {
+    const disks = [{ size: '1MiB' }, { size: '1MiB' }]
+    const a = await openSite('a', { definition: { disks } })
+    await a.run()
+    await a.node.close()
+    const [found] = (await createQemuDriver({ definitions: a.definitions, directory: dirname(a.directory) }).recover?.()) ?? []
+    await found?.release({ workload: 'vm', epoch: 3, owner: 'b', active: true })
+    expect(await a.pid()).toBe(0)
+    expect(existsSync(join(a.directory, 'mark.json'))).toBe(false)
+
+    await a.restart()
+    await rm(a.disk)
+    await a.define({ disks, args: ['-device', 'no-such-thing'] })
+    await expect(a.run()).rejects.toThrow(/no-such-thing/)
+    expect(existsSync(join(a.directory, 'disk-1.qcow2'))).toBe(true)
   })
 
   test('does not move with a drive that would stay behind, nor start from disks that its definition does not describe', async () => {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf, replaceFile, syncDirectory } from '@dwcp/base'
@@ -56,8 +56,9 @@ export class MachineFiles {
     return join(this.directory, `disk-${index}.qcow2`)
   }
 
+  /** One is enough: its user may have deleted the first to get a new system, and kept the data. */
   get hasDisks(): boolean {
-    return existsSync(this.disk(0))
+    return existsSync(this.directory) && readdirSync(this.directory).some((name) => /^disk-\d+\.qcow2$/.test(name))
   }
 
   async create(): Promise<void> {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { freemem } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,7 +15,7 @@ import {
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import type { MachineDefinition } from './definition.js'
-import { addBitmap } from './disk-bitmaps.js'
+import { addBitmap, readDisks, requireDefinedDisks } from './disk-bitmaps.js'
 import { createDisks } from './disk-images.js'
 import { DiskImport } from './disk-import.js'
 import { machineError } from './errors.js'
@@ -131,7 +132,8 @@ export class MachineTarget implements HostingTarget {
       const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
       throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
     }
-    if (files.hasDisks && isDigest(mark?.state) && `room ${mark.state}` in requires) this.former = mark.state
+    const hasAll = files.hasDisks && definition.disks.every((_, index) => existsSync(files.disk(index)))
+    if (hasAll && isDigest(mark?.state) && `room ${mark.state}` in requires) this.former = mark.state
     await requireRoom(this.#site.directory, definition, Number(requires[`room ${this.former ?? 'whole'}`]))
     this.#files = files
     if (this.former === undefined) await files.remove()
@@ -141,6 +143,8 @@ export class MachineTarget implements HostingTarget {
     await Promise.all([files.writeRecord(record), createDisks(files, definition, true)])
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
+    // An old disk names the base that it was made over, which may be another file by now.
+    if (this.former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
     const hardware = await readHardware(qemu.qmp, definition)
     requireSameHardware(hardware, requires, definition)
     const memory = memoryOf(regions, definition, hardware.memoryBytes)

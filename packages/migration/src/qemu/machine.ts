@@ -141,8 +141,9 @@ export class Machine implements HostedWorkload {
   release(): Promise<void> {
     return this.#leave({ kind: 'moved' }, async () => {
       await this.#qemu.end()
-      if (this.#files.hasDisks) await this.#files.writeMark({ disks: 'copy', state: this.#leftAs })
-      else await this.#files.remove()
+      if (!this.#files.hasDisks) return this.#files.remove()
+      // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
+      if ((await this.#files.readMark()) !== undefined) await this.#files.writeMark({ disks: 'copy', state: this.#leftAs })
     })
   }
 

@@ -17,6 +17,7 @@ export class PeerView {
   #members = new Map<NodeId, RosterEntry>()
   #present: NodeId[] = []
   #peers: NodeId[] = []
+  #lots = new Map<NodeId, number>()
 
   constructor(random: Random, neighbours: () => readonly NodeId[] | undefined = () => undefined) {
     this.#random = random
@@ -53,8 +54,11 @@ export class PeerView {
     const appeared = members.filter(({ id, state }) => state === 'alive' && this.member(id)?.state !== 'alive').map(({ id }) => id)
     this.#members = new Map(members.map((member) => [member.id, member]))
     this.#present = [...this.#members.keys()].filter((id) => this.isPresent(id))
-    const count = this.#present.length
-    const size = this.#neighbours() === undefined ? viewSize(count) : Math.min(count, DRAWN_BESIDES_NEIGHBOURS)
+    if (this.#neighbours() !== undefined) {
+      this.#drawLots()
+      return appeared
+    }
+    const size = viewSize(this.#present.length)
     this.#peers = this.#peers.filter((id) => this.isPresent(id)).slice(0, size)
     while (this.#peers.length < size) {
       const drawn = this.#draw()
@@ -69,6 +73,16 @@ export class PeerView {
   rotate(): void {
     const drawn = this.#neighbours() === undefined ? this.#draw() : undefined
     if (drawn !== undefined) this.#admit(drawn)
+  }
+
+  /** Each member keeps its lot. Keeping the first peers instead would put the node that everybody has joined into every view. */
+  #drawLots(): void {
+    const lots = this.#present.map((id) => [id, this.#lots.get(id) ?? this.#random.uint32()] as const)
+    this.#lots = new Map(lots)
+    this.#peers = lots
+      .sort(([, one], [, other]) => one - other)
+      .slice(0, DRAWN_BESIDES_NEIGHBOURS)
+      .map(([id]) => id)
   }
 
   #draw(): NodeId | undefined {

@@ -80,6 +80,14 @@ describe('a simulated fleet', () => {
     expect(fleet.reaches(() => victim.get('k') === 1, 3_600_000)).toBe(true)
   })
 
+  test('with neighbours, draws the node that all have joined no more often than any other', () => {
+    const random = new SeededRandom(SEED)
+    const members = Array.from({ length: 100 }, (_, at) => ({ id: `n${at}`, state: 'alive', region: '' }) as const)
+    const views = members.map(() => new PeerView(random, () => []))
+    for (const view of views) for (const count of [1, 100]) view.update(members.slice(0, count))
+    expect(views.filter(({ peers }) => peers.includes('n0')).length).toBeLessThan(15)
+  })
+
   test('sends under 12 bytes a second from each idle node', () => {
     const fleet = new SimFleet(6)
     const sent = (): number => fleet.members.reduce((sum, { core }) => sum + core.stats().sentBytes, 0)

@@ -21,6 +21,8 @@ export interface SendLoopEvents {
 /** Puts control frames and the chunks of objects onto the streams of a session, as far as its rate limits allow. */
 export class SendLoop implements ObjectSender {
   readonly scheduler: SendScheduler
+  /** How long a wide-area path has waited for the sources of objects, in all. */
+  starvedMs = 0
   readonly #environment: SessionEnvironment
   readonly #streams: SessionStreams
   readonly #controlQueue: ControlQueue
@@ -42,6 +44,7 @@ export class SendLoop implements ObjectSender {
       streams: () => streams.data(),
       isSending: () => !this.#isOver && !this.#chunks.isEmpty,
       moved: events.moved,
+      starved: (spanMs) => (this.starvedMs += spanMs),
     })
   }
 

@@ -9,6 +9,8 @@ export interface PathPacerEnvironment {
   readonly isSending: () => boolean
   /** Called when the path of this stream has become longer, so that its streams should be replaced. */
   readonly moved: (stream: Stream) => void
+  /** Called with each span of time after which the streams of a wide-area path had nothing left to send, although an object is open. */
+  readonly starved: (spanMs: number) => void
 }
 
 /**
@@ -29,6 +31,7 @@ class PathPacer {
   #rate = new PathRate()
   #timer: Disposable | undefined
   #renewedMs = 0
+  #steppedMs = 0
   #movedMs = Number.NEGATIVE_INFINITY
   /** The highest serial number of a stream that was opened before the last change of the path. */
   #former = 0
@@ -54,12 +57,14 @@ class PathPacer {
   }
 
   #step(): void {
-    const { clock, isSending, moved, streams } = this.#environment
+    const { clock, isSending, moved, starved, streams } = this.#environment
     const timeMs = clock.monotonicMs()
     const all = streams()
     const wide = all.filter((stream) => stream.congestion.isWideArea)
     const samples = all.flatMap((stream) => stream.pathSample() ?? [])
     const [rttMs, minRttMs] = [least(samples.map((sample) => sample.rttMs)), least(samples.map((sample) => sample.minRttMs))]
+    if (wide.length > 0 && this.#timer && samples.every(({ notSentBytes }) => notSentBytes === 0)) starved(timeMs - this.#steppedMs)
+    this.#steppedMs = timeMs
     const [first] = all
     if (first && samples.length > 0 && this.#change.observe({ timeMs, rttMs, minRttMs })) {
       this.reset()

@@ -20,6 +20,7 @@ export class LinkSampler {
   #lastMs: number
   #last: ReadonlyMap<number, TcpInfo>
   #lastHeldMs = 0
+  #lastStarvedMs = 0
   #lastDirectBytes = 0
 
   constructor(link: NodeId, session: TcpSession, clock: Clock, advisor: Pick<RateAdvisor, 'observe'>) {
@@ -42,6 +43,8 @@ export class LinkSampler {
     const { directBytes = 0, rateHeldMs, streams } = this.#session.stats()
     const heldMs = rateHeldMs - this.#lastHeldMs
     this.#lastHeldMs = rateHeldMs
+    const starvedMs = this.#session.starvedMs - this.#lastStarvedMs
+    this.#lastStarvedMs += starvedMs
     const direct = directBytes - this.#lastDirectBytes
     this.#lastDirectBytes = directBytes
     if (now.size === 0) return
@@ -62,6 +65,8 @@ export class LinkSampler {
       limits.receiverMs = info.rwndLimitedMs - (past?.rwndLimitedMs ?? 0)
       limits.senderMs = info.sndbufLimitedMs - (past?.sndbufLimitedMs ?? 0)
     }
+    // The kernel also counts the wait for acknowledgements as busy. On a long path, that hides the pauses of a slow source.
+    limits.busyMs = Math.min(limits.busyMs, spanMs - starvedMs)
     const limitedBy = heldMs > spanMs / 2 ? 'pacing' : limitOf(spanMs, limits)
     const isLocal = streams.every(({ remoteHost }) => LOOPBACK.test(remoteHost))
     this.#advisor.observe({

@@ -47,9 +47,9 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   if (files.hasDisks && mark !== undefined) {
     const what =
       mark.disks === 'copy'
-        ? 'are a copy, and it has run on another node since'
+        ? 'are a copy, and it has run on another node since. After a prefetch or a failed move, a copy mixes several moments'
         : 'were being handed to another node, which may have newer ones'
-    const advice = `Start it on that node. To start it here with new disks, delete ${files.directory}; with these, only ${files.markFile}`
+    const advice = `Start it on that node. To start it here with new disks, delete ${files.directory}; with these all the same, only ${files.markFile}`
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
   const isNew = !files.hasDisks

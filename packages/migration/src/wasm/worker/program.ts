@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
+import type { DwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { type EngineInstance, type EngineMemory, engine, instantiate } from '../module/engine-types.js'
@@ -122,12 +123,13 @@ export class Program {
     return input
   }
 
-  /** Call this before a slice that is not replayed. @throws `ERR_WORKLOAD_TRAPPED` if a request blocks all others for good. */
-  checkNotBlocked(): void {
-    if (this.#blocked === undefined || this.#blocked.slices < MAX_BLOCKED_SLICES) return
+  /** Tells, once, of a request that blocks all others for good. A program that offers no room at all only asks for the length. */
+  takeBlockage(): DwcpError | undefined {
+    if (this.#blocked === undefined || this.#blocked.slices < MAX_BLOCKED_SLICES || this.#blocked.capacityBytes === 0) return undefined
     const [{ capacityBytes }, neededBytes] = [this.#blocked, this.#clientRequests.peek()]
-    if (neededBytes === undefined || neededBytes <= capacityBytes) return
-    throw wasmError(
+    if (neededBytes === undefined || neededBytes <= capacityBytes) return undefined
+    this.#blocked.slices = Number.NEGATIVE_INFINITY
+    return wasmError(
       'ERR_WORKLOAD_TRAPPED',
       `the program offers ${capacityBytes} bytes for a request of ${neededBytes} and makes no room, so no other request can reach it`,
       { capacityBytes, neededBytes },

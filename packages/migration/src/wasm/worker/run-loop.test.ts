@@ -48,7 +48,8 @@ function watch(module: Uint8Array, options: { readonly tickMs?: number; readonly
     budget: 1,
     sinceMs: options.sinceMs ?? 0,
     slice(nowMs, budget) {
-      program.checkNotBlocked()
+      const blockage = program.takeBlockage()
+      if (blockage) throw blockage
       inputs.push(program.slice(nowMs, budget))
       if (inputs.length >= wanted) reached(inputs.length)
     },
@@ -160,9 +161,10 @@ test('a program that sleeps after each request still gets all that came together
   expect(program.clientRequests.unreceived).toBe(0)
 })
 
-test('a program that never makes room for the next request fails, and says why', async () => {
+test('a program that never makes room for the next request is noticed, once', async () => {
   const { loop, program, until } = watch(ONE_SHORT, { tickMs: 1 })
   program.clientRequests.accept({ client: 'a', sequence: 1, payload: new Uint8Array(5) })
   loop.start()
   expect(await until(50)).toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED', details: { capacityBytes: 4, neededBytes: 5 } })
+  expect(program.takeBlockage()).toBeUndefined()
 })

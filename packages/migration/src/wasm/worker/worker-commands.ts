@@ -255,7 +255,10 @@ export class WorkerWorkload {
       budget,
       sinceMs,
       slice: (nowMs, units) => {
-        program.checkNotBlocked()
+        const blockage = program.takeBlockage()
+        // Only a durable program can be revived without that request. Any other would lose its state by a failure.
+        if (blockage && this.#recorder) throw blockage
+        if (blockage) this.#events.logged(blockage.message)
         if (this.#recorder) this.#recorder.slice(nowMs, units, onInput)
         else onInput(program.slice(nowMs, units))
       },

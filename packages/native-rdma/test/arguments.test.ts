@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { loadPageImages } from '../src/codec.ts'
 import * as n from '../src/index.ts'
+import { changedPages, copyPages, lendMemory } from '../src/memory.ts'
+import { prepareSharedMemory, sharedMemoryBackend } from '../src/stream.ts'
 
 /** A function and right arguments for it. */
 type Call = readonly [run: (...values: never[]) => unknown, ...values: unknown[]]
@@ -158,4 +161,44 @@ test.runIf(n.probeRdma().available)('RDMA refuses them too', async () => {
   }
   expect(await unclearOf(calls)).toEqual([])
   expect(() => peer.write('text' as never, 0, remote, 0, 1)).toThrow(TypeError)
+})
+
+test.runIf(sharedMemoryBackend().kind === 'native')('images, lent memories and carriers refuse what the addon cannot take', async () => {
+  const wrong = (value: unknown): never => value as never
+  const images = loadPageImages(await n.loadHash())
+  const region = { pageBytes: 4096, maxPages: 2, firstPage: 0 }
+  const image = images.create([region])
+  const memory = new WebAssembly.Memory({ initial: 1, maximum: 1 })
+  const loan = lendMemory(() => memory.buffer, 65_536)
+  onTestFinished(() => loan?.end())
+  const lent = loan?.renew() ?? { lent: 0, lengthBytes: memory.buffer.byteLength }
+  const [none, pages, empty] = [new Uint32Array(), Uint32Array.of(0), new Uint8Array()]
+  const take = (more: object) =>
+    images
+      .batch(image)
+      .take({ region: 0, pageBytes: 4096, pages, bytes, ...more }, { zeros: true, duplicates: true, delta: true, changedPages: 9 })
+  const frame = { region: 0, pageBytes: 4096, pages, outcomes: Uint8Array.of(0), references: none, sources: none, method: 0 }
+  const read = (more: object) =>
+    images.reader(undefined).read({ ...frame, payload: empty, head: empty, check: undefined, ...more }, bytes.slice())
+  await Promise.all([take({}), read({})])
+  const calls: readonly (readonly [string, () => unknown])[] = [
+    ['pageBytes', () => images.create([{ ...region, pageBytes: 0 }])],
+    ['maxPages', () => images.create([{ ...region, maxPages: -1 }])],
+    ['regions', () => image.fork([])],
+    ['pageBytes', () => image.countKnown(bytes, 0)],
+    ['region', () => take({ region: 1 })],
+    ['pages', () => take({ pages: Uint32Array.of(2) })],
+    ['pages', () => take({ pageBytes: 64 })],
+    ['bytes', () => take({ pages: Uint32Array.of(0, 1) })],
+    ['spareBytes', () => images.batch(image).pack({ method: 0, level: 0, spareBytes: Infinity })],
+    ['pages', () => read({ pages: Uint32Array.of(1000, 0), outcomes: Uint8Array.of(0, 0) })],
+    ['outcomes', () => read({ outcomes: empty })],
+    ['memory', () => lendMemory(() => wrong(bytes), 4096)],
+    ['pageBytes', () => changedPages(lent, empty, { pageBytes: 0 })],
+    ['pages', () => copyPages(lent, wrong([0]), bytes.slice(), { pageBytes: 4096, offsetBytes: 0 })],
+    ['offsetBytes', () => copyPages(lent, pages, bytes.slice(), { pageBytes: 4096, offsetBytes: wrong('0') })],
+    ['isCaller', () => prepareSharedMemory(wrong({}))],
+    ['invitation', () => prepareSharedMemory({ isCaller: true }).open(wrong('text'), { bodyBytesMax: new Map() })],
+  ]
+  for (const [name, call] of calls) await expect(async () => call(), name).rejects.toThrow(`${name} must`)
 })

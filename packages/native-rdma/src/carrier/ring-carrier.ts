@@ -1,3 +1,4 @@
+import { checkBoolean, checkBytes } from '@dwcp/base'
 import { type Addon, addonWith, type Backend, type NativeHandle } from '../addon/addon.js'
 import { unavailable } from '../addon/errors.js'
 import { type FrameStream, type FrameStreamOptions, streamSettings } from '../stream/stream-contract.js'
@@ -28,6 +29,7 @@ export function sharedMemoryBackend(): Backend {
  * @public
  */
 export function prepareSharedMemory({ isCaller }: { readonly isCaller: boolean }): PreparedCarrier {
+  checkBoolean('isCaller', isCaller)
   const { addon, backend } = addonWith('shared')
   if (addon === undefined) throw unavailable('shared memory', backend.reason)
   return preparedCarrier('shared memory', addon, backend, addon.carrierPrepareShared(isCaller))
@@ -41,6 +43,7 @@ export function preparedCarrier(name: string, addon: Addon, backend: Backend, ha
     invitation: addon.carrierInvitation(handle),
     open(invitation, options) {
       try {
+        checkBytes('invitation', invitation)
         const settings = streamSettings(options)
         const seal = settings.secrets && addonWith('seal')
         const problem = seal && !seal.addon ? seal.backend.reason : addon.carrierJoin(handle, invitation)

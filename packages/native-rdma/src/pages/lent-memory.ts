@@ -1,8 +1,10 @@
+import { isArrayBuffer } from 'node:util/types'
 import { type Addon, addonWith, loadAddon, type NativeHandle } from '../addon/addon.js'
-import { checkBorrowable } from '../addon/check-arguments.js'
+import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { unavailable } from '../addon/errors.js'
 import { runJob } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
+import { checkPageBytes, checkPageNumbers } from './page-arguments.js'
 
 /**
  * A memory that its thread lends to native jobs of every thread in this process. Jobs find it by its number. The object is plain data and
@@ -57,12 +59,13 @@ export interface PageCopy {
  * @public
  */
 export function lendMemory(memory: () => ArrayBuffer, reachBytes: number): MemoryLoan | undefined {
+  checkInteger('reachBytes', reachBytes, 0, Number.MAX_SAFE_INTEGER)
   const { addon } = addonWith('hash')
-  const loan: NativeHandle<'loan'> | undefined = addon?.memoryLend(memory(), reachBytes)
+  const loan: NativeHandle<'loan'> | undefined = addon?.memoryLend(bufferOf(memory), reachBytes)
   if (addon === undefined || loan === undefined) return undefined
   return {
     renew() {
-      const now = memory()
+      const now = bufferOf(memory)
       if (!addon.memoryExtend(loan, now)) throw unavailable('a lent memory', 'it has moved or was taken back')
       return { lent: addon.memoryNumber(loan), lengthBytes: now.byteLength }
     },
@@ -85,9 +88,12 @@ export async function copyPages(
   options: { readonly pageBytes: number; readonly offsetBytes: number; readonly signal?: AbortSignal },
 ): Promise<PageCopy> {
   const { pageBytes, offsetBytes, signal } = options
+  checkLent(memory, pageBytes)
+  checkPageNumbers('pages', pages)
   checkBorrowable({ into })
+  checkInteger('offsetBytes', offsetBytes, 0, Number.MAX_SAFE_INTEGER)
   const roomBytes = into.length - offsetBytes
-  if (!(offsetBytes >= 0) || roomBytes < pages.length * pageBytes)
+  if (roomBytes < pages.length * pageBytes)
     throw new RangeError(`${pages.length} pages of ${pageBytes} bytes do not fit into ${roomBytes} bytes`)
   const numbers = new Uint8Array(pages.buffer, pages.byteOffset, pages.byteLength)
   const result = await runJob('a lent memory', into.length, signal, (stop) =>
@@ -111,12 +117,26 @@ export async function changedPages(
   options: { readonly pageBytes: number; readonly first?: number; readonly count?: number; readonly signal?: AbortSignal },
 ): Promise<Uint32Array> {
   const { pageBytes, first = 0, signal } = options
-  const count = options.count ?? Math.floor(memory.lengthBytes / pageBytes) - first
+  checkLent(memory, pageBytes)
+  checkInteger('first', first, 0, 2 ** 32)
+  const count = options.count ?? Math.max(0, Math.floor(memory.lengthBytes / pageBytes) - first)
+  checkInteger('count', count, 0, Number.MAX_SAFE_INTEGER)
   checkBorrowable({ known })
   const found = await runJob('a lent memory', memory.lengthBytes, signal, (stop) =>
     requireAddon().memoryChanged(known, new Uint8Array(0), memory.lent, pageBytes, first, count, stop),
   )
   return new Uint32Array(found.buffer, found.byteOffset, found.length / 4)
+}
+
+function bufferOf(memory: () => ArrayBuffer): ArrayBuffer {
+  const buffer = memory()
+  if (!isArrayBuffer(buffer)) throw new TypeError('memory must give an ArrayBuffer')
+  return buffer
+}
+
+function checkLent(memory: LentMemory, pageBytes: number): void {
+  checkInteger('memory.lent', memory.lent, 0, 2 ** 32 - 1)
+  checkPageBytes(pageBytes)
 }
 
 /** The addon is always there for a lent memory, since only the addon can lend one. */

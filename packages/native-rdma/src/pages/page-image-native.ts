@@ -1,10 +1,12 @@
 import { isUint8Array } from 'node:util/types'
 import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
+import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { closed } from '../addon/errors.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
 import type { LentMemory } from './lent-memory.js'
-import { requireRoom } from './page-frame.js'
+import { checkPageBytes, checkPageNumbers, checkPages, checkRegions } from './page-arguments.js'
+import { PACK_METHODS, requireRoom } from './page-frame.js'
 import type {
   OwnedPages,
   PackedPages,
@@ -70,13 +72,15 @@ class NativePageImage implements PageImage {
   fork(regions: readonly PageRegion[], others: readonly PageImage[] = []): PageImage {
     const held = this.#addon.imageFork(
       this.held,
-      shapesOf(regions),
+      shapesOf(regions, this.regions),
       others.map((other) => ownImage(other).held),
     )
     return new NativePageImage(this.#addon, regions, held, this.#endPages, others)
   }
 
   async countKnown(pages: Uint8Array, pageBytes: number): Promise<number> {
+    checkBorrowable({ pages })
+    checkPageBytes(pageBytes)
     const known = await withAddonError('a count of pages', pages.length, this.#addon.imageCountKnown(pages, NO_BYTES, this.held, pageBytes))
     return new DataView(known.buffer, known.byteOffset).getUint32(0, true)
   }
@@ -118,6 +122,9 @@ class NativePageBatch implements PageBatch {
   }
 
   async take({ region, pageBytes, pages, bytes }: OwnedPages, options: TakeOptions): Promise<TakenPages> {
+    checkPages({ region, pageBytes, pages }, this.#image?.regions)
+    checkBorrowable({ bytes })
+    if (bytes.length < pages.length * pageBytes) throw new RangeError(`bytes must hold ${pages.length} pages of ${pageBytes} bytes`)
     this.#pageBytes = pageBytes
     const numbers = new Uint8Array(pages.buffer, pages.byteOffset, pages.byteLength)
     const { zeros, duplicates, delta, changedPages } = options
@@ -141,6 +148,8 @@ class NativePageBatch implements PageBatch {
   }
 
   async pack({ method, level, spareBytes }: PackOptions): Promise<PackedPages> {
+    checkInteger('method', method, 0, PACK_METHODS.pageDelta)
+    checkInteger('spareBytes', spareBytes, 0, 2 ** 31)
     const bytes = await runJob('changed pages', Number.POSITIVE_INFINITY, this.#closing.signal, (stop) =>
       this.#addon.batchPack(NO_BYTES, NO_BYTES, this.#held, method, level, spareBytes, stop),
     )
@@ -170,6 +179,11 @@ class NativePageReader implements PageReader {
 
   async read(frame: PageFrame, memory?: Uint8Array | LentMemory): Promise<Uint8Array> {
     const { region, pageBytes, pages, outcomes, references, sources, method, payload, head, check } = frame
+    checkPages(frame, this.#image?.regions)
+    checkPageNumbers('references', references)
+    checkPageNumbers('sources', sources)
+    checkBorrowable({ outcomes, payload, head, check: check ?? NO_BYTES })
+    if (outcomes.length !== pages.length) throw new RangeError('outcomes must have one entry for each page')
     requireRoom(memory, frame)
     const [target, lent] = isUint8Array(memory) ? [memory, 0] : [NO_BYTES, memory?.lent ?? 0]
     const shape = [region, pageBytes, pages, outcomes, references, sources, method, head, check ?? NO_BYTES, lent] as const
@@ -192,6 +206,7 @@ function ownImage(image: PageImage): NativePageImage {
   throw new TypeError('the image must be one that the same PageImages made')
 }
 
-function shapesOf(regions: readonly PageRegion[]): Float64Array {
+function shapesOf(regions: readonly PageRegion[], present?: readonly PageRegion[]): Float64Array {
+  checkRegions(regions, present)
   return Float64Array.from(regions.flatMap(({ pageBytes, maxPages, firstPage }) => [pageBytes, maxPages, firstPage]))
 }

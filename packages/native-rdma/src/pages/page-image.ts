@@ -1,5 +1,6 @@
 import { addonWith, type Backend } from '../addon/addon.js'
 import type { PageHash } from '../hash/hash-contract.js'
+import { checkRegions } from './page-arguments.js'
 import { JsPageBatch } from './page-batch-js.js'
 import { JsPageReader } from './page-frame-js.js'
 import { JsPageImage, ownImage, type SegmentKeeps } from './page-image-js.js'
@@ -44,7 +45,10 @@ function createJsImages(hash: PageHash, backend: Backend): PageImages {
   const keeps: SegmentKeeps = new Map()
   return {
     backend,
-    create: (regions) => JsPageImage.empty(regions, hash, keeps),
+    create(regions) {
+      checkRegions(regions)
+      return JsPageImage.empty(regions, hash, keeps)
+    },
     batch: (image) => new JsPageBatch(hash, image === undefined ? undefined : ownImage(image)),
     reader: (image) => new JsPageReader(hash, image === undefined ? undefined : ownImage(image)),
   }

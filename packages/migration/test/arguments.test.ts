@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { Keepers, openDurableStore } from '../src/durable.ts'
 import * as migration from '../src/index.ts'
 
 const { createJournalOwnership, createMigrator, createWasmDriver, hashChain, kv, replay, simulation } = migration
@@ -6,6 +7,7 @@ const wrong = (value: unknown): never => value as never
 const bytes = new Uint8Array(1)
 const transport = { self: 'a', send() {}, receive() {}, receiveObject() {} }
 const parts = { transport, codec: { encoder() {}, decoder() {} }, ownership: { current() {} }, drivers: [], onArrived() {} }
+const wal = { log: () => ({ recover: async () => ({ unknownFrom: 0 }) }), logs: () => [], close() {} }
 const journal = { get() {}, write() {} }
 
 const CALLS: readonly (readonly [string, string, () => unknown])[] = [
@@ -20,6 +22,12 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['openJournal', 'directory', () => migration.openJournal(wrong(7))],
   ['createJournalOwnership', 'journal', () => createJournalOwnership('a', wrong({ transport }))],
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],
+  ['laneName', 'client', () => migration.laneName(wrong(undefined), 1)],
+  ['laneName', 'lane', () => migration.laneName('a', Number.NaN)],
+  ['openDurableStore', 'wal must', () => openDurableStore('store', wrong({}))],
+  ['openDurableStore', 'directory', () => openDurableStore(wrong(7), wrong({ wal }))],
+  ['recover', 'epoch', async () => (await openDurableStore('store', wrong({ wal }))).recover('w', Number.NaN)],
+  ['Keepers', 'options.store', () => new Keepers(wrong({ transport, ownership: { watchDurable() {}, allKnown: () => [] } }))],
   ['loadWorkload', 'name', () => migration.loadWorkload(wrong('../kv'))],
   ['workloadPath', 'name', () => migration.workloadPath(wrong(undefined))],
   ['replay', 'module', () => replay(wrong('kv'), [])],
@@ -46,6 +54,6 @@ test.each(CALLS)('%s names a wrong %s', async (_export, name, call) => {
 })
 
 test('each function of the package is tried above', () => {
-  const functions = Object.entries(migration).flatMap(([name, value]) => (typeof value === 'function' && name !== 'laneName' ? [name] : []))
+  const functions = Object.entries(migration).flatMap(([name, value]) => (typeof value === 'function' ? [name] : []))
   expect(functions.filter((name) => !CALLS.some(([tried]) => tried === name))).toEqual([])
 })

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { KeyedSerialQueue, LinkedAbort, untilAborted } from '@dwcp/base'
+import { checkInteger, checkObject, checkString, KeyedSerialQueue, LinkedAbort, untilAborted } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { checkRun } from '../wasm/driver/wasm-driver.js'
@@ -34,8 +34,12 @@ interface Entry {
 }
 
 /** Opens the durable workloads in an existing directory, and deletes the files that none of them uses. It starts no workload. */
-export async function openDurableStore(directory: string, { wal, ...options }: DurableStoreOptions): Promise<DurableStore> {
+export async function openDurableStore(directory: string, given: DurableStoreOptions): Promise<DurableStore> {
+  checkObject('options', given)
+  const { wal, ...options } = given
+  checkObject('wal', wal, 'log', 'logs', 'close')
   try {
+    checkString('directory', directory)
     const runtime = { ...options, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
     const store = new FileStore(directory, wal, runtime)
     await store.open()
@@ -189,6 +193,8 @@ class FileStore implements DurableStore {
     load: (disk: LocalDisk) => Promise<readonly [Instance, readonly LogRecord[]]>,
   ): Promise<DurableWorkload> {
     return this.#turns.run(id, async () => {
+      // The epoch is written into the log, where a wrong one would make the records unreadable.
+      checkInteger('epoch', epoch, { min: 0 })
       await this.#entries.get(id)?.workload?.closing
       const { disk } = this.#borrow(id)
       const entry = this.#entry(id)
@@ -219,6 +225,7 @@ class FileStore implements DurableStore {
   #entry(id: string): Entry {
     const known = this.#entries.get(id)
     if (known !== undefined) return known
+    checkString('id', id)
     const onCheckpoint = (): void => {
       // If this fails, the next checkpoint tries again.
       for (const { disk } of this.#entries.values()) disk.moveRecords().catch(() => undefined)

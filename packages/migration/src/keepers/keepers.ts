@@ -1,4 +1,4 @@
-import { LinkedAbort, sleep } from '@dwcp/base'
+import { checkFields, checkFunction, LinkedAbort, sleep, withMethods } from '@dwcp/base'
 import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
 import type { DurableWorkload } from '../durable/durable-types.js'
 import { readFrames } from '../live/state-framing.js'
@@ -11,6 +11,19 @@ import { type NodeState, Standby } from './standby.js'
 export interface KeepersStatus {
   readonly keepers: readonly NodeId[]
   readonly wanted: number
+}
+
+/** Most of these are first used by a timer, where a missing one would end the process. */
+const REQUIRED = {
+  transport: withMethods('send', 'receive', 'receiveObject'),
+  ownership: withMethods('watchDurable', 'allKnown'),
+  store: withMethods('disk', 'find', 'list', 'remove'),
+  clock: withMethods('after', 'monotonicMs'),
+  logger: withMethods('warn', 'error'),
+  candidates: checkFunction,
+  isHere: checkFunction,
+  resume: checkFunction,
+  onChange: checkFunction,
 }
 
 /**
@@ -27,6 +40,7 @@ export class Keepers implements AsyncDisposable {
   #timer: Disposable
 
   constructor(options: KeepersOptions) {
+    checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
     this.#options = options
     this.#subscriptions = [

@@ -16,7 +16,7 @@ const LIMITED_BY = {
     'cli/run-command-line.ts',
     'migration/wasm/driver/bundled-programs.ts',
   ],
-  'the kernel, which makes the file': ['cli/doctor/host-command.ts', 'dwcp/fleet/host-capacity.ts'],
+  'the kernel, which makes the file': ['cli/doctor/host-command.ts'],
   'its length, which is checked first': ['cli/dashboard/routes.ts', 'security/record-file.ts'],
   'the size of the machine that the group has agreed on': ['ass/strong/map-machine.ts'],
   "the node, which wrote the file in its own directory; Node refuses 2 GiB by the file's size": [

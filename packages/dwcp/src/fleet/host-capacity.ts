@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
-import { join } from 'node:path'
+import { cgroupFolders, memoryLimits, readKernelFile as read } from '@dwcp/base'
 import type { NodeResources } from './fleet-types.js'
 
 /**
@@ -11,22 +10,12 @@ import type { NodeResources } from './fleet-types.js'
  */
 export function hostCapacity(root = '/'): NodeResources {
   const cpuMilli = [1000 * allowedCores(root)]
-  const memoryBytes = [totalmem(), process.constrainedMemory()]
-  for (const line of read(root, 'proc/self/cgroup').split('\n')) {
-    // Version 2 names no controller. Version 1 has a tree for each.
-    const [, controllers, path] = /^\d+:([^:]*):(.*)$/.exec(line) ?? []
-    if (controllers === undefined || path === undefined || !/^$|(^|,)(cpu|memory)(,|$)/.test(controllers)) continue
-    const steps = path.split('/').filter((step) => step !== '' && step !== '..')
-    // A container may see its own cgroup at the top of the tree, whatever the path says.
-    for (let depth = 0; depth <= steps.length; depth += 1) {
-      const folder = join(root, 'sys/fs/cgroup', controllers, ...steps.slice(0, depth))
-      const [quota, period] = (read(folder, 'cpu.max') || `${read(folder, 'cpu.cfs_quota_us')} ${read(folder, 'cpu.cfs_period_us')}`).split(
-        ' ',
-      )
-      cpuMilli.push(Math.ceil((1000 * Number(quota)) / Number(period)))
-      memoryBytes.push(...['memory.max', 'memory.high', 'memory.limit_in_bytes'].map((name) => Number(read(folder, name))))
-    }
+  for (const folder of cgroupFolders(root)) {
+    const both = read(folder, 'cpu.max') || `${read(folder, 'cpu.cfs_quota_us')} ${read(folder, 'cpu.cfs_period_us')}`
+    const [quota, period] = both.split(' ')
+    cpuMilli.push(Math.ceil((1000 * Number(quota)) / Number(period)))
   }
+  const memoryBytes = [totalmem(), process.constrainedMemory(), ...memoryLimits(root).map(({ limitBytes }) => limitBytes)]
   return { cpuMilli: leastOf(cpuMilli), memoryBytes: leastOf(memoryBytes) }
 }
 
@@ -47,12 +36,3 @@ const coresIn = (list: string): readonly number[] =>
 
 /** No limit is written as `max` or -1, or has no file. */
 const leastOf = (limits: readonly number[]): number => Math.min(...limits.filter((limit) => limit > 0))
-
-function read(folder: string, name: string): string {
-  try {
-    return readFileSync(join(folder, name), 'utf8').trim()
-  } catch {
-    // Other systems have no such files, and a sandbox may hide them.
-    return ''
-  }
-}

@@ -1,4 +1,5 @@
-import { totalmem } from 'node:os'
+import { freemem, totalmem } from 'node:os'
+import { memoryLimits } from '@dwcp/base'
 import type { Digest, Logger } from '@dwcp/interface'
 import type { WorkerThread } from './worker-thread.js'
 
@@ -23,7 +24,7 @@ export interface ParkingOptions {
 }
 
 const LOOK_MS = 1_000
-/** The host counts as short of memory if less than this share of what the process may use is available. */
+/** The host counts as short of memory if less than this share of its memory is available, or of the limit of a cgroup of this process. */
 const SHORT_RATIO = 0.1
 
 /**
@@ -104,8 +105,8 @@ export class Parking {
   }
 }
 
-function isMemoryShort(): boolean {
-  // The value is 0, or more than the host has, if only the host limits this process.
-  const allowedBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
-  return process.availableMemory() < SHORT_RATIO * Math.min(totalmem(), allowedBytes)
+/** @param root - The folder that has `proc` and `sys`. */
+export function isMemoryShort(root = '/'): boolean {
+  const limits = [{ limitBytes: totalmem(), freeBytes: freemem() }, ...memoryLimits(root)]
+  return limits.some(({ limitBytes, freeBytes }) => freeBytes < SHORT_RATIO * limitBytes)
 }

@@ -1,0 +1,53 @@
+import { X509Certificate } from 'node:crypto'
+import type { CredentialSource, TlsCredentials } from '@dwcp/interface'
+import { messageOf } from '../error-text.js'
+
+interface Credentials {
+  readonly tls?: TlsCredentials | CredentialSource | undefined
+  readonly membership?: string | undefined
+}
+
+interface CredentialWarning {
+  readonly kind: 'certificate' | 'authority'
+  /** A sentence for people, with the remedy. */
+  readonly message: string
+}
+
+const DAY_MS = 86_400_000
+/** Renewal begins when a third of the lifetime is left, so a warning at a quarter means that it has failed. */
+const WARNING_SHARE = 0.25
+const CERTIFICATE_WARNING_MS = 30 * DAY_MS
+const AUTHORITY_WARNING_MS = 90 * DAY_MS
+
+/** Says which certificates end soon or are out of date. With a `membership`, the remedies are those of a cluster's own authority. */
+export function credentialWarnings({ tls, membership }: Credentials, nowMs: number): readonly CredentialWarning[] {
+  if (tls === undefined) return []
+  const renew = membership === undefined ? 'replace it' : 'start a node that holds the authority, which renews it'
+  try {
+    const { cert, ca }: TlsCredentials = 'credentials' in tls ? tls.credentials() : tls
+    const own = faultOf(new X509Certificate(cert), nowMs, CERTIFICATE_WARNING_MS)
+    const authorities = [
+      ...Buffer.from(ca)
+        .toString()
+        .matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g),
+    ]
+    const faults = authorities.map(([pem]) => faultOf(new X509Certificate(pem), nowMs, AUTHORITY_WARNING_MS))
+    const rotate = membership === undefined ? 'replace it' : 'run "dwcp trust rotate" before it ends'
+    const warnings: CredentialWarning[] = []
+    if (own !== undefined) warnings.push({ kind: 'certificate', message: `the certificate of this node ${own} ${renew}` })
+    if (faults.length > 0 && !faults.includes(undefined))
+      warnings.push({ kind: 'authority', message: `the certificate of the authority ${faults[0]} ${rotate}` })
+    return warnings
+  } catch (error) {
+    return [{ kind: 'certificate', message: `the certificate of this node cannot be read: ${messageOf(error)}` }]
+  }
+}
+
+function faultOf({ validFrom, validTo }: X509Certificate, nowMs: number, warningMs: number): string | undefined {
+  const [from, to] = [new Date(validFrom), new Date(validTo)]
+  const orClock = "by this host's clock, so no new connection is possible: correct the clock, or"
+  if (nowMs < from.getTime()) return `is not valid before ${from.toISOString()} ${orClock}`
+  if (nowMs > to.getTime()) return `expired on ${to.toISOString()} ${orClock}`
+  const isEnding = to.getTime() - nowMs < Math.min(warningMs, WARNING_SHARE * (to.getTime() - from.getTime()))
+  return isEnding ? `ends on ${to.toISOString()}, after which no new connection is possible:` : undefined
+}

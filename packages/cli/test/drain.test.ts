@@ -38,7 +38,8 @@ test.runIf(hasTurn('drain'))('what misses --drain-timeout goes on at the next st
     'hash-chain b',
     'kv b',
   ])
-  expect(events.at(-1)).toEqual({ event: 'drained' })
+  expect(events.at(-1)).toMatchObject({ event: 'drained' })
+  expect(events.filter(({ time, level }) => !(Date.parse(time) > 0 && level === 'info'))).toEqual([])
   expect(await raise()).toBe('b')
 
   await startIn(home, 'node', '--node-id', 'c', '--listen', '127.0.0.1:0', '--join', b.address)

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { enroll, installBundle, openIdentity } from '@dwcp/core/security'
+import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
@@ -101,4 +101,18 @@ test('a second holder of the authority renews certificates that have expired, by
   expect(await run('identity', 'request', '--node-id', 'new', '-o', join(home, 'new.req'), ...at('new'))).toMatchObject({ status: 0 })
   expect((await run('trust', 'add', join(home, 'new.req'), '-o', join(home, 'nowhere', 'bundle'), ...at('first'))).status).not.toBe(0)
   expect(await members()).toEqual(before)
+})
+
+test('a server with files of its own warns before its certificate ends', { timeout: 30_000 }, async () => {
+  const directory = join(home, 'old')
+  const clock = { ...systemClock, nowMs: () => Date.now() - 6 * DAY_MS }
+  await foundCluster(directory, { cluster: 'lab', nodeId: 'old', clock })
+  using identity = await openIdentity(directory)
+  const flags: string[] = []
+  for (const name of ['key', 'cert', 'ca'] as const) {
+    await writeFile(join(home, `${name}.pem`), identity.credentials()[name], { mode: 0o600 })
+    flags.push(`--tls-${name}`, join(home, `${name}.pem`))
+  }
+  const warning = await start('serve', '--dir', home, '--port', '0', ...flags).event('warning')
+  expect(warning).toMatchObject({ kind: 'certificate', level: 'warn', message: expect.stringMatching(/ends on .* replace it$/) })
 })

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from '@dwcp/amst'
+import { credentialWarnings } from '@dwcp/base'
 import { type Clock, silentLogger, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import * as core from '../src/index.ts'
-import { credentialWarnings } from '../src/node/node-warnings.ts'
 
 const DAY_MS = 86_400_000
 const POLL = { timeout: 20_000, interval: 20 }

@@ -7,6 +7,7 @@ import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { addDirectoryFlag } from './node-flags.js'
+import { stamped } from './node-log.js'
 import { findOnlyNode } from './running-node.js'
 
 interface DrainFlags {
@@ -39,7 +40,7 @@ export function addDrainCommand(program: Command): void {
       const left = [...stayed.map(({ workload }) => workload), ...copies]
       if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
       output.line('the node is drained and can be stopped')
-      output.record({ event: 'drained' })
+      output.record(stamped('info', { event: 'drained' }))
     })
 }
 
@@ -57,7 +58,7 @@ export async function showDrain(
       output.line(
         `${green('✓')} ${++printed}/${total} ${move.workload} runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`,
       )
-      output.record({ event: 'moved', ...move })
+      output.record(stamped('info', { event: 'moved', ...move }))
     }
   }
   display.begin('draining')
@@ -70,12 +71,12 @@ export async function showDrain(
     display.count(moved.length + stayed.length, total)
     const moves = moving.map(({ workload, to, ackedBytes }) => `${workload} → ${to}, ${formatBytes(ackedBytes)}`)
     display.note(moves.join('; ') || copies.map((workload) => `the copy of ${workload}`).join(', '))
-    if (total + copies.length > 0) output.record({ event: 'progress', ...progress })
+    if (total + copies.length > 0) output.record(stamped('info', { event: 'progress', ...progress }))
   })
   printMoved(report, report.moved.length + report.stayed.length)
   for (const stay of report.stayed) {
     output.line(`${stay.workload} ${yellow('stays')} ${stay.isDurable ? 'on this disk' : 'here'}: ${stay.reason}`)
-    output.record({ event: 'stayed', ...stay })
+    output.record(stamped('warn', { event: 'stayed', ...stay }))
   }
   for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
   return report

@@ -25,6 +25,9 @@ const LINES_PER_SECOND = 1000
 /** The fields that say what a line is about, best first. */
 const SUBJECTS = ['workload', 'peer', 'member', 'fleet']
 
+/** Gives an event the time and the level that each line of a log has. */
+export const stamped = (level: LogLevel, record: object): object => ({ ...record, time: new Date().toISOString(), level })
+
 /** Programs take a node's first line for its address, so nothing is printed before `open`. */
 export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
   const { dim, red, yellow } = output.palette

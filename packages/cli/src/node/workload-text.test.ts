@@ -11,3 +11,10 @@ test('every state of a workload is a sentence', () => {
   expect(of('ended', { reason: 'enough' })).toBe('w has ended: enough')
   expect(of('waiting')).toBe('w waits: its source may take it back')
 })
+
+test('revive is not suggested for a workload that waits for a keeper', () => {
+  const durable = { condition: 'failed', keepers: ['a', 'b'], wanted: 2, unsafeBytes: 0, checkpointAgeMs: 0 } as const
+  const status = { id: 'w', state: 'waiting', epoch: 2, reason: 'start b' } as const
+  expect(workloadText({ ...status, durable })).toContain('dwcp revive w')
+  expect(workloadText({ ...status, durable: { ...durable, waitsForKeeper: true } })).toBe('start b')
+})

@@ -1,12 +1,14 @@
 import { stat } from 'node:fs/promises'
 import { isIP } from 'node:net'
-import { errorRecord, withoutUndefined, writeAddress } from '@dwcp/base'
+import { credentialWarnings, disposable, errorRecord, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { ServedTree, Session } from '@dwcp/core/transfer'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
+import { stamped } from '../node/node-log.js'
 import { type Output, outputFor } from '../output.js'
 import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'
+import type { Security } from '../security-flags.js'
 import { requireUtf8 } from '../typed-bytes.js'
 import { openMembership, reportText } from './copy.js'
 import { type ServeV1Flags, serveV1 } from './serve-v1.js'
@@ -17,6 +19,7 @@ import { readIdentity, type StoreFlags, type TransferFlags } from './transfer-fl
  * its connection is lost.
  */
 const LIMITS = { reconnectMs: 0 } as const
+const LOOK_AT_DATES_MS = 60_000
 
 export interface ServeFlags extends TransferFlags, StoreFlags, ServeV1Flags {
   readonly invite?: boolean
@@ -68,6 +71,7 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
     pid: process.pid,
     ...invitationRecord(invitation),
   })
+  using _dates = warnOfDates(identity, flags.identity, output)
   await using v1 = flags.v1 === undefined ? undefined : await serveV1(flags, output)
   signal.addEventListener('abort', () => void v1?.close(), { once: true })
   for await (const session of server) {
@@ -75,6 +79,22 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
     void trees.serve(session, (tree) => void tell(output, session, tree))
   }
   output.record({ event: 'closing' })
+}
+
+/** Prints each warning once. The certificate of an identity is left to its renewal, which reports it when it is overdue. */
+function warnOfDates(security: Security, membership: string | undefined, output: Output): Disposable {
+  const said = new Set<string>()
+  const look = (): void => {
+    for (const { kind, message } of credentialWarnings({ ...security, membership }, Date.now())) {
+      if (said.has(message) || (kind === 'certificate' && membership !== undefined)) continue
+      said.add(message)
+      output.line(output.palette.yellow(message))
+      output.record(stamped('warn', { event: 'warning', kind, message }))
+    }
+  }
+  look()
+  const timer = setInterval(look, LOOK_AT_DATES_MS)
+  return disposable(() => clearInterval(timer))
 }
 
 async function tell(output: Output, session: Session, { direction, path, report }: ServedTree): Promise<void> {

@@ -79,7 +79,11 @@ export class LoadedWorkloads {
       return keepers.length < wanted ? 'short of copies' : 'running'
     }
     const durable = { condition: condition(), keepers: [...keepers], wanted, unsafeBytes, checkpointAgeMs }
-    return { durable, ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }) }
+    const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD')
+    return {
+      durable: waits ? { ...durable, waitsForKeeper: true } : durable,
+      ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }),
+    }
   }
 
   /** Stops all workloads with a last checkpoint. If one cannot be written, the next start replays the log. */

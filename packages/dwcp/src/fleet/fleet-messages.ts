@@ -33,12 +33,13 @@ export interface NodeMetadata {
   readonly kinds?: readonly string[]
 }
 
-/** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link. */
+/** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
 export type FleetRecord =
   | { readonly workload: Omit<FleetWorkload, 'node'> }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
   | { readonly warnings: readonly Warning[] }
+  | { readonly members: readonly NodeId[] }
 
 /** Something that is wrong with a node itself. */
 export interface Warning {
@@ -155,6 +156,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   }),
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
   v.object({ warnings: v.array(v.object({ kind: Name, message: v.string() })) }),
+  v.object({ members: v.array(Name) }),
 ])
 
 export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({

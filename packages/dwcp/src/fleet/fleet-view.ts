@@ -97,6 +97,12 @@ export class FleetView implements Disposable {
     return this.#liveRecords().flatMap(([node, record]) => ('warnings' in record ? record.warnings.map((one) => ({ ...one, node })) : []))
   }
 
+  /** The members of the group that another node leads. Undefined unless it is alive and leads one. */
+  membersLedBy(node: NodeId): readonly NodeId[] | undefined {
+    const record = this.#records.get(node)?.get('members')
+    return record && 'members' in record && this.isAlive(node) ? record.members : undefined
+  }
+
   links(): readonly FleetLinkStatus[] {
     return this.#liveRecords().flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
   }

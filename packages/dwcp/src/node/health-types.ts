@@ -2,7 +2,7 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 
 /** Something that an operator must act on. */
 export interface Problem {
-  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, `certificate`, `authority` or `address`. Later versions may add more. */
+  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address` or `membership`. Later versions may add more. */
   readonly kind: string
   /** What is wrong, as a sentence that names the node and the workload. */
   readonly message: string

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
+import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
 import { disposable, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
@@ -8,10 +9,11 @@ import { keepDialling, keepJoined } from '../fleet/contacts.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
-import { FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
+import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
+import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
 import type { WorkloadLocation } from '../workloads/request-server.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -51,13 +53,17 @@ export function openFleet(
   const { greetings, peers, transport } = network
   const { migrator, ownership, table } = runtime
   const { reputation } = sources
+  const group = context.group?.group
   const viewParts = {
     ...sources,
     network,
     domains,
     clock,
     ownMetadata: () => metadataOf(context),
-    ownRecords: () => recordsOf(workloadsHere(context, runtime), warningsHere(context, flags, state), network),
+    ownRecords(): FleetRecords {
+      const records = recordsOf(workloadsHere(context, runtime), warningsHere(context, flags, state), network)
+      return group?.status().role === 'leader' ? new Map([...records, ['members', { members: membersOf(group) }]]) : records
+    },
   }
   const view = own(new FleetView(viewParts))
   const publisher = own(new Publisher({ ...viewParts, view, logger }))
@@ -71,6 +77,11 @@ export function openFleet(
     publisher.publishSoon()
     view.wake()
   })
+  if (group !== undefined) {
+    const look = (): void => context.warnings.askOfMembership(() => whyOutside(group, view))
+    look()
+    own(sources.shared.onChange(({ key }) => key === 'members' && look()))
+  }
 
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
@@ -147,6 +158,18 @@ function warningsHere({ group, warnings }: NodeContext, flags: FlagsFile, state:
   const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
   return [...Object.entries(problems), ...warnings.list().map(({ kind, message }) => [kind, message] as const)].flatMap(
     ([kind, message]) => (message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }]),
+  )
+}
+
+/** A leader sends nothing to a member that it has removed, so that one learns of it only from what the leader publishes. */
+function whyOutside(group: Group, view: FleetView): string | undefined {
+  const members = membersOf(group)
+  // What a leader has published may be a moment older than the addition of this node.
+  if (members.includes(group.id) && group.status().leader !== undefined) return undefined
+  const leader = members.find((member) => view.membersLedBy(member)?.includes(group.id) === false)
+  return (
+    leader &&
+    `this node was removed from the group that ${leader} leads, or is not added yet: stop it, or run "dwcp cluster add ${group.id}" there`
   )
 }
 

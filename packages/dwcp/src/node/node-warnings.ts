@@ -1,29 +1,25 @@
-import { X509Certificate } from 'node:crypto'
-import { messageOf } from '@dwcp/base'
-import type { Clock, Logger, TlsCredentials } from '@dwcp/interface'
+import { credentialWarnings } from '@dwcp/base'
+import type { Clock, Logger } from '@dwcp/interface'
 import type { Network } from '../links/network.js'
 import type { NodeOptions } from './node-options.js'
 
 /** Something about a node that its operator should mend. */
 interface NodeWarning {
-  /** `certificate` and `authority` are about their dates, and `address` is about the one that the node announces. */
-  readonly kind: 'certificate' | 'authority' | 'address'
+  /** `certificate` and `authority` are about their dates, `address` about the one that the node announces, and `membership` about its group. */
+  readonly kind: 'certificate' | 'authority' | 'address' | 'membership'
   /** A sentence for people, with the remedy. */
   readonly message: string
 }
 
 export interface NodeWarnings extends Disposable {
   list(): readonly NodeWarning[]
+  /** Takes the function that says why this node is not in its group, and looks at once. */
+  askOfMembership(whyOutside: () => string | undefined): void
 }
 
 const LOOK_MS = 10_000
 /** The end of a warning is noticed sooner. */
 const LOOK_AGAIN_MS = 1000
-const DAY_MS = 86_400_000
-/** Renewal begins when a third of the lifetime is left, so a warning at a quarter means that it has failed. */
-const WARNING_SHARE = 0.25
-const CERTIFICATE_WARNING_MS = 30 * DAY_MS
-const AUTHORITY_WARNING_MS = 90 * DAY_MS
 
 /** Logs each warning when it begins to hold, and when it is over. */
 export function watchWarnings(
@@ -31,10 +27,12 @@ export function watchWarnings(
   network: Network,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): NodeWarnings {
-  const find = (): readonly NodeWarning[] => {
-    const doubt = network.doubt()
-    return [...credentialWarnings(options, clock.nowMs()), ...(doubt === undefined ? [] : [{ kind: 'address', message: doubt } as const])]
-  }
+  let whyOutside: (() => string | undefined) | undefined
+  const find = (): readonly NodeWarning[] => [
+    ...credentialWarnings(options, clock.nowMs()),
+    ...warningOf('address', network.doubt()),
+    ...warningOf('membership', whyOutside?.()),
+  ]
   let logged: readonly NodeWarning[] = []
   let timer: Disposable | undefined
   const look = (): void => {
@@ -46,37 +44,16 @@ export function watchWarnings(
     timer = clock.after(warnings.length > 0 ? LOOK_AGAIN_MS : LOOK_MS, look)
   }
   look()
-  return { list: () => logged, [Symbol.dispose]: () => timer?.[Symbol.dispose]() }
-}
-
-export function credentialWarnings({ tls, membership }: Pick<NodeOptions, 'tls' | 'membership'>, nowMs: number): readonly NodeWarning[] {
-  if (tls === undefined) return []
-  const renew = membership === undefined ? 'replace it' : 'start a node that holds the authority, which renews it'
-  try {
-    const { cert, ca }: TlsCredentials = 'credentials' in tls ? tls.credentials() : tls
-    const own = faultOf(new X509Certificate(cert), nowMs, CERTIFICATE_WARNING_MS)
-    const authorities = [
-      ...Buffer.from(ca)
-        .toString()
-        .matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g),
-    ]
-    const faults = authorities.map(([pem]) => faultOf(new X509Certificate(pem), nowMs, AUTHORITY_WARNING_MS))
-    const rotate = membership === undefined ? 'replace it' : 'run "dwcp trust rotate" before it ends'
-    const warnings: NodeWarning[] = []
-    if (own !== undefined) warnings.push({ kind: 'certificate', message: `the certificate of this node ${own} ${renew}` })
-    if (faults.length > 0 && !faults.includes(undefined))
-      warnings.push({ kind: 'authority', message: `the certificate of the authority ${faults[0]} ${rotate}` })
-    return warnings
-  } catch (error) {
-    return [{ kind: 'certificate', message: `the certificate of this node cannot be read: ${messageOf(error)}` }]
+  return {
+    list: () => logged,
+    askOfMembership(ask) {
+      whyOutside = ask
+      look()
+    },
+    [Symbol.dispose]: () => timer?.[Symbol.dispose](),
   }
 }
 
-function faultOf({ validFrom, validTo }: X509Certificate, nowMs: number, warningMs: number): string | undefined {
-  const [from, to] = [new Date(validFrom), new Date(validTo)]
-  const orClock = "by this host's clock, so no new connection is possible: correct the clock, or"
-  if (nowMs < from.getTime()) return `is not valid before ${from.toISOString()} ${orClock}`
-  if (nowMs > to.getTime()) return `expired on ${to.toISOString()} ${orClock}`
-  const isEnding = to.getTime() - nowMs < Math.min(warningMs, WARNING_SHARE * (to.getTime() - from.getTime()))
-  return isEnding ? `ends on ${to.toISOString()}, after which no new connection is possible:` : undefined
+function warningOf(kind: NodeWarning['kind'], message: string | undefined): readonly NodeWarning[] {
+  return message === undefined ? [] : [{ kind, message }]
 }

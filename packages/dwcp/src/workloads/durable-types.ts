@@ -20,10 +20,12 @@ export interface DurableStatus {
    * - `recovering`: it is being read from the disk, or waits until it is certain that this node owns it.
    * - `short of copies`: it has fewer keepers than it wants.
    * - `held up`: its answers wait, because the disk is full.
-   * - `failed`: its program has trapped, its state could not be read, or an older version has used its name. The state stays until it is
-   *   revived or ended.
+   * - `failed`: its program has trapped, its state could not be read, an older version has used its name, or it waits for a keeper. The
+   *   state stays until it is revived or ended.
    */
   readonly condition: 'recovering' | 'running' | 'short of copies' | 'held up' | 'failed'
+  /** Present while it has `failed` only because another keeper may have a newer copy. It goes on by itself, and cannot be revived. */
+  readonly waitsForKeeper?: true
   /** The nodes whose disks have all that it has answered. The owner is one of them. */
   readonly keepers: readonly NodeId[]
   /** How many keepers it should have. */

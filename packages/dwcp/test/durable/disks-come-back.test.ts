@@ -2,9 +2,10 @@
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHostingMemoryDriver } from '@dwcp/compliance'
+import { systemClock } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
-import { type DwcpNode, formatAddress } from '../../src/index.ts'
+import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
@@ -19,11 +20,21 @@ async function openGroup() {
   const nodes = new TestNodes()
   const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
   const group = { members, electionTimeoutMs: 300, heartbeatMs: 50, ownership: { timeoutMs: 2000 } }
-  const start = (id: string) =>
-    nodes.start(id, { peers, listen: peers[id], group, drivers: [createHostingMemoryDriver({ host: new Map() })] })
+  const start = (id: string, more: Partial<NodeOptions> = {}) =>
+    nodes.start(id, { peers, listen: peers[id], group, drivers: [createHostingMemoryDriver({ host: new Map() })], ...more })
   const all = await Promise.all([start('a'), start('b'), start('c')])
   await acquainted(...all)
   return { nodes, start, all }
+}
+
+/** @returns the function that puts the directory back as it is now. */
+function snapshotOfA({ home }: TestNodes): () => void {
+  const [disk, snapshot] = [join(home, 'a'), join(home, 'snapshot')]
+  cpSync(disk, snapshot, { recursive: true, filter: (path) => !/(lock|\.new)$/.test(path) })
+  return () => {
+    rmSync(disk, { recursive: true })
+    renameSync(snapshot, disk)
+  }
 }
 
 test.runIf(hasTurn('old copy'))('no answer is lost when the owner comes back with an old copy of its disk', async () => {
@@ -32,14 +43,12 @@ test.runIf(hasTurn('old copy'))('no answer is lost when the owner comes back wit
   await eventually(() => a.run(program, { id: 'store', durable: { takeOverMs: 30_000 } }))
   const keeper = await vi.waitUntil(() => others.find(({ id }) => keepersOn(a).includes(id)), { timeout: 30_000 })
   const counter = await Counter.connect(all.map(({ address }) => formatAddress(address)))
-  const [disk, snapshot] = [join(nodes.home, 'a'), join(nodes.home, 'snapshot')]
-  cpSync(disk, snapshot, { recursive: true, filter: (path) => !/(lock|\.new)$/.test(path) })
+  const restore = snapshotOfA(nodes)
   await counter.raise()
   // In this order no majority is left to change the keepers.
   for (const node of [...others.filter((other) => other !== keeper), keeper, a]) await node.close()
-  rmSync(disk, { recursive: true })
-  renameSync(snapshot, disk)
-  await Promise.all(members.map(start))
+  restore()
+  await Promise.all(members.map((id) => start(id)))
   await counter.raise()
 })
 
@@ -58,4 +67,41 @@ test('bury and remove name what they would lose, and do it only by force', async
   await eventually(() => b.operations.call('group.bury', { node: 'c', force: true }))
   await start('c')
   await eventually(() => expect(nodes.warnings).toContain('c: the copy of the workload on this node was deleted'))
+})
+
+test.runIf(hasTurn('old copy'))('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {
+  const { nodes, start, all } = await openGroup()
+  const [first, ...others] = all
+  await eventually(() => first.run(program, { id: 'store', durable: { takeOverMs: 600_000 } }))
+  const keeper = await vi.waitUntil(() => others.find(({ id }) => keepersOn(first).includes(id)), { timeout: 30_000 })
+  const third = others.filter((other) => other !== keeper)
+  const counter = await Counter.connect(all.map(({ address }) => formatAddress(address)))
+  // The owner must not remember that it saw the keeper leave.
+  const restore = snapshotOfA(nodes)
+  for (const node of [...third, keeper, first]) await node.close()
+  restore()
+  let skippedMs = 0
+  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs }
+  const [a] = await Promise.all([start('a', { clock }), ...third.map(({ id }) => start(id))])
+  await eventually(() => expect(a.group.status().leader).toBeDefined())
+  await eventually(() => {
+    skippedMs += 100
+    expect(a.workloads()[0]?.durable).toMatchObject({ condition: 'failed', waitsForKeeper: true })
+  })
+  const message = expect.stringContaining(`a newer copy may be on ${keeper.id}`)
+  await expect(counter.raise()).rejects.toMatchObject({ code: 'ERR_CORE_STORED_WORKLOAD', message })
+  await start(keeper.id)
+  await eventually(() => expect(a.workloads()[0]?.durable?.waitsForKeeper).toBeUndefined())
+  await counter.raise()
+})
+
+test('a member that was removed says so in its log and its status', async () => {
+  const { nodes, all } = await openGroup()
+  const leader = await vi.waitUntil(() => all.find(({ group }) => group.status().role === 'leader'), { timeout: 30_000 })
+  const [removed = leader] = all.filter((node) => node !== leader)
+  await eventually(() => leader.group.reconfigure({ remove: [removed.id] }))
+  const said = () => nodes.warnings.filter((line) => line.includes('was removed from the group'))
+  await eventually(() => expect(said()).toEqual([expect.stringMatching(`^${removed.id}: `)]))
+  const problems = expect.arrayContaining([expect.objectContaining({ kind: 'membership', node: removed.id })])
+  expect(await removed.operations.call('status')).toMatchObject({ problems })
 })

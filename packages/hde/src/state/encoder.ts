@@ -132,7 +132,9 @@ export class StateEncoder implements PageEncoder {
     const pageBytes = layout[chunk.region]?.pageBytes ?? 1
     const image = layout[chunk.region]?.image === false ? undefined : this.#image
     const profile = (): Profile => withImage(this.#parts.profile(), image !== undefined)
-    const encoder = this.#pagesEncoders.get(image) ?? new PagesEncoder({ kernels, profile, image, counters: this.#counters, costChoice })
+    const hasBaseline = this.#baseline !== undefined || this.#siblings.length > 0
+    const encoder =
+      this.#pagesEncoders.get(image) ?? new PagesEncoder({ kernels, profile, image, hasBaseline, counters: this.#counters, costChoice })
     this.#pagesEncoders.set(image, encoder)
     this.#counters.rawBytes += chunk.pages.length * pageBytes
     if (chunk.copy !== undefined) return [await encoder.encodeCopy(chunk.region, chunk.pages, chunk.copy, this.#sequence++)]

@@ -26,6 +26,8 @@ export interface PagesEncoderParts {
   readonly profile: () => Profile
   /** The pages that the other side holds, if both sides keep track of them. */
   readonly image: PageImage | undefined
+  /** Whether the image has begun with content, of a baseline or of siblings. */
+  readonly hasBaseline: boolean
   readonly counters: EncoderCounters
   readonly costChoice: CostBasedChoice | undefined
 }
@@ -81,11 +83,12 @@ export class PagesEncoder {
   ): Promise<Uint8Array> {
     const { counters, kernels } = this.#parts
     const { outcomes, references, hashes, changed, sharedMs } = taken
-    const hasImage = taken.sources > 0 || outcomes.includes(OUTCOMES.delta)
+    const hasDeltas = outcomes.includes(OUTCOMES.delta)
+    const [hasImage, hasFormer] = [hasDeltas || taken.sources > 0, hasDeltas || (taken.sources > 0 && this.#parts.hasBaseline)]
     const headOf = (method: number): PagesHead => ({ region, pages, outcomes, references, method, sources: NO_PAGES })
     // The final head may differ from this one, and still fits: `pack` leaves more room for sources, and a head for raw pages is no longer.
     const spareBytes = (method: number): number => headBytes(headOf(method), sequence).length + HASH_BYTES
-    const packed = await this.#choice.pack(profile, { batch, pageBytes, count: changed, hasImage, sharedMs }, spareBytes)
+    const packed = await this.#choice.pack(profile, { batch, pageBytes, count: changed, hasImage, hasFormer, sharedMs }, spareBytes)
     const { method, sources, bytes, payloadOffset, payloadBytes } = packed
     const final = method === PAGE_DELTA ? { ...headOf(method), sources } : withoutDeltas(headOf(method))
     const written = headBytes(final, sequence)

@@ -14,6 +14,12 @@ const SAMPLE_BYTES = 64 * 1024
 /** On a fast link, this many payloads are sent raw after a sample that did not compress, before the next sample is taken. */
 const SAMPLE_PAUSE = 7
 
+/**
+ * At these rates, pages without former content get one level of zstd. It keeps up with the link, and higher ones save 3 % for twice the
+ * time. A choice by cost would follow the noise of a busy host and of a link that is just starting, and lose both bytes and time.
+ */
+const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3 } as const
+
 const RAW = { method: CODECS.raw, level: 0 } as const
 
 /** The changed pages of a batch, with what the choice of a method depends on. */
@@ -23,6 +29,8 @@ export interface ChangedPages {
   readonly count: number
   /** Whether the image has old content for any of them. */
   readonly hasImage: boolean
+  /** Whether that is more than pieces of other pages of the same pass. Those save about as much as a higher level does, and cost more. */
+  readonly hasFormer: boolean
   /** The time that the batch has taken so far. */
   readonly sharedMs: number
 }
@@ -47,7 +55,7 @@ export class PayloadChoice {
   }
 
   async pack(profile: Profile, changed: ChangedPages, spareBytes: (method: number) => number): Promise<PackedPages> {
-    const { batch, count, pageBytes, hasImage, sharedMs } = changed
+    const { batch, count, pageBytes, hasFormer, sharedMs } = changed
     const bytesPerSecond = this.#costChoice?.bytesPerSecond() ?? 0
     // The profile `v1` must do what version 1 did, so it never chooses by cost.
     if (this.#costChoice === undefined || !(bytesPerSecond > 0) || profile.name === 'v1' || count === 0) {
@@ -56,11 +64,14 @@ export class PayloadChoice {
       const options = isUnfilled ? RAW : await this.#byProfile(profile, changed)
       return batch.pack({ ...options, spareBytes: spareBytes(options.method) })
     }
+    const isSteady = !hasFormer && bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= STEADY.toBytesPerSecond
+    if (isSteady && this.#kernels.zstdEncodes)
+      return batch.pack({ method: CODECS.zstd, level: STEADY.level, spareBytes: spareBytes(CODECS.zstd) })
     const { choice, clock } = this.#costChoice
     const payloadBytes = count * pageBytes
     const chosen = choice.choose(payloadBytes, (most) => ({ ...batch.sample(most), pageBytes, payloadBytes }), {
       bytesPerSecond,
-      hasOld: profile.delta && hasImage,
+      hasOld: profile.delta && hasFormer,
       zstd: this.#kernels.zstdEncodes,
       sharedMs,
     })

@@ -39,6 +39,8 @@ export interface Encoder {
 export interface Decoder {
   /** Throws `ERR_HDE_*`, after which the decoder cannot be used any more. After `ERR_HDE_BASELINE_MISSING`, start again without `have`. */
   decode(frame: Uint8Array): Promise<readonly StateChunk[]>
+  /** Does the same as `decode`, but leaves pages that were sent raw where they are: their bytes are a part of the frame. */
+  view?(frame: Uint8Array): Promise<readonly StateChunk[]>
   /**
    * Does the same as `decode`, but writes verified pages to the memory of their region. Their chunk then comes with `placed`.
    *

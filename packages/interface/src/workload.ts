@@ -150,6 +150,8 @@ export interface WorkloadTarget {
    * with `placed`. Undefined if the pages have to come with their bytes.
    */
   memory?(region: number, lengthBytes: number): Promise<LentMemory | undefined>
+  /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */
+  readonly borrowsPages?: boolean
   /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */
   sync?(): Promise<void>
   /**

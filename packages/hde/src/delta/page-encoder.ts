@@ -53,7 +53,14 @@ async function* encodeSegment(
   const window = { windowOffset, windowBytes: Math.min(WINDOW_BYTES, baseEnd - windowOffset) }
   const image = await imageOf(kernels.images, base, window, signal)
   const counters = new EncoderCounters()
-  const encoder = new PagesEncoder({ kernels, profile: () => PAGE_PROFILES[level], image, counters, costChoice: undefined })
+  const encoder = new PagesEncoder({
+    kernels,
+    profile: () => PAGE_PROFILES[level],
+    image,
+    counters,
+    hasBaseline: true,
+    costChoice: undefined,
+  })
   const stop = (): void => encoder.close()
   signal?.addEventListener('abort', stop)
   try {

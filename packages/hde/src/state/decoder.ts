@@ -7,7 +7,7 @@ import { CallGuard } from './call-guard.js'
 import { FRAME_KINDS, type OpenFrame, openFrame } from './frame.js'
 import { beginImage, fitsPageNumbers, fitsRegions, type MemoryOf } from './layout.js'
 import { OpaqueJoiner } from './opaque-frame.js'
-import { PagesDecoder } from './pages-decoder.js'
+import { type Destination, PagesDecoder } from './pages-decoder.js'
 import { readStart } from './start-frame.js'
 
 const NOTHING = new Uint8Array(0)
@@ -63,6 +63,10 @@ export class StateDecoder implements PageDecoder {
     return this.#take(frame, undefined)
   }
 
+  view(frame: Uint8Array): Promise<readonly StateChunk[]> {
+    return this.#take(frame, 'frame')
+  }
+
   async apply(frame: Uint8Array, memoryOf: MemoryOf): Promise<readonly AppliedChunk[]> {
     const chunks = await this.#take(frame, memoryOf)
     return chunks.map((chunk) => (chunk.kind === 'pages' ? { kind: 'applied', region: chunk.region, pages: chunk.pages } : chunk))
@@ -72,7 +76,7 @@ export class StateDecoder implements PageDecoder {
     return this.#take(frame, memoryOf)
   }
 
-  #take(frame: Uint8Array, memoryOf: MemoryOf | undefined): Promise<readonly StateChunk[]> {
+  #take(frame: Uint8Array, memoryOf: Destination): Promise<readonly StateChunk[]> {
     this.#parts.active()
     return this.#guard.run(async () => {
       const kernels = await this.#parts.kernels()
@@ -97,7 +101,7 @@ export class StateDecoder implements PageDecoder {
     else image?.close()
   }
 
-  async #decode(frame: OpenFrame, kernels: Kernels, memoryOf: MemoryOf | undefined): Promise<readonly StateChunk[]> {
+  async #decode(frame: OpenFrame, kernels: Kernels, memoryOf: Destination): Promise<readonly StateChunk[]> {
     switch (frame.kind) {
       case FRAME_KINDS.start:
         await this.#start(frame, kernels)

@@ -3,12 +3,15 @@ import { isDwcpError, type LentMemory } from '@dwcp/interface'
 import type { PageFrame, PageImage, PageReader } from '@dwcp/native-rdma/codec'
 import { corrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
-import { checkMethod, PAGE_DELTA } from '../packing.js'
+import { CODECS, checkMethod, PAGE_DELTA } from '../packing.js'
 import type { OpenFrame } from './frame.js'
 import type { LaidOutRegion, MemoryOf } from './layout.js'
 import { OUTCOMES, type PagesHead, readPagesHead } from './pages-frame.js'
 
 const NOTHING = new Uint8Array(0)
+
+/** Where pages go: to a memory, to a new buffer, or nowhere if their frame has them as they are. */
+export type Destination = MemoryOf | undefined | 'frame'
 
 export interface DecodedPages {
   readonly region: number
@@ -23,17 +26,19 @@ export interface DecodedPages {
 export class PagesDecoder {
   readonly #layout: readonly LaidOutRegion[]
   readonly #bounds: { readonly endNumber: number; readonly chunkBytes: number }
+  readonly #hash: Kernels['hash']
   readonly #imageReader: PageReader | undefined
   readonly #plainReader: PageReader
 
   constructor(kernels: Kernels, layout: readonly LaidOutRegion[], image: PageImage | undefined, chunkBytes: number) {
     this.#layout = layout
+    this.#hash = kernels.hash
     this.#bounds = { endNumber: image?.endNumber ?? 0, chunkBytes }
     this.#imageReader = image && kernels.images.reader(image)
     this.#plainReader = kernels.images.reader(undefined)
   }
 
-  async decode(frame: OpenFrame, memoryOf: MemoryOf | undefined): Promise<DecodedPages> {
+  async decode(frame: OpenFrame, destination: Destination): Promise<DecodedPages> {
     const { reader, check } = frame
     const read = readPagesHead(reader, this.#layout, this.#bounds)
     const head = frame.head(reader.offset)
@@ -41,6 +46,13 @@ export class PagesDecoder {
     const imageReader = this.#layout[region]?.image === false ? undefined : this.#imageReader
     checkUse(read, imageReader !== undefined)
     const pageBytes = this.#layout[region]?.pageBytes ?? 0
+    if (destination === 'frame' && !imageReader && read.method === CODECS.raw && !read.outcomes.includes(OUTCOMES.zero)) {
+      const bytes = reader.rest()
+      if (bytes.length !== pages.length * pageBytes) throw corrupt('raw pages of another length')
+      frame.verify(head.length, this.#hash.hashPages(bytes, pageBytes))
+      return { region, pages, bytes }
+    }
+    const memoryOf = destination === 'frame' ? undefined : destination
     const memory = pages.length === 0 ? undefined : await memoryOf?.(region, ((pages.at(-1) ?? 0) + 1) * pageBytes)
     const bytes = await this.#read(imageReader ?? this.#plainReader, { ...read, pageBytes, payload: reader.rest(), head, check }, memory)
     const isPlaced = memory !== undefined && !isUint8Array(memory)

@@ -127,7 +127,8 @@ export class IncomingMigration {
     const target = this.#target
     const place = decoder.place?.bind(decoder)
     const memoryOf = target.memory?.bind(target)
-    const take = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : (frame: Uint8Array) => decoder.decode(frame)
+    const decode = (target.borrowsPages && decoder.view?.bind(decoder)) || decoder.decode.bind(decoder)
+    const take = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : decode
     for await (const frame of untilAborted(frames, this.#abort.signal)) {
       const chunks = await take(frame)
       // The pages of such a frame have been copied out, so the next frame can use its memory.
@@ -136,6 +137,7 @@ export class IncomingMigration {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk
       }
+      if (target.borrowsPages && chunks.some((chunk) => chunk.kind === 'pages')) releaseBody(frame)
       this.#takenFrames++
       this.heard()
       this.#progress.notify()

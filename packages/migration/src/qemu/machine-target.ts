@@ -44,6 +44,7 @@ const LAST_WORDS_MS = 1_000
 export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
   former: Digest | undefined
+  readonly borrowsPages = true
   readonly #site: MachineSite
   readonly #connections = new AbortController()
   #claim: Disposable | undefined

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSync } from 'node:fs'
-import { connect, createServer, type Socket } from 'node:net'
+import { connect, createServer, Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, unlessAborted } from '@dwcp/base'
@@ -10,6 +10,7 @@ import { machineError } from './errors.js'
 import { QEMU } from './host.js'
 import type { MachineFiles } from './machine-files.js'
 import { Qmp } from './qmp.js'
+import { reusedBuffers } from './stream/socket-reader.js'
 
 /** How a definition is run on this host. */
 export interface Launch {
@@ -109,16 +110,18 @@ export class QemuProcess {
     return `${INHERITED}/${name}`
   }
 
-  /** Connects to a socket on which QEMU listens. The connection ends with `signal`. */
+  /** Connects to a socket on which QEMU listens, to be read by a `SocketReader`. The connection ends with `signal`. */
   async connect(name: string, signal: AbortSignal): Promise<Socket> {
-    return endWith(signal, await connectTo(this.#ownPathOf(name)))
+    return endWith(signal, await connectTo(this.#ownPathOf(name), true))
   }
 
   /** Listens on a socket, and returns the connection that `makeConnect` causes. It ends with `signal`. */
   async accept(name: string, signal: AbortSignal, makeConnect: () => Promise<unknown>): Promise<Socket> {
     rmSync(this.#ownPathOf(name), { force: true })
-    const server = createServer().listen(this.#ownPathOf(name))
-    const accepted = new Promise<Socket>((resolve) => server.once('connection', (socket) => resolve(endWith(signal, socket))))
+    const server = createServer({ pauseOnConnect: true }).listen(this.#ownPathOf(name))
+    const accepted = new Promise<Socket>((resolve) =>
+      server.once('connection', (socket) => resolve(endWith(signal, withReusedBuffers(socket)))),
+    )
     try {
       await once(server, 'listening')
       await makeConnect()
@@ -216,9 +219,20 @@ function endedError({ directory }: MachineFiles): Error {
   return machineError('ERR_MACHINE_QEMU', tail === '' ? 'QEMU has ended' : `QEMU has ended: ${tail}`)
 }
 
-async function connectTo(path: string): Promise<Socket> {
-  const socket = connect(path)
+/** A server has no option for the buffers of its connections, so the handle goes to a socket that has it. */
+function withReusedBuffers(accepted: Socket): Socket {
+  const options = { handle: Reflect.get(accepted, '_handle'), allowHalfOpen: false, onread: reusedBuffers(() => socket) }
+  Reflect.set(accepted, '_handle', null)
+  accepted.destroy()
+  const socket: Socket = new Socket(options)
+  // Its reader may come a moment later, and resumes it.
+  return socket.pause()
+}
+
+async function connectTo(path: string, reusesBuffers = false): Promise<Socket> {
+  const socket: Socket = reusesBuffers ? connect({ path, onread: reusedBuffers(() => socket) }) : connect(path)
   await once(socket, 'connect')
+  if (reusesBuffers) socket.pause()
   return socket.on('error', () => undefined)
 }
 

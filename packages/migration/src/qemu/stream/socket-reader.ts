@@ -1,8 +1,27 @@
-import type { Socket } from 'node:net'
+import type { OnReadOpts, Socket } from 'node:net'
 import { Notifier } from '@dwcp/base'
 
 /** With so many unread pieces the socket is paused, which makes its writer wait. */
-const MAX_WAITING_PIECES = 4
+const MAX_WAITING_PIECES = 2
+/** A buffer for each waiting piece, for the one that is being parsed, and for the next read. */
+const REUSED_BUFFERS = MAX_WAITING_PIECES + 2
+const REUSED_BYTES = 256 << 10
+
+/**
+ * Lets a socket read into a few buffers in turn, for a {@link SocketReader}. New ones for each read would cost a collection of garbage
+ * for every 30 MB.
+ */
+export function reusedBuffers(socket: () => Socket): OnReadOpts {
+  const buffers: Buffer[] = []
+  let reads = 0
+  return {
+    buffer: () => (buffers[reads++ % REUSED_BUFFERS] ??= Buffer.allocUnsafeSlow(REUSED_BYTES)),
+    callback(length, buffer) {
+      socket().emit('data', Buffer.from(buffer.buffer, 0, length))
+      return true
+    },
+  }
+}
 
 /** Exact reads from a socket. Only what lies across two pieces is copied. */
 export class SocketReader {
@@ -47,6 +66,10 @@ export class SocketReader {
   /** Resolves when so many bytes are there, or when the socket has closed. It takes none of them. */
   async arrived(length: number): Promise<void> {
     while (this.bytes.length - this.at + this.#waitingBytes < length && !this.#isClosed) {
+      // The socket may use the buffers of these again before enough has come.
+      this.bytes = keep(this.bytes.subarray(this.at))
+      this.at = 0
+      for (const [index, piece] of this.#pieces.entries()) this.#pieces[index] = keep(piece)
       this.#socket.resume()
       await this.#changed.wait()
     }
@@ -60,7 +83,7 @@ export class SocketReader {
   async read(length: number): Promise<Buffer> {
     if (!this.has(length)) await this.need(length)
     this.at += length
-    return this.bytes.subarray(this.at - length, this.at)
+    return Buffer.from(this.bytes.subarray(this.at - length, this.at))
   }
 
   /** Fills `target` with the next bytes. */
@@ -86,4 +109,8 @@ export class SocketReader {
     this.#waitingBytes -= Math.min(maxBytes, piece.length)
     return piece.length > maxBytes ? piece.subarray(0, maxBytes) : piece
   }
+}
+
+function keep(piece: Buffer): Buffer {
+  return piece.buffer.byteLength === REUSED_BYTES ? Buffer.from(piece) : piece
 }

@@ -66,8 +66,8 @@ export class Rebalancing {
 
   constructor(fleet: FleetState, choice: NodeChooser, options: RebalanceOptions) {
     const limit = numberIn({ min: 0, max: Infinity })
-    const optional = { costOf: checkFunction, maxCost: limit, drain: listOf(checkString), maxMovesOfService: limit }
-    checkFields('options', options, { maxMoves: limit }, optional)
+    const optional = { costOf: checkFunction, maxCost: limit, drain: listOf(checkString), maxMoves: limit, maxMovesOfService: limit }
+    checkFields('options', options, {}, optional)
     checkTasks('options.waiting', options.waiting ?? [])
     this.#fleet = fleet
     this.#choice = choice

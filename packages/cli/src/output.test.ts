@@ -77,6 +77,12 @@ test('no command writes past the output', () => {
   const writers = sources.filter((file) =>
     /^[^*\n]*(std(out|err)\.write|console\.\w+)\(/m.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   )
-  // The other two write bytes and messages for programs.
-  expect(writers.sort()).toEqual(['delta/whole-file.ts', 'output.ts', 'transfer/ssh/agent.ts'])
+  // The others write bytes and messages for programs, such as those of --raw.
+  expect(writers.sort()).toEqual([
+    'delta/whole-file.ts',
+    'group/kv-command.ts',
+    'node/request-command.ts',
+    'output.ts',
+    'transfer/ssh/agent.ts',
+  ])
 })

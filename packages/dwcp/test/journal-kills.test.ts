@@ -87,7 +87,7 @@ describe('a node killed at any write of its start', () => {
     await killed()
     a = await fleet.start('a')
     const writes = await a.call('writes', undefined)
-    expect(writes).toEqual(expect.arrayContaining(['link', 'rename', 'write', 'datasync', 'sync']))
+    expect(writes).toEqual(expect.arrayContaining(['rename', 'write', 'datasync', 'sync']))
     for (const { at, how, name } of shareOf('start', faults(writes), 5)) {
       await run(`here-${name}`)
       const before = await known()

@@ -108,7 +108,7 @@ test('keeps nothing of a stream that broke, is under way or described no image, 
     info: ignore,
     warn: ignore,
     error: ignore,
-    debug: (fields: Readonly<Record<string, unknown>>) => void told.push(fields['why']),
+    debug: (fields: Readonly<Record<string, unknown>>) => void ('why' in fields && told.push(fields['why'])),
   }
   const codec = createCodec({ logger })
   const broken = codec.decoder(options)

@@ -61,6 +61,7 @@ describe('the ledger', () => {
 
   test('is verified when the number is the count of raises', async () => {
     const ledger = createLedgerTester(0)
+    ledger.next()
     ledger.judge(DONE)
     expect(await ledger.verify(async () => Uint8Array.of(0, ...number(1)), quiet)).toMatchObject({ verified: true })
     expect(await ledger.verify(async () => Uint8Array.of(0, ...number(2)), quiet)).toMatchObject({ verified: false })

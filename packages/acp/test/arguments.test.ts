@@ -10,6 +10,7 @@ const NO_NAMES = [null, 'ab', [7], {}]
 const NO_BYTES = [undefined, null, 7, {}, [1], new Uint16Array(1), new ArrayBuffer(1)]
 const NO_SELECTION = [undefined, null, 7, {}, { prefix: 7 }, { from: 'a', to: 7 }]
 const NO_SIGNAL = [7, {}, new AbortController()]
+const NO_LOCK = [undefined, null, Number.NaN, {}, ['a']]
 const NO_PART = [...NO_OBJECT, {}]
 
 const join = (options: object = {}): Promise<acp.Group> =>
@@ -95,9 +96,9 @@ test('the store refuses wrong arguments, and stores nothing of them', async () =
     ['to', (to) => kv.txn([], { if: [{ key: 'k', field: 'version', is: '=', to }] }), NO_INTEGER],
     ['lease', (options) => kv.lease(options), [undefined, ...NO_PART, { ttlMs: 1000, onRenewed: 7 }]],
     ['ttlMs', (ttlMs) => kv.lock('l', { ttlMs }), [0, 2 ** 40, ...NO_INTEGER]],
-    ['lock', (name) => kv.lock(name), NO_STRING],
+    ['lock', (name) => kv.lock(name), NO_LOCK],
     ['elect', (value) => kv.elect('e', value), NO_BYTES],
-    ['leader', (name) => kv.leader(name), NO_STRING],
+    ['leader', (name) => kv.leader(name), NO_LOCK],
     ['watch', (selection) => kv.watch(selection), NO_SELECTION],
     ['from', (from) => kv.watch('k', { from }), NO_INTEGER],
     ['compact', (revision) => kv.compact(revision), [undefined, ...NO_INTEGER]],
@@ -109,4 +110,14 @@ test('the store refuses wrong arguments, and stores nothing of them', async () =
   ])
   expect(found).toEqual([])
   expect(await kv.status()).toEqual(before)
+})
+
+test('what JavaScript callers give beside the types still works', async () => {
+  await using group = await join({ logger: { warn() {}, info() {} } })
+  await using kv = await acp.openKv(group)
+  await kv.put('k', 'v')
+  expect(await kv.range('k', { stale: null, keysOnly: 1 } as never)).toMatchObject({ entries: [{ key: 'k' }] })
+  await using _lock = await kv.lock(7 as never, { onRenewed: null } as never)
+  await kv.configure({ revisionsKept: 5000, comment: 'from a file' } as never)
+  expect((await kv.status()).settings?.revisionsKept).toBe(5000)
 })

@@ -59,7 +59,8 @@ export function checkOptions(options: unknown, ...required: readonly string[]): 
   checkObject('options', options)
   for (const name in options) {
     const value: unknown = Reflect.get(options, name)
-    if (value !== undefined && value !== null) CHECKS.get(name)?.(name, value)
+    const isOff = value === false && (name === 'tls' || name === 'trust')
+    if (value !== undefined && value !== null && !isOff) CHECKS.get(name)?.(name, value)
   }
   for (const name of required) CHECKS.get(name)?.(name, Reflect.get(options, name))
 }

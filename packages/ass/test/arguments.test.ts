@@ -51,7 +51,7 @@ test('the handles refuse wrong arguments, and store nothing of them', async () =
       ['watch', (signal: never) => handle.watch({ signal }), NO_SIGNAL] as const,
     ]),
     ...(['get', 'has', 'delete', 'conflicts'] as const).map(
-      (method) => [method, (key: never) => Reflect.apply(map[method], map, [key]), NO_STRING] as const,
+      (method) => [method, (key: never) => Reflect.apply(map[method], map, [key]), NO_STRING.slice(2)] as const,
     ),
     ['options of map', (options) => state.map('x', options), NO_OBJECT],
     ['rules', (rules) => state.map('x', { rules }), [...NO_OBJECT, { score: 'most' }]],
@@ -66,7 +66,7 @@ test('the handles refuse wrong arguments, and store nothing of them', async () =
     ['owner of entries', (owner) => owned.entries(owner), NO_STRING.slice(1)],
     ['owned value', (value) => owned.set('k', value), NO_VALUE],
     ['add', set.add, NO_KEY],
-    ['has', set.has, NO_STRING],
+    ['has', set.has, NO_STRING.slice(2)],
     ['increment', counter.increment, [null, '1', 1n, Number.NaN, Infinity]],
     ['decrement', counter.decrement, [null, '1', true, Number.NaN, -Infinity]],
     ['register', register.set, NO_VALUE],
@@ -80,6 +80,7 @@ test('the handles refuse wrong arguments, and store nothing of them', async () =
     ['setHeartbeat', state.system.setHeartbeat, [...NO_STRING, 'text', new Uint8Array(513)]],
   ])
   expect(found).toEqual([])
+  expect([map.get(undefined as never), set.has(null as never)]).toEqual([undefined, false])
   await state.flush({ copies: Infinity })
   expect(state.status().storedBytes).toBe(0)
   counter.increment(Number.MAX_VALUE)

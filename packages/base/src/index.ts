@@ -30,6 +30,7 @@ export {
   withMethods,
   wrongType,
 } from './check-arguments.js'
+export { completeLogger } from './complete-logger.js'
 export { type ErrorRecord, errorRecord } from './control/control-errors.js'
 export { controlPath, openControlSocket } from './control/control-socket.js'
 export { readJsonLines } from './control/json-lines.js'

@@ -77,7 +77,30 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
     release: [(id: string) => fleet.release(id), 't'],
     nodeOf: [(id: string) => fleet.nodeOf(id), 't'],
   }
-  expect(await mishandled({ ...exported, ...methods })).toEqual([])
+  const isIdOrLabel = /(\.id|abels\.disk|^assign, argument 1|^(remove|release|nodeOf), argument 0) = 7: accepted$/
+  expect((await mishandled({ ...exported, ...methods })).filter((fault) => !isIdOrLabel.test(fault))).toEqual([])
+})
+
+test('what JavaScript callers give beside the types still works', () => {
+  const endless = { cpuMilli: 8000, memoryBytes: Infinity }
+  const cases: readonly (readonly [ofNode: object, ofTask?: object])[] = [
+    [{ id: 1 }, { id: 2 }],
+    [{ labels: { cores: 8, rack: undefined } }, { nodeLabels: { cores: 8 } }],
+    [{ gpus: [{ freeMilli: 1000 }] }, { gpu: { count: 1, milli: 1000 } }],
+    [{ gpus: [gpu('T4')] }, { gpu: { count: 1, milli: 1000, models: new Set(['T4']) } }],
+    [{ location: { region: 'r', zone: 'z', jurisdiction: 'DE' } }, { jurisdictions: ['DE'] }],
+    [{ location }, { traffic: [{ with: location, mostRttMs: 50 }] }],
+    [{ capacity: endless, free: endless }],
+    [{ maintenance: [{ fromMs: new Date(1), toMs: new Date(2) }] }, { gpu: false }],
+  ]
+  for (const [ofNode, ofTask] of cases) {
+    const there = { ...node('a'), ...ofNode }
+    expect(place(scene({}, there), { ...task('t'), ...ofTask })).toMatchObject({ node: there.id, score: expect.toSatisfy(Number.isFinite) })
+  }
+  const [placer, fleet] = scene({}, node('a'))
+  placer.place(task('t'), fleet)
+  fleet.upsert(node('b'))
+  expect(placer.rebalance(fleet, { maxMoves: 1, drain: new Set(['a']) as never }).moves).toHaveLength(1)
 })
 
 test('a misspelt objective and a node with a billion GPUs are refused', () => {

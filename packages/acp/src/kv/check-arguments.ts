@@ -1,5 +1,5 @@
 // Checks what the binary format would otherwise turn into something else, such as a role that is a string into one role for each letter.
-import { checkArray, checkBoolean, checkBytes, checkInteger, checkObject, checkSignal, checkString, wrongType } from '@dwcp/base'
+import { checkArray, checkBytes, checkInteger, checkObject, checkOneOf, checkSignal, checkString, wrongType } from '@dwcp/base'
 import { KV_DEFAULTS, type KvSettings } from './access.js'
 import { KvError } from './kv-error.js'
 import type { Selection } from './selection.js'
@@ -8,9 +8,19 @@ import type { Selection } from './selection.js'
 export function checkOptions(options: unknown): void {
   checkObject('options', options)
   if ('signal' in options) checkSignal(options.signal)
-  if ('stale' in options && options.stale !== undefined) checkBoolean('stale', options.stale)
-  if ('from' in options && options.from !== undefined) checkInteger('from', options.from, { min: 0 })
+  if ('stale' in options) checkFlag('stale', options.stale)
+  if ('from' in options) checkInteger('from', options.from ?? 0, { min: 0 })
   if ('revision' in options && options.revision !== undefined) checkInteger('revision', options.revision, { min: 0 })
+}
+
+/** Refuses what could be misread, such as the text "false". */
+export function checkFlag(name: string, flag: unknown): void {
+  if (flag && flag !== 1) checkOneOf(name, flag, [true, false])
+}
+
+/** Checks the name of a lock or an election. A number, such as the id of a row, stands for its digits. */
+export function checkLockName(name: string): void {
+  if (!Number.isFinite(name)) checkString('name', name)
 }
 
 export function checkedKey(key: string): string {
@@ -44,8 +54,10 @@ export function checkRoles(name: string, roles: readonly string[]): void {
 
 export function checkSettings(settings: Partial<KvSettings>): void {
   checkObject('settings', settings)
-  const unknown = Object.keys(settings).find((name) => !Object.hasOwn(KV_DEFAULTS, name))
-  if (unknown !== undefined) throw new TypeError(`there is no setting "${unknown}", only ${Object.keys(KV_DEFAULTS).join(', ')}`)
+  // Other fields may come with the settings, as from a file. If there is nothing else, a name is misspelt.
+  const names = Object.keys(settings)
+  if (names.length > 0 && !names.some((name) => Object.hasOwn(KV_DEFAULTS, name)))
+    throw new TypeError(`there is no setting "${names[0]}", only ${Object.keys(KV_DEFAULTS).join(', ')}`)
   const { administrators, access, storeBytesMax, revisionsKept } = { ...KV_DEFAULTS, ...settings }
   checkRoles('administrators', administrators)
   checkInteger('storeBytesMax', storeBytesMax, { min: 0 })

@@ -1,8 +1,17 @@
-import { checkArray, checkBoolean, checkBytes, checkInteger, checkIterable, checkObject, checkOneOf, checkString } from '@dwcp/base'
+import { checkArray, checkBytes, checkInteger, checkIterable, checkObject, checkOneOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { KV_DEFAULTS, type KvSettings } from './access.js'
 import { BackupCheck } from './backup.js'
-import { bytesOf, checkedKey, checkedSelection, checkOptions, checkRoles, checkSettings } from './check-arguments.js'
+import {
+  bytesOf,
+  checkedKey,
+  checkedSelection,
+  checkFlag,
+  checkLockName,
+  checkOptions,
+  checkRoles,
+  checkSettings,
+} from './check-arguments.js'
 import type { Command, Condition, Operation } from './command.js'
 import { COMPARISONS, FIELDS } from './command-codec.js'
 import type { Engine, KvStatus } from './engine.js'
@@ -136,7 +145,7 @@ export class Kv implements AsyncDisposable {
 
   /** The entry with the leader's value. Its `createRevision` is the leader's fencing token. */
   async leader(name: string, options: Signalled = {}): Promise<KvEntry | undefined> {
-    checkString('name', name)
+    checkLockName(name)
     checkOptions(options)
     return await firstInLine(this, 'election', name, options.signal)
   }
@@ -252,7 +261,7 @@ function putOf(key: string, value: Uint8Array | string, lease: { readonly id: nu
 
 function rangeOf(selection: Selection, limit: number, isKeysOnly: boolean): Extract<Operation, { readonly kind: 'range' }> {
   checkInteger('limit', limit, { min: 0 })
-  checkBoolean('keysOnly', isKeysOnly)
+  checkFlag('keysOnly', isKeysOnly)
   return { kind: 'range', selection: checkedSelection(selection), limit, isKeysOnly }
 }
 

@@ -1,4 +1,4 @@
-import { checkFunction, checkInteger, reportThrown } from '@dwcp/base'
+import { checkFields, checkFunction, checkInteger, reportThrown } from '@dwcp/base'
 import { type Clock, isDwcpError, silentLogger } from '@dwcp/interface'
 import { checkOptions } from './check-arguments.js'
 import type { Engine } from './engine.js'
@@ -41,7 +41,7 @@ export class Lease implements AsyncDisposable {
   static async grant(engine: Engine, clock: Clock, roles: readonly string[], options: LeaseOptions): Promise<Lease> {
     checkOptions(options)
     checkInteger('ttlMs', options.ttlMs, { min: 0 })
-    if (options.onRenewed !== undefined) checkFunction('onRenewed', options.onRenewed)
+    checkFields('options', options, {}, { onRenewed: checkFunction })
     const sentMs = clock.monotonicMs()
     const { lease } = await engine.submit({ kind: 'grant', ttlMs: options.ttlMs }, roles, options.signal)
     const granted = new Lease(lease, options, engine, roles, clock)

@@ -1,6 +1,5 @@
-import { checkString } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import { bytesOf, checkOptions } from './check-arguments.js'
+import { bytesOf, checkLockName, checkOptions } from './check-arguments.js'
 import type { Lease, LeaseOptions } from './lease.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
 import type { Selection } from './selection.js'
@@ -68,7 +67,7 @@ export class Lock implements AsyncDisposable {
 
 /** Each caller writes a key, and has the lock once no older key is left. It watches only the one before, so a release wakes one. */
 export async function queueUp(kv: LockStore, kind: Kind, name: string, value: Uint8Array | string, options: LockOptions): Promise<Lock> {
-  checkString('name', name)
+  checkLockName(name)
   checkOptions(options)
   const { signal, ttlMs = TTL_MS } = options
   const bytes = bytesOf(value)

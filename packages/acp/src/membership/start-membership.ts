@@ -54,7 +54,7 @@ export function startMembership(transport: MessageTransport, options: Membership
   checkString('fleet', options.fleet)
   checkObject('tuning', tuning)
   checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
-  checkObject('logger', logger, 'warn', 'error')
+  checkObject('logger', logger, 'warn')
   if (signer !== undefined) checkObject('signer', signer, 'sign', 'verify')
   if (onProblem !== undefined) checkFunction('onProblem', onProblem)
   return new SwimMembership(transport, options)

@@ -242,7 +242,8 @@ export class Replica {
   }
 
   #entry(space: Space, key: string): Entry {
-    checkString('key', key)
+    // A key that is missing finds nothing.
+    checkString('key', key ?? '')
     return this.#table.entry(space, key)
   }
 

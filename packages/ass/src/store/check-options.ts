@@ -12,7 +12,7 @@ export function checkOptions(options: StateOptions): void {
   for (const name of ['pushesEverything', 'onExcluded', 'onSuspicion'] as const)
     if (options[name] !== undefined) checkFunction(name, options[name])
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
-  if (logger !== undefined) checkObject('logger', logger, 'debug', 'info', 'warn', 'error')
+  if (logger !== undefined) checkObject('logger', logger, 'warn')
   if (signer !== undefined) checkObject('signer', signer, 'sign', 'verify')
   if (group !== undefined) checkObject('group', group, 'members')
   if (documentLimits !== undefined) checkObject('documentLimits', documentLimits)

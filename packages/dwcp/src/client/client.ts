@@ -1,5 +1,15 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
-import { checkArray, checkInteger, checkNumber, checkObject, checkOneOf, checkString, TIMER_MS_MAX, withoutUndefined } from '@dwcp/base'
+import {
+  checkArray,
+  checkInteger,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkString,
+  completeLogger,
+  TIMER_MS_MAX,
+  withoutUndefined,
+} from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -7,7 +17,6 @@ import {
   DwcpError,
   type Logger,
   type PeerTrust,
-  silentLogger,
   systemClock,
   type TlsCredentials,
   type WorkloadId,
@@ -73,7 +82,8 @@ const LIMITS = { closeTimeoutMs: 500 }
  */
 export async function connectClient(options: ConnectClientOptions): Promise<WorkloadClient> {
   checkOptions(options)
-  const { clock = systemClock, logger = silentLogger, maxOpenRequests, plaintext, resendMs, tls, trust } = options
+  const { clock = systemClock, maxOpenRequests, plaintext, resendMs, tls, trust } = options
+  const logger = completeLogger(options.logger)
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
   const open = sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...withoutUndefined({ tls, trust, plaintext }) })
   const requester = new Requester(options.nodes.map(addressOf), {
@@ -95,7 +105,7 @@ function checkOptions(options: ConnectClientOptions): void {
   if (id !== undefined) checkName('id', id)
   if (tls) checkObject('tls', tls)
   if (trust) checkObject('trust', trust, 'authenticate', 'changes')
-  if (plaintext !== undefined) checkOneOf('plaintext', plaintext, [true, false, 'trusted-network'])
+  if (plaintext) checkOneOf('plaintext', plaintext, [true, false, 'trusted-network'])
   if (tls && plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
   if (!tls && !plaintext)
     throw new DwcpError(
@@ -103,7 +113,7 @@ function checkOptions(options: ConnectClientOptions): void {
       'no "tls" was given: give the identity of this client, or plaintext: true for loopback',
     )
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
-  if (logger !== undefined) checkObject('logger', logger)
+  if (logger) checkObject('logger', logger)
   if (resendMs !== undefined) checkNumber('resendMs', resendMs, { min: 0, max: TIMER_MS_MAX })
   if (maxOpenRequests !== undefined) checkInteger('maxOpenRequests', maxOpenRequests, { min: 1, max: 1024 })
 }

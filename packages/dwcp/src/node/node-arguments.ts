@@ -28,8 +28,15 @@ const address: Check = (name, value) => {
   if (typeof value === 'string') return
   checkObject(name, value)
   checkString(`${name}.host`, Reflect.get(value, 'host'))
-  checkInteger(`${name}.port`, Reflect.get(value, 'port'), { min: 0, max: 65_535 })
+  const port: unknown = Reflect.get(value, 'port')
+  // Node takes the digits of a port as text too, as they come from the environment.
+  checkInteger(`${name}.port`, typeof port === 'string' && /^\d+$/.test(port) ? Number(port) : port, { min: 0, max: 65_535 })
 }
+/** Also accepts what `isOn && value` gives when it is off. */
+const unlessOff =
+  (check: Check): Check =>
+  (name, value) =>
+    value && check(name, value)
 
 const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   listen: checkObject,
@@ -47,19 +54,19 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   mode: oneOf('auto', 'datacenter', 'hybrid', 'internet'),
   carriers: checkArray,
   flags: checkName,
-  tls: checkObject,
-  trust: (name, value) => checkObject(name, value, 'authenticate', 'changes'),
+  tls: unlessOff(checkObject),
+  trust: unlessOff((name, value) => checkObject(name, value, 'authenticate', 'changes')),
   membership: checkName,
   plaintext: oneOf(true, false, 'trusted-network'),
   encodingChoice: oneOf('learned', 'profile'),
-  sharedBaselines: count,
-  siblingBaselines: count,
+  sharedBaselines: amount,
+  siblingBaselines: amount,
   baselineBytes: amount,
   baselineStoreBytes: amount,
   group: checkObject,
   libvirtSockets: checkName,
   clock: (name, value) => checkObject(name, value, 'nowMs', 'monotonicMs', 'after'),
-  logger: checkObject,
+  logger: unlessOff(checkObject),
 }
 
 const RUN_OPTIONS: { readonly [Name in keyof RunOptions]?: Check } = {
@@ -77,6 +84,13 @@ export function checkNodeOptions(options: NodeOptions): void {
   checkName('id', options.id)
   checkName('dataDirectory', options.dataDirectory)
   resolveLimits(options.limits ?? {})
+}
+
+/** Leaves out a `tls` or `trust` that is turned off, since the parts of a node only ask whether it is undefined. */
+export function withoutOff(options: NodeOptions): NodeOptions {
+  const { tls, trust, ...others } = options
+  if ([tls, trust].every((given) => given === undefined || Boolean(given))) return options
+  return { ...others, ...(tls && { tls }), ...(trust && { trust }) }
 }
 
 export const checkRunOptions = (options: RunOptions): void => checkEach(options, RUN_OPTIONS)

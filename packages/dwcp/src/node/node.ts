@@ -1,3 +1,4 @@
+import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkString } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
@@ -66,7 +67,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   function workloadOf(workload: WorkloadId): NodeWorkload | undefined
   function workloadOf(workload: WorkloadId, kind = PROGRAM_KIND): (HostedWorkload & Movable) | undefined {
-    checkString('id', workload)
+    // A name that is missing finds nothing.
+    checkString('id', workload ?? '')
     const found = (room.needsOf(workload).kind ?? PROGRAM_KIND) === kind ? table.find(workload) : undefined
     const movable: Movable = { migrate: (to, options) => migrate(workload, to, options) }
     return found && Object.assign(found, movable)
@@ -125,10 +127,11 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       return table.status(workload)
     },
     async upgrade(workload, module) {
-      checkBytes('module', module)
+      const bytes = isAnyArrayBuffer(module) ? new Uint8Array(module) : module
+      checkBytes('module', bytes)
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
-      await table.upgrade(workload, module)
+      await table.upgrade(workload, bytes)
       return table.status(workload)
     },
     async drain(options = {}) {

@@ -2,8 +2,8 @@ import { setMaxListeners } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { disposable, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, silentLogger, systemClock } from '@dwcp/interface'
+import { completeLogger, disposable, withoutUndefined } from '@dwcp/base'
+import { type Address, DwcpError, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
@@ -26,7 +26,7 @@ import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
-import { checkNodeOptions } from './node-arguments.js'
+import { checkNodeOptions, withoutOff } from './node-arguments.js'
 import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
@@ -65,7 +65,7 @@ export async function startNode(options: NodeOptions): Promise<DwcpNode> {
     return closed
   }
   try {
-    return await openParts(options, { own: owned.own, closing: closing.signal, close })
+    return await openParts(withoutOff(options), { own: owned.own, closing: closing.signal, close })
   } catch (error) {
     await close()
     throw error
@@ -77,7 +77,8 @@ async function openParts(
   options: NodeOptions,
   { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: () => Promise<void> },
 ): Promise<DwcpNode> {
-  const { clock = systemClock, logger = silentLogger, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
+  const { clock = systemClock, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
+  const logger = completeLogger(options.logger)
   const name = fleetNameOf(options)
   checkRights(options.rights, trust !== undefined)
   const Dispatcher = await loadDispatcher()

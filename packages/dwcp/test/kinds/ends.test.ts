@@ -102,7 +102,7 @@ test('startNode names the option that is wrong, before it touches the disk', asy
     mode: ['lan'],
     plaintext: ['yes'],
     encodingChoice: ['best'],
-    sharedBaselines: [-1, 0.5, '1'],
+    sharedBaselines: [-1, '1'],
     baselineStoreBytes: [-1, Number.NaN],
     group: [['a']],
     limits: [7, { stallTimeoutMs: 0 }, { idleTimeoutMs: Number.POSITIVE_INFINITY }],
@@ -119,6 +119,13 @@ test('startNode names the option that is wrong, before it touches the disk', asy
     }
   await expect(startNode(wrong(undefined))).rejects.toThrow('options must be an object')
   expect(existsSync(dataDirectory)).toBe(false)
+})
+
+test('what JavaScript callers give beside the types still works', async () => {
+  const logger = { warn() {}, error() {} }
+  const peers = { b: { host: '127.0.0.1', port: '1' } }
+  const node = await new TestNodes().start('a', wrong({ tls: false, trust: false, sharedBaselines: Infinity, logger, peers }))
+  expect(node.workload(wrong(undefined))).toBeUndefined()
 })
 
 test('the methods of a node name the argument that is wrong, and change nothing', async () => {

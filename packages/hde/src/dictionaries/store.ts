@@ -81,7 +81,7 @@ const NAME_DIGITS = 16
  */
 export function createDictionaryStore(options: DictionaryStoreOptions = {}): DictionaryStore {
   const limits = { bytes: checkLimit, sampleBytes: checkLimit, kinds: checkLimit, trainAfterObjects: checkLimit }
-  checkOptions(options, { ...limits, dictionaryBytes: checkLength, random: checkFunction, logger: withMethods('debug', 'warn') })
+  checkOptions(options, { ...limits, dictionaryBytes: checkLength, random: checkFunction, logger: withMethods('warn') })
   return new MemoryDictionaryStore(options)
 }
 

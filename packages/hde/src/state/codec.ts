@@ -1,14 +1,15 @@
-import { checkArray, checkFields, checkFunction, checkPositive, checkString, listOf, numberIn, withMethods } from '@dwcp/base'
 import {
-  type Clock,
-  type DecodeLimits,
-  type Digest,
-  type LinkId,
-  type Logger,
-  type StateCodec,
-  silentLogger,
-  systemClock,
-} from '@dwcp/interface'
+  checkArray,
+  checkFields,
+  checkFunction,
+  checkPositive,
+  checkString,
+  completeLogger,
+  listOf,
+  numberIn,
+  withMethods,
+} from '@dwcp/base'
+import { type Clock, type DecodeLimits, type Digest, type LinkId, type Logger, type StateCodec, systemClock } from '@dwcp/interface'
 import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
 import { checkLimit, checkOptions } from '../arguments.js'
 import { LiveChoice } from '../choice/live-choice.js'
@@ -122,7 +123,7 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     sharedBaselines: checkLimit,
     siblingBaselines: checkLimit,
     store: withMethods('put', 'base'),
-    logger: withMethods('debug', 'info', 'warn'),
+    logger: withMethods('warn'),
   })
   const {
     profile = () => 'hybrid' as const,
@@ -134,7 +135,7 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     clock = systemClock,
     shareBytesPerSecond,
   } = options
-  const logger = options.logger ?? silentLogger
+  const logger = completeLogger(options.logger)
   checkLimits(limits)
   const baselines = new Baselines(baselineBytes, baselinesPerWorkload, sharedBaselines)
   let loading: Promise<Kernels> | undefined

@@ -71,7 +71,7 @@ export class NodeState {
     this.key = key
     this.condition = condition
     const { free, gpus } = condition
-    this.lot = (GOLDEN_RATIO * (free.cpuMilli + gpus.freeMilli * Math.SQRT2 + (free.memoryBytes % 1_000_003))) % 1
+    this.lot = (GOLDEN_RATIO * (free.cpuMilli + gpus.freeMilli * Math.SQRT2 + (free.memoryBytes % 1_000_003 || 0))) % 1
   }
 
   add(member: Member): void {

@@ -1,3 +1,4 @@
+import { isDate, isSet } from 'node:util/types'
 import {
   type Check,
   checkArray,
@@ -21,26 +22,33 @@ const finiteAmount = numberIn({ min: 0 })
 const anyNumber = numberIn({ min: -Infinity, max: Infinity })
 const share = numberIn({ min: 0, max: 1 })
 const texts = listOf(checkString)
+/** Accepts an array or a set of strings. */
+export const checkNames: Check = (name, value) => texts(name, isSet(value) ? [...value] : value)
+/** Accepts a string, or a number such as the id of a row. */
+export const checkId: Check = (name, value) => Number.isFinite(value) || checkString(name, value)
+const time: Check = (name, value) => anyNumber(name, isDate(value) ? value.getTime() : value)
 const domain = oneOf(['trusted', 'untrusted'])
 const topology = oneOf(['node', 'zone', 'region'])
 const labels: Check = (name, value) => {
   checkObject(name, value)
-  for (const [label, text] of Object.entries(value)) checkString(`${name}.${label}`, text)
+  // Labels are only compared, which works for every value but an object.
+  for (const [label, text] of Object.entries(value)) if (typeof text === 'object' && text !== null) checkString(`${name}.${label}`, text)
 }
-const resources = (main: Check): Check =>
-  objectOf({ cpuMilli: main, memoryBytes: main }, { diskBytes: amount, networkBytesPerSecond: amount })
+const resources = (cpuMilli: Check, memoryBytes: Check = cpuMilli): Check =>
+  objectOf({ cpuMilli, memoryBytes }, { diskBytes: amount, networkBytesPerSecond: amount })
+/** Only the estimate of distances needs the coordinates. */
 const location = objectOf(
-  { latitude: checkNumber, longitude: checkNumber },
-  { region: checkString, zone: checkString, jurisdiction: checkString },
+  {},
+  { latitude: checkNumber, longitude: checkNumber, region: checkString, zone: checkString, jurisdiction: checkString },
 )
 const places = listOf(objectOf({ service: checkString, topology }))
 const milli = integerIn({ min: 0, max: MAX_MILLI })
 
 const node = objectOf(
   {
-    capacity: resources(checkPositive),
-    free: resources(finiteAmount),
-    gpus: listOf(objectOf({ model: checkString, freeMilli: milli }, { memoryBytes: amount })),
+    capacity: resources(checkPositive, (name, value) => checkPositive(name, value, { max: Infinity })),
+    free: resources(finiteAmount, amount),
+    gpus: listOf(objectOf({ freeMilli: milli }, { model: checkString, memoryBytes: amount })),
     labels,
     taints: texts,
   },
@@ -52,14 +60,14 @@ const node = objectOf(
     certifications: texts,
     domain,
     reputation: share,
-    maintenance: listOf(objectOf({ fromMs: anyNumber, toMs: anyNumber })),
+    maintenance: listOf(objectOf({ fromMs: time, toMs: time })),
   },
 )
 
 const task = objectOf(
   { demand: resources(finiteAmount) },
   {
-    gpu: objectOf({ count: checkNumber, milli: checkNumber }, { models: texts }),
+    gpu: (name, value) => value === false || checkFields(name, value, { count: checkNumber, milli: checkNumber }, { models: checkNames }),
     architecture: checkString,
     tolerations: texts,
     jurisdictions: texts,
@@ -68,7 +76,7 @@ const task = objectOf(
     certifications: texts,
     domain,
     leastReputation: checkNumber,
-    traffic: listOf(objectOf({ with: location, bytesPerHour: finiteAmount }, { mostRttMs: amount })),
+    traffic: listOf(objectOf({ with: location }, { bytesPerHour: finiteAmount, mostRttMs: amount })),
     expectedMs: amount,
     service: checkString,
     near: places,
@@ -80,13 +88,14 @@ const task = objectOf(
 
 /** @throws `TypeError`, `RangeError` */
 export function checkNode(given: FleetNode): void {
-  checkFields('node', given, { id: checkString })
+  checkFields('node', given, { id: checkId })
   node(given.id, given)
+  if (given.capacity.memoryBytes !== Infinity) finiteAmount(`${given.id}.free.memoryBytes`, given.free.memoryBytes)
 }
 
 /** @throws `TypeError`, `RangeError` */
 export function checkTask(given: FleetTask): void {
-  checkFields('task', given, { id: checkString })
+  checkFields('task', given, { id: checkId })
   const { gpu, id } = given
   task(id, given)
   if (!gpu) return

@@ -105,7 +105,7 @@ const gramsCo2 = (candidate: Candidate): number => shareOf(candidate, candidate.
 /** Returns how full the node would be with the task, as the mean of CPU, memory and GPUs. */
 function usedAfter({ before: { capacity, free, gpus }, choice, task: { demand } }: Candidate): number {
   const cpu = 1 - (free.cpuMilli - demand.cpuMilli) / capacity.cpuMilli
-  const memory = 1 - (free.memoryBytes - demand.memoryBytes) / capacity.memoryBytes
+  const memory = capacity.memoryBytes === Infinity ? 0 : 1 - (free.memoryBytes - demand.memoryBytes) / capacity.memoryBytes
   if (gpus.devices.length === 0) return (cpu + memory) / 2
   return (cpu + memory + 1 - (choice?.after ?? gpus).freeMilli / (1000 * gpus.devices.length)) / 3
 }

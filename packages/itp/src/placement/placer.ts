@@ -6,14 +6,13 @@ import {
   checkNumber,
   checkObject,
   checkOneOf,
-  checkString,
   listOf,
   oneOf,
   withMethods,
 } from '@dwcp/base'
 import { type Clock, DwcpError, type FleetNode, type FleetTask, type NodeId, systemClock } from '@dwcp/interface'
 import { FleetState } from '../fleet/fleet-state.js'
-import { checkTask, checkTasks } from '../fleet/validate.js'
+import { checkId, checkTask, checkTasks } from '../fleet/validate.js'
 import { autoPolicy, loadWeights } from '../scoring/load-weights.js'
 import { Geography, type GeographyOptions } from '../scoring/network-distance.js'
 import { POLICIES, type UtilisationPolicy } from '../scoring/utilisation.js'
@@ -81,7 +80,7 @@ export interface Placer {
 const checkWeights: Check = (name, weights) => {
   checkObject(name, weights)
   for (const [objective, weight] of Object.entries(weights)) {
-    checkOneOf(`each key of ${name}`, objective, OBJECTIVES)
+    if (weight) checkOneOf(`each key of ${name}`, objective, OBJECTIVES)
     checkNumber(`${name}.${objective}`, weight ?? 0, { min: 0 })
   }
 }
@@ -146,12 +145,12 @@ function openFleet(): Fleet {
     },
     upsert: (node) => state.upsert(node),
     remove(id) {
-      checkString('id', id)
+      checkId('id', id)
       return state.remove(id)
     },
     assign(task, node, devices = []) {
       checkTask(task)
-      checkString('node', node)
+      checkId('node', node)
       listOf(checkInteger)('devices', devices)
       const member = state.members.get(node)
       if (member === undefined) throw new DwcpError('ERR_ITP_UNKNOWN_NODE', `${task.id} cannot be on ${node}: the fleet has no such node`)
@@ -164,11 +163,11 @@ function openFleet(): Fleet {
       state.restore({ task, member, devices })
     },
     release(task) {
-      checkString('the id of the task', task)
+      checkId('the id of the task', task)
       return state.release(task) !== undefined
     },
     nodeOf(task) {
-      checkString('the id of the task', task)
+      checkId('the id of the task', task)
       return state.tasks.get(task)?.member.node.id
     },
   }

@@ -1,8 +1,8 @@
-import { checkFields, checkFunction, checkString, listOf, numberIn, withoutUndefined } from '@dwcp/base'
+import { checkFields, checkFunction, numberIn, withoutUndefined } from '@dwcp/base'
 import type { FleetNode, FleetTask, NodeId } from '@dwcp/interface'
 import type { FleetState } from '../fleet/fleet-state.js'
 import type { Member, PlacedTask } from '../fleet/node-state.js'
-import { checkTasks } from '../fleet/validate.js'
+import { checkNames, checkTasks } from '../fleet/validate.js'
 import type { NodeChooser } from './choose-node.js'
 import { canLeave, sizeOf, tasksToRemove } from './preemption.js'
 
@@ -66,7 +66,7 @@ export class Rebalancing {
 
   constructor(fleet: FleetState, choice: NodeChooser, options: RebalanceOptions) {
     const limit = numberIn({ min: 0, max: Infinity })
-    const optional = { costOf: checkFunction, maxCost: limit, drain: listOf(checkString), maxMoves: limit, maxMovesOfService: limit }
+    const optional = { costOf: checkFunction, maxCost: limit, drain: checkNames, maxMoves: limit, maxMovesOfService: limit }
     checkFields('options', options, {}, optional)
     checkTasks('options.waiting', options.waiting ?? [])
     this.#fleet = fleet

@@ -103,7 +103,7 @@ export function checkGroupOptions(options: GroupOptions): void {
   checkObject('transport', options.transport, 'send', 'receive', 'peers')
   if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
   if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')
-  if (logger !== undefined) checkObject('logger', logger, 'debug', 'info', 'warn', 'error')
+  if (logger !== undefined) checkObject('logger', logger, 'warn')
   checkNumber('commandsPerSignature', commandsPerSignature, { min: 1, max: Infinity })
   checkNumber('leaseDriftRatio', leaseDriftRatio, { min: 0, max: 1 - Number.EPSILON })
   for (const name of ['cluster', 'name', 'recoverFromCluster', 'successorOf'] as const)

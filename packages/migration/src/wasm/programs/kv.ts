@@ -44,9 +44,10 @@ export const kv = {
 } as const
 
 function encode(operation: number, key: string, ...values: readonly Uint8Array[]): Uint8Array {
-  checkString('key', key)
+  // A number, such as the id of a row, stands for its digits.
+  if (!Number.isFinite(key)) checkString('key', key)
   for (const value of values) checkBytes('value', value)
-  const name = Buffer.from(key)
+  const name = Buffer.from(typeof key === 'string' ? key : String(key))
   if (name.length > 0xffff) throw new RangeError(`a key of ${name.length} bytes; 65,535 are allowed`)
   const bytes = new Uint8Array(3 + name.length + values.reduce((sum, value) => sum + value.length, 0))
   bytes[0] = operation

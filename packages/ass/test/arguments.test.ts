@@ -26,7 +26,7 @@ test('openState and Replica, which are all exports, refuse wrong arguments', asy
     ...['directory', 'formerDirectory', 'fleet', 'region'].map((name) => option(name, NO_STRING.slice(1))),
     ...['onExcluded', 'onSuspicion', 'pushesEverything'].map((name) => option(name, NO_FUNCTION)),
     option('timeoutMs', NO_DELAY),
-    ['gossipMs', (gossipMs) => open({ tuning: { gossipMs } }), NO_DELAY],
+    ['gossipMs', (gossipMs) => open({ tuning: { gossipMs } }), NO_DELAY.slice(1)],
     ['maxNodeBytes', (maxNodeBytes) => open({ limits: { maxNodeBytes } }), NO_COUNT],
     ['timeoutMs of documents', (timeoutMs) => open({ documentLimits: { timeoutMs } }), NO_DELAY],
     ['memoryBytes', (memoryBytes) => open({ documentLimits: { memoryBytes } }), [0, ...NO_COUNT]],
@@ -38,6 +38,7 @@ test('openState and Replica, which are all exports, refuse wrong arguments', asy
     ['onChange', (listener) => replica.onChange(listener), NO_FUNCTION],
   ])
   expect(found).toEqual([])
+  await (await open({ tuning: { compactMs: 0, gossipMs: 0, fanout: 0 }, logger: { warn() {} } })).close()
 })
 
 test('the handles refuse wrong arguments, and store nothing of them', async () => {

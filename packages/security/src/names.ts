@@ -1,3 +1,4 @@
+import { isSet } from 'node:util/types'
 import { checkArray, checkOneOf, checkString } from '@dwcp/base'
 import type { ClusterId, NodeId, TrustDomain } from '@dwcp/interface'
 import { securityError } from './errors.js'
@@ -21,8 +22,9 @@ export function checkRights({
   readonly roles?: readonly string[]
   readonly domain?: TrustDomain
 }): void {
-  checkArray('roles', roles)
-  if (roles.length > ROLES_MAX) throw new RangeError(`a node can have ${ROLES_MAX} roles, not ${roles.length}`)
+  if (!isSet(roles)) checkArray('roles', roles)
+  const { length } = [...roles]
+  if (length > ROLES_MAX) throw new RangeError(`a node can have ${ROLES_MAX} roles, not ${length}`)
   for (const role of roles) checkName(role, 'the role')
   checkOneOf('domain', domain, ['trusted', 'untrusted'])
 }

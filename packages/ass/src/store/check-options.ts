@@ -1,6 +1,9 @@
 import { checkFunction, checkObject, checkPositive, checkString, TIMER_MS_MAX } from '@dwcp/base'
 import type { StateOptions } from './state-options.js'
 
+/** A pause of 0 is none, and with a fanout of 0 only the comparisons spread news. */
+const MAY_BE_ZERO = ['sealMs', 'compactMs', 'gossipMs', 'fanout']
+
 /** Checks the options of `openState` before anything is opened. The replica and the documents check their own limits. */
 export function checkOptions(options: StateOptions): void {
   checkObject('options', options)
@@ -19,6 +22,6 @@ export function checkOptions(options: StateOptions): void {
   if (timeoutMs !== undefined) checkPositive('timeoutMs', timeoutMs, { max: TIMER_MS_MAX })
   if (tuning !== undefined) checkObject('tuning', tuning)
   for (const [name, value] of Object.entries(tuning ?? {}))
-    if (value !== undefined && !(name === 'sealMs' && value === 0))
+    if (value !== undefined && !(value === 0 && MAY_BE_ZERO.includes(name)))
       checkPositive(`tuning.${name}`, value, { max: name.endsWith('Ms') ? TIMER_MS_MAX : Infinity })
 }

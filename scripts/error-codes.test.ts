@@ -32,6 +32,7 @@ test('an application can import the codes of the facade and of migrations, every
     'dwcp/src/errors.ts',
     'migration/src/errors.ts',
     'migration/src/wasm/errors.ts',
+    'migration/src/qemu/errors.ts',
     'hde/src/errors.ts',
     'acp/src/wal/wal.ts',
     'amst/src/errors.ts',

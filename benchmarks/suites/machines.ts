@@ -26,6 +26,9 @@ const METRICS: readonly Metric[] = [
   metric('memory of a node', 'MiB'),
 ]
 
+/** A run of the large cases takes minutes, so there is only one unless `--runs` asks for more. */
+const once = (plan: Case): Case => ({ ...plan, runs: 1 })
+
 export const suite: Suite = {
   name: 'machines',
   purpose: "An emulated Linux guest with Redis moves between two nodes, plaintext, beside QEMU's own migration of the same saved machine.",
@@ -45,7 +48,7 @@ export const suite: Suite = {
     return [
       ...(hasLab ? await slowCases(context, guest) : []),
       loopback,
-      largeDiskCase('disk with 10 GiB', short ? 64 * MIB : 10_240 * MIB),
+      once(largeDiskCase('disk with 10 GiB', short ? 64 * MIB : 10_240 * MIB)),
     ]
   },
 }
@@ -58,12 +61,14 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
   try {
     if (context.wanted(large)) {
       const heldFiles = await debianFiles('programs', (short ? 16 : 1536) * MIB)
-      cases.push(movesCase({ ...slow, name: large, machine: { ...guest, memoryMiB: short ? 160 : 2048, heldFiles } }))
+      cases.push(once(movesCase({ ...slow, name: large, machine: { ...guest, memoryMiB: short ? 160 : 2048, heldFiles } })))
     }
     if (context.wanted(withDisk)) {
       const disk = await debianDisk((short ? 16 : 1024) * MIB)
       const movers = [dwcpMover('dwcp'), qemuMover('mirror, multifd with zstd')]
-      cases.push(movesCase({ ...slow, name: withDisk, movers, machine: { ...guest, dataDiskBytes: disk.bytes }, dataDisk: disk.path }))
+      cases.push(
+        once(movesCase({ ...slow, name: withDisk, movers, machine: { ...guest, dataDiskBytes: disk.bytes }, dataDisk: disk.path })),
+      )
     }
   } catch (error) {
     if (!(error instanceof CorpusAbsent)) throw error

@@ -90,7 +90,10 @@ test('the empty key is one, and a value has up to 1 MiB', { timeout: 60_000 }, a
   const whole = 'x'.repeat(2 ** 20)
   expect(await run(['kv', 'put', 'whole', '-'], whole)).toMatchObject({ status: 0, stderr: '' })
   expect((await run(['kv', 'get', 'whole', ...at('c')])).stdout).toBe(`${whole}\n`)
-  expect(await run(['kv', 'put', 'whole', '-'], `${whole}x`)).toMatchObject({ status: 2, stderr: expect.stringContaining('limit of 1 MiB') })
+  expect(await run(['kv', 'put', 'whole', '-'], `${whole}x`)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('limit of 1 MiB'),
+  })
   await run(['kv', 'del', 'whole'])
 })
 

@@ -124,39 +124,41 @@ describe('without a group', () => {
 const QUICK = { members: ['a', 'b'], electionTimeoutMs: 200, heartbeatMs: 20, ownership: { timeoutMs: 500 } }
 const PHASES: readonly MigrationPhase[] = ['copying', 'stopped', 'transferring', 'starting']
 
-describe.each<[string, object]>([
-  ['without a group', {}],
-  ...(isWhole ? [['in a group', { group: QUICK }] as [string, object]] : []),
-])('%s', (_where, options) => {
-  test('whichever node closes in whichever phase of a migration, the workload runs once after its restart', async () => {
-    const hosts = new Hosts(options)
-    const nodes = { a: await hosts.up('a'), b: await hosts.up('b') }
-    await eventually(() => nodes.a.run(SPEC))
-    const cuts = PHASES.flatMap((phase) => [true, false].map((isSource) => ({ phase, isSource })))
-    // A closing target waits a second for its source in some phases.
-    for (const { phase, isSource } of isWhole
-      ? cuts
-      : cuts.filter((cut) => cut.isSource && ['stopped', 'starting'].includes(cut.phase))) {
-      const [from, to] = hosts.copies()[0] === 'a runs' ? (['a', 'b'] as const) : (['b', 'a'] as const)
-      const closing = isSource ? from : to
-      await acquainted(nodes.a, nodes.b)
-      const reached = new Deferred()
-      const onProgress = (now: MigrationProgress): void => {
-        if (now.phase === phase) reached.resolve(void nodes[closing].close())
+describe.each<[string, object]>([['without a group', {}], ...(isWhole ? [['in a group', { group: QUICK }] as [string, object]] : [])])(
+  '%s',
+  (_where, options) => {
+    test('whichever node closes in whichever phase of a migration, the workload runs once after its restart', async () => {
+      const hosts = new Hosts(options)
+      const nodes = { a: await hosts.up('a'), b: await hosts.up('b') }
+      await eventually(() => nodes.a.run(SPEC))
+      const cuts = PHASES.flatMap((phase) => [true, false].map((isSource) => ({ phase, isSource })))
+      // A closing target waits a second for its source in some phases.
+      for (const { phase, isSource } of isWhole
+        ? cuts
+        : cuts.filter((cut) => cut.isSource && ['stopped', 'starting'].includes(cut.phase))) {
+        const [from, to] = hosts.copies()[0] === 'a runs' ? (['a', 'b'] as const) : (['b', 'a'] as const)
+        const closing = isSource ? from : to
+        await acquainted(nodes.a, nodes.b)
+        const reached = new Deferred()
+        const onProgress = (now: MigrationProgress): void => {
+          if (now.phase === phase) reached.resolve(void nodes[closing].close())
+        }
+        const ended = nodes[from].migrate('w', to, { onProgress }).catch(() => undefined)
+        await reached.promise
+        await nodes[closing].close()
+        if (isSource && phase === 'stopped') expect(hosts.copies()).toContain(`${from} runs`)
+        nodes[closing] = await hosts.up(closing)
+        await ended
+        await eventually(() =>
+          expect([[stateOn(nodes.a), stateOn(nodes.b)].filter((state) => state === 'running').length, hosts.copies().length]).toEqual([
+            1, 1,
+          ]),
+        )
+        expect(hosts.copies()[0]).toMatch(/runs$/)
       }
-      const ended = nodes[from].migrate('w', to, { onProgress }).catch(() => undefined)
-      await reached.promise
-      await nodes[closing].close()
-      if (isSource && phase === 'stopped') expect(hosts.copies()).toContain(`${from} runs`)
-      nodes[closing] = await hosts.up(closing)
-      await ended
-      await eventually(() =>
-        expect([[stateOn(nodes.a), stateOn(nodes.b)].filter((state) => state === 'running').length, hosts.copies().length]).toEqual([1, 1]),
-      )
-      expect(hosts.copies()[0]).toMatch(/runs$/)
-    }
-  })
-})
+    })
+  },
+)
 
 test('in a group, a crash loses the programs of a node, and not the workload that has outlived it', async () => {
   const hosts = new Hosts({ group: QUICK })

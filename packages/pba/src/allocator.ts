@@ -1,4 +1,4 @@
-import { type Check, checkFields, checkNumber, checkObject, listOf, numberIn, objectOf, oneOf, withMethods } from '@dwcp/base'
+import { checkFields, checkNumber, checkObject, listOf, numberIn, objectOf, oneOf, withMethods } from '@dwcp/base'
 import {
   type ClassOptions,
   type ClassShares,
@@ -43,7 +43,7 @@ const checkDemand = objectOf(
 )
 
 /** Checks the types. `resolveClasses` knows the names and ranges. */
-export const checkClasses: Check = (name, classes) => {
+export function checkClasses(name: string, classes: unknown): void {
   checkObject(name, classes)
   const share = objectOf({}, { weight: checkNumber, floorBytesPerSecond: checkNumber, capBytesPerSecond: numberIn({ max: Infinity }) })
   for (const [key, value] of Object.entries(classes)) share(`${name}.${key}`, value)

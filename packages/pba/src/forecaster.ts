@@ -1,4 +1,4 @@
-import { type Check, checkFields, checkNumber, checkObject, checkString, numberIn, oneOf, withMethods } from '@dwcp/base'
+import { checkFields, checkNumber, checkObject, checkString, numberIn, oneOf, withMethods } from '@dwcp/base'
 import type { LinkForecast, LinkId, LinkSample, NetworkMode, Quantiles } from '@dwcp/interface'
 import { LinkForecasts } from './link-forecasts.js'
 import { modelFor } from './model.js'
@@ -38,7 +38,7 @@ export interface Forecaster {
   completionMs(bytes: number): Quantiles & { readonly point: number }
 }
 
-export const checkMode: Check = oneOf(['datacenter', 'internet', 'hybrid'])
+export const checkMode: (name: string, value: unknown) => void = oneOf(['datacenter', 'internet', 'hybrid'])
 const HORIZON = { horizonMs: numberIn({ min: 0, max: Infinity }) }
 
 const UNKNOWN_MS = {

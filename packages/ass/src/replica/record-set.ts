@@ -14,6 +14,13 @@ import type { HeldRecord } from './replica-types.js'
 const BATCH_OVERHEAD_BYTES = 512
 export const REPLACED_AUTHOR_BYTES = 64
 
+/** `Listeners`, whose private package the published declarations must not name. */
+interface News<Arguments extends readonly unknown[]> {
+  readonly size: number
+  add(listener: (...values: Arguments) => void): Disposable
+  emit(...values: Arguments): void
+}
+
 export function batchCostBytes({ writes, replaced }: Body): number {
   return writes.reduce(
     (sum, write) => sum + costBytesOf(write, write),
@@ -23,10 +30,10 @@ export function batchCostBytes({ writes, replaced }: Body): number {
 
 /** Holds records that have been checked, and keeps the table equal to what they say. */
 export class RecordSet {
-  readonly stored: Listeners<[bytes: Uint8Array]> = new Listeners()
-  readonly held: Listeners<[record: HeldRecord, isHeld: boolean]> = new Listeners()
-  readonly changed: Listeners<[space: Space, key: string, author: NodeId]> = new Listeners()
-  readonly excluded: Listeners<[node: NodeId, proof: Uint8Array]> = new Listeners()
+  readonly stored: News<[bytes: Uint8Array]> = new Listeners()
+  readonly held: News<[record: HeldRecord, isHeld: boolean]> = new Listeners()
+  readonly changed: News<[space: Space, key: string, author: NodeId]> = new Listeners()
+  readonly excluded: News<[node: NodeId, proof: Uint8Array]> = new Listeners()
   /** The chains by author. */
   readonly chains: Map<string, Chain> = new Map()
   readonly proofs: Map<NodeId, HeldRecord> = new Map()

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Clock, NodeId } from '@dwcp/interface'
-import type { RequestLabels } from '../workloads/batch-messages.js'
+import type { RequestLabels } from '../workloads/batch-types.js'
 import type { NodeLink } from './node-link.js'
 
 /** The answer of a workload, and how long and how many attempts it took. */

@@ -1,6 +1,6 @@
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneName } from '@dwcp/migration'
-import type { Result } from '../workloads/batch-messages.js'
+import type { Result } from '../workloads/batch-types.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type SingleResult, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'
 import type { NodeLink } from './node-link.js'

@@ -1,8 +1,9 @@
 import { systemClock } from '@dwcp/interface'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { beginCalls, beginResults, type Call, type Result, readCalls, readResults, writeCall, writeResult } from './batch-messages.js'
+import { beginCalls, beginResults, readCalls, readResults, writeCall, writeResult } from './batch-messages.js'
 import { BatchStream } from './batch-stream.js'
+import type { Call, Result } from './batch-types.js'
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 

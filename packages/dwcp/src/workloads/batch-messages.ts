@@ -3,52 +3,13 @@ import { createHash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
+import type { Call, Calls, Result } from './batch-types.js'
 
 export const CALLS_CHANNEL = 'workload/calls'
 export const RESULTS_CHANNEL = 'workload/results'
 /** The lane of a request that is sent under the client's own name, which is the only one that nodes of former versions can be asked for. */
 export const OWN_LANE = 0
 export const MAX_NAME_LENGTH = 256
-
-/** For whom a request is made. */
-export interface RequestLabels {
-  /** The user or account, in at most 256 characters. The node passes it on as the client gives it. */
-  readonly tenant?: string | undefined
-  /** The `traceparent` header of W3C Trace Context. */
-  readonly traceparent?: string | undefined
-}
-
-export interface Call extends RequestLabels {
-  /** Grows with each request of the client. The result repeats it. */
-  readonly sequence: number
-  readonly lane: number
-  /** On a lane, the sequence of the request that must begin before this one, or 0. On {@link OWN_LANE}, the sequence under that name. */
-  readonly order: number
-  /** Whether a node may have taken this request before. */
-  readonly isRepeated: boolean
-  readonly payload: Uint8Array
-}
-
-export interface Calls {
-  /** Tells the clients of one name apart. */
-  readonly instance: string
-  readonly workload: WorkloadId
-  readonly calls: readonly Call[]
-}
-
-export interface Refusal {
-  readonly code: string
-  readonly message: string
-  /** With `ERR_WORKLOAD_STALE_REQUEST`, the highest sequence that the workload knows of this client. */
-  readonly newest?: number | undefined
-}
-
-export type Result = { readonly sequence: number } & (
-  | { readonly kind: 'answer'; readonly payload: Uint8Array }
-  | ({ readonly kind: 'refused' } & Refusal)
-  /** All three ask for the request again. It was not taken, may have been taken, or is only taken on {@link OWN_LANE}. */
-  | { readonly kind: 'returned' | 'interrupted' | 'ownLane' }
-)
 
 const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane'] as const
 const FLAGS = { repeated: 1, tenant: 2, traceparent: 4 } as const

@@ -1,7 +1,8 @@
 import { afterPromises, type ByteWriter } from '@dwcp/base'
 import type { Clock, Principal, WorkloadId } from '@dwcp/interface'
-import { beginResults, laneOwner, RESULTS_CHANNEL, type Result, writeResult } from './batch-messages.js'
+import { beginResults, laneOwner, RESULTS_CHANNEL, writeResult } from './batch-messages.js'
 import { BATCH_BYTES, BatchStream } from './batch-stream.js'
+import type { Result } from './batch-types.js'
 import { encodeMessage, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
 
 /** The way back to a client. */

@@ -1,0 +1,42 @@
+// What the batches of batch-messages.ts hold. It stands apart, since published declarations must not name the private @dwcp/base.
+import type { WorkloadId } from '@dwcp/interface'
+
+/** For whom a request is made. */
+export interface RequestLabels {
+  /** The user or account, in at most 256 characters. The node passes it on as the client gives it. */
+  readonly tenant?: string | undefined
+  /** The `traceparent` header of W3C Trace Context. */
+  readonly traceparent?: string | undefined
+}
+
+export interface Call extends RequestLabels {
+  /** Grows with each request of the client. The result repeats it. */
+  readonly sequence: number
+  readonly lane: number
+  /** On a lane, the sequence of the request that must begin before this one, or 0. On `OWN_LANE`, the sequence under that name. */
+  readonly order: number
+  /** Whether a node may have taken this request before. */
+  readonly isRepeated: boolean
+  readonly payload: Uint8Array
+}
+
+export interface Calls {
+  /** Tells the clients of one name apart. */
+  readonly instance: string
+  readonly workload: WorkloadId
+  readonly calls: readonly Call[]
+}
+
+export interface Refusal {
+  readonly code: string
+  readonly message: string
+  /** With `ERR_WORKLOAD_STALE_REQUEST`, the highest sequence that the workload knows of this client. */
+  readonly newest?: number | undefined
+}
+
+export type Result = { readonly sequence: number } & (
+  | { readonly kind: 'answer'; readonly payload: Uint8Array }
+  | ({ readonly kind: 'refused' } & Refusal)
+  /** All three ask for the request again. It was not taken, may have been taken, or is only taken on `OWN_LANE`. */
+  | { readonly kind: 'returned' | 'interrupted' | 'ownLane' }
+)

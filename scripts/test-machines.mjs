@@ -5,5 +5,7 @@ import { root, show, toolEnv } from './workspace.mjs'
 
 const env = { DWCP_MACHINE_FAULTS: '200', ...toolEnv }
 process.exit(
-  show(process.execPath, [join(root, 'scripts', 'test.mjs'), 'cli/test/machines/random-faults', ...process.argv.slice(2)], { env }),
+  show(process.execPath, [join(root, 'scripts', 'test.mjs'), 'packages/cli/test/machines/random-faults', ...process.argv.slice(2)], {
+    env,
+  }),
 )

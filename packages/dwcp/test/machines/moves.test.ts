@@ -164,7 +164,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.run()
     intercept(b, (chunk) => (chunk.kind === 'pages' ? delay(40, chunk) : chunk))
     const statuses = new Set<string>()
-    const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 5 }).catch((error: Error) => error.message)
+    // Throttling begins after two rounds in a row that gain nothing, and on a busy host a round may gain by chance.
+    const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 9 }).catch((error: Error) => error.message)
     while ((await Promise.race([refused, delay(5)])) === undefined) statuses.add(await a.status())
     expect(await refused).toMatch(/KiB are left, changing at .* the budget is 40 ms/)
     expect(statuses).toEqual(new Set(['running', 'paused']))

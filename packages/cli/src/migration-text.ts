@@ -12,7 +12,7 @@ const PHASES: Readonly<Record<string, string>> = {
   done: 'done',
 }
 
-/** Of more rounds, the table has the first and the last ones. */
+/** If a migration has more rounds than this, the table shows only the first and the last ones. */
 const MAX_ROUNDS = 12
 
 /** The phase, with its round while copying, in a few words. */

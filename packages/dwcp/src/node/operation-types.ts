@@ -1,7 +1,7 @@
 import type { Principal } from '@dwcp/interface'
 import type { Right } from '../fleet/rights.js'
 
-/** Who calls an operation, and how the call is followed. */
+/** These options name the caller of an operation and let that caller follow the call. */
 export interface OperationCaller {
   /** The peer on whose behalf the call is made, and whose rights are checked. @defaultValue the node's own user, who may do everything */
   readonly principal?: Principal | undefined

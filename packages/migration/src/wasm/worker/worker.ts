@@ -58,7 +58,7 @@ async function serve(port: MessagePort): Promise<void> {
       post({ kind: 'refused', id, error: plain(error) })
     }
   }
-  /** Who asked last, and how often in a row. Many clients are served faster by messages, for which the main thread does not wait. */
+  // This counts the requests of one client in a row. Many clients are served faster by messages, for which the main thread does not wait.
   const last = { client: '', times: 0 }
   const request = (id: number, value: WorkloadRequest): void => {
     last.times = value.client === last.client ? last.times + 1 : 0

@@ -293,7 +293,18 @@ export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-type
 export type { DownWorkload, GroupHealth, Health, Problem } from './node/health-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
-export type { NodeOperations, OperationCaller, OperationDescription, OperationTrace } from './node/operation-types.js'
+export {
+  type AddedOperation,
+  defineOperation,
+  type NodeOperations,
+  type OperationCall,
+  type OperationCaller,
+  type OperationChange,
+  type OperationDescription,
+  type OperationSchema,
+  type OperationTrace,
+  type ReadonlyResult,
+} from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */

@@ -1,7 +1,15 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import * as v from 'valibot'
 import { expect, onTestFinished, test } from 'vitest'
-import { connectClient, type DwcpNode, type Health, type NodeOptions, type OperationTrace } from '../src/index.ts'
+import {
+  connectClient,
+  type DwcpNode,
+  defineOperation,
+  type Health,
+  type NodeOptions,
+  type OperationChange,
+  type OperationTrace,
+} from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 import { COUNT, counting, TRAP } from './durable/counting-program.ts'
 import { acquainted, eventually, places, states, TestNodes } from './fleet/nodes.ts'
@@ -160,4 +168,33 @@ test.each([
   [{ request: 'trusted' }, 'only with a trust store'],
 ])('the restriction %j, which would have no effect, is refused', async (rights, message) => {
   await expect(new TestNodes().start('a', { rights: rights as never })).rejects.toThrow(message)
+})
+
+test('an added operation is called like the others, and each change is told without its payload', async () => {
+  const { operations } = await new TestNodes().start('a')
+  const changes: OperationChange[] = []
+  using _listening = operations.onChange((change) => changes.push(change))
+  const greet = defineOperation({
+    summary: 'Greets.',
+    right: 'administer',
+    args: v.object({ name: v.string(), secret: v.string() }),
+    result: v.string(),
+    handle: async ({ name }, { user }) => `${user} greets ${name}`,
+  })
+  const added = operations.add({ greet })
+  expect(() => operations.add({ status: greet })).toThrow('there is an operation "status" already')
+  expect(() => operations.add({ other: { ...greet, args: {} } })).toThrow('needs valibot schemas')
+  expect(await operations.call('greet', { name: 'b', secret: 's' }, { user: 'ann' })).toBe('ann greets b')
+  await fails(operations.call('greet', { name: 'b' }), 'ERR_CORE_OPERATION', '"secret" is missing')
+  await operations.call('state.write', { map: 'm', key: 'k', value: 'payload' })
+  await operations.call('state.get', { map: 'm', key: 'k' })
+  await operations.call('status')
+  await fails(operations.call('end', { workload: 'w' }), 'ERR_CORE_UNKNOWN_WORKLOAD')
+  expect(changes).toEqual([
+    { operation: 'greet', args: { name: 'b' }, caller: { user: 'ann' } },
+    { operation: 'state.write', args: { map: 'm', key: 'k' }, caller: {} },
+    { operation: 'end', args: { workload: 'w' }, caller: {}, error: expect.any(Error) },
+  ])
+  added[Symbol.dispose]()
+  await fails(operations.call('greet'), 'ERR_CORE_OPERATION', 'there is no operation')
 })

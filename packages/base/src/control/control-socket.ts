@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { chmod, mkdtemp, rename, rm } from 'node:fs/promises'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { type ControlHandler, type ServeOptions, serveControl } from './serve-control.js'
+import { type ControlHandlers, type ServeOptions, serveControl } from './serve-control.js'
 
 export interface ControlSocketOptions extends ServeOptions {
   /** @defaultValue 16 */
@@ -24,7 +24,7 @@ export function controlPath(directory: string): string {
  */
 export async function openControlSocket(
   directory: string,
-  handlers: Readonly<Record<string, ControlHandler>>,
+  handlers: ControlHandlers,
   options: ControlSocketOptions = {},
 ): Promise<AsyncDisposable> {
   const path = controlPath(directory)

@@ -20,6 +20,9 @@ export interface ControlContext {
 
 export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
 
+/** The handlers by name, or a function that gives those of the moment. */
+export type ControlHandlers = Readonly<Record<string, ControlHandler>> | (() => Readonly<Record<string, ControlHandler>>)
+
 export interface ServeOptions {
   /** The longest accepted line. @defaultValue 65536 */
   readonly maxLineBytes?: number
@@ -43,7 +46,7 @@ const MAX_UNSENT_BYTES = 256 * 1024
  */
 export async function serveControl(
   stream: { readonly input: Readable; readonly output: Writable },
-  handlers: Readonly<Record<string, ControlHandler>>,
+  offered: ControlHandlers,
   options: ServeOptions = {},
 ): Promise<void> {
   const { maxLineBytes = 65_536, maxOpen = 16 } = options
@@ -53,6 +56,7 @@ export async function serveControl(
     if (output.writable) output.write(`${JSON.stringify(reply)}\n`)
   }
   const begin = (id: number, op: string, args: ControlArguments): void => {
+    const handlers = typeof offered === 'function' ? offered() : offered
     const handler = Object.hasOwn(handlers, op) ? handlers[op] : undefined
     if (handler === undefined)
       throw controlError('ERR_CLI_CONTROL', `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`)

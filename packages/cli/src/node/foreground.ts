@@ -12,6 +12,7 @@ import type { Security } from '../security-flags.js'
 import { showDrain } from './drain-command.js'
 import { logChanges } from './log-changes.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
+import { loadServices } from './node-services.js'
 
 export interface ForegroundOptions {
   readonly id: string
@@ -56,7 +57,9 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
   const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
+  const startServices = await loadServices(options, log.logger)
   await using node = await untilRoom(() => startListening(options, log.logger), { signal, onFull })
+  await using _services = await startServices(node)
   const following = logChanges(node, log, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
   if (options.invitation) output.line(invitationText(options.invitation))

@@ -88,7 +88,12 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       ...fleetOrders(operations),
       setDraining,
     },
-    operations: { list: () => operations.list(), call: (...call) => whileOpen(() => operations.call(...call)) },
+    operations: {
+      list: () => operations.list(),
+      call: (...call) => whileOpen(() => operations.call(...call)),
+      add: (added) => operations.add(added),
+      onChange: (listener) => operations.onChange(listener),
+    },
     state,
     get group() {
       return requireGroup().group

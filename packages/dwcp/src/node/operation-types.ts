@@ -1,3 +1,4 @@
+import { checkObject } from '@dwcp/base'
 import type { Principal } from '@dwcp/interface'
 import type { Right } from '../fleet/rights.js'
 
@@ -5,6 +6,8 @@ import type { Right } from '../fleet/rights.js'
 export interface OperationCaller {
   /** The peer on whose behalf the call is made, and whose rights are checked. @defaultValue the node's own user, who may do everything */
   readonly principal?: Principal | undefined
+  /** The person or token behind the call, as the audit log names it. @defaultValue the node's own user */
+  readonly user?: string | undefined
   /** Travels with the call to the owner of its workload, and is published on both nodes. At most 256 characters. */
   readonly tenant?: string | undefined
   /** The `traceparent` of W3C Trace Context. It travels like `tenant`. */
@@ -28,11 +31,64 @@ export interface OperationDescription {
   readonly result: object
 }
 
+/** A valibot schema whose output is `T`. */
+export interface OperationSchema<T> {
+  readonly '~types'?: { readonly output: T } | undefined
+}
+
+/** The caller of an operation, as its handler sees it. */
+export interface OperationCall extends Pick<OperationCaller, 'principal' | 'tenant' | 'trace' | 'user'> {
+  /** Aborts when the caller cancels or disconnects. */
+  readonly signal: AbortSignal
+  /** Sends a progress event, which is dropped while the caller does not read. */
+  readonly emit: (event: object) => void
+  /** Sends an event that must not be dropped, and waits while the caller does not read. */
+  readonly send: (event: object) => Promise<void>
+}
+
+/** An operation that a package above this one adds to the table of a node. */
+export interface AddedOperation<Args = unknown, Result = unknown> {
+  /** What it does, for the reference. */
+  readonly summary: string
+  readonly right: Right
+  /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
+  readonly args: OperationSchema<Args>
+  readonly result: OperationSchema<Result>
+  /** Whether a call changes anything. @defaultValue true, unless the right is `view` or `request` */
+  readonly isChange?: boolean | { check(args: Args): boolean }['check']
+  /** The arguments that may be recorded. @defaultValue those that name things, such as `workload`, `name` and `to` */
+  readonly audited?: readonly string[]
+  handle(args: Args, call: OperationCall): Promise<ReadonlyResult<Result>>
+}
+
+/** A result may be read-only where its schema is not. */
+export type ReadonlyResult<T> = T extends object ? { readonly [Key in keyof T]: ReadonlyResult<T[Key]> } : T
+
+/** A call that has changed something, or has tried to. */
+export interface OperationChange {
+  readonly operation: string
+  /** The arguments that may be recorded. They never have a secret or a payload. */
+  readonly args: Readonly<Record<string, unknown>>
+  readonly caller: OperationCaller
+  /** Present if the call has failed. It may have had an effect all the same. */
+  readonly error?: unknown
+}
+
+/** Has the compiler check a handler against its schemas. */
+export function defineOperation<Args, Result>(entry: AddedOperation<Args, Result>): AddedOperation {
+  checkObject('entry', entry)
+  return entry
+}
+
 /** What a node can be told to do by name, with JSON for arguments and result (docs/reference/node-operations.md). */
 export interface NodeOperations {
   list(): readonly OperationDescription[]
   /** @throws `ERR_CORE_OPERATION` for an unknown name or wrong arguments, `ERR_CORE_DENIED`, and the errors of the operation. */
   call(name: string, args?: Readonly<Record<string, unknown>>, caller?: OperationCaller): Promise<unknown>
+  /** Adds operations until the result is disposed. Other nodes cannot call them. @throws RangeError if a name is taken. */
+  add(operations: Readonly<Record<string, AddedOperation>>): Disposable
+  /** Tells of each change that is ordered on this node. Its caller gets the result when the listener is done, which must not throw. */
+  onChange(listener: (change: OperationChange) => unknown): Disposable
 }
 
 /** What the tracing channel `dwcp:operation` of `node:diagnostics_channel` publishes for each call. It never has the arguments. */

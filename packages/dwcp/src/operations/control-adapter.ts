@@ -10,6 +10,6 @@ export function openControl(directory: string, operations: NodeOperations): Prom
     (name: string): ControlHandler =>
     (args, { emit, send, ...caller }) =>
       operations.call(name, args, { ...caller, onEvent: (event, { isDroppable }) => (isDroppable ? emit(event) : send(event)) })
-  const handlers = Object.fromEntries(operations.list().map(({ name }) => [name, handlerOf(name)]))
+  const handlers = (): Record<string, ControlHandler> => Object.fromEntries(operations.list().map(({ name }) => [name, handlerOf(name)]))
   return openControlSocket(directory, handlers, { maxLineBytes: MAX_LINE_BYTES })
 }

@@ -1,8 +1,15 @@
 import { tracingChannel } from 'node:diagnostics_channel'
-import { checkObject, checkSignal, checkString, isRecord, withoutUndefined } from '@dwcp/base'
+import { checkFunction, checkObject, checkSignal, checkString, disposable, isRecord, withoutUndefined } from '@dwcp/base'
 import type { Principal } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { NodeOperations, OperationCaller, OperationDescription, OperationTrace } from '../node/operation-types.js'
+import type {
+  AddedOperation,
+  NodeOperations,
+  OperationCaller,
+  OperationChange,
+  OperationDescription,
+  OperationTrace,
+} from '../node/operation-types.js'
 import { Name } from '../workloads/message-parser.js'
 import { openControl } from './control-adapter.js'
 import { forwardOrHandle } from './forwarding.js'
@@ -13,9 +20,14 @@ const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
 const PeerRequest = v.object({ kind: Name, ...Origin.entries })
 
+/** These arguments only name things. All others may hold a secret or a payload. */
+const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
+
 /** Carries out the operations of one node, whichever way they arrive: it checks the right, then the arguments, and then finds the owner. */
 export class Dispatcher implements NodeOperations {
   readonly #parts: () => OperationParts
+  readonly #table = new Map(OPERATIONS)
+  readonly #listeners = new Set<(change: OperationChange) => unknown>()
 
   /** `parts` is a function because the node offers its operations, and they call the node. */
   constructor(parts: () => OperationParts) {
@@ -23,7 +35,7 @@ export class Dispatcher implements NodeOperations {
   }
 
   list(): readonly OperationDescription[] {
-    return [...OPERATIONS].map(([name, { summary, right, forwarding, args, result }]) => {
+    return [...this.#table].map(([name, { summary, right, forwarding, args, result }]) => {
       return { name, summary, right, isForwarded: forwarding !== undefined, args, result }
     })
   }
@@ -32,11 +44,41 @@ export class Dispatcher implements NodeOperations {
     checkString('name', name)
     checkObject('caller', caller)
     checkSignal(caller.signal)
-    const entry = OPERATIONS.get(name)
+    const entry = this.#table.get(name)
     if (entry === undefined)
-      throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...OPERATIONS.keys()].join(', ')}`)
+      throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
     const origin = withoutUndefined(parseArguments(Origin, caller))
-    return this.#run({ name, entry, args, caller }, (parsed, context) => forwardOrHandle(entry, parsed, { ...context, origin }))
+    return this.#run({ name, entry, args, caller }, async (parsed, context) => {
+      const result = forwardOrHandle(entry, parsed, { ...context, origin })
+      const audited = this.#listeners.size === 0 ? undefined : auditedArguments(entry, parsed)
+      if (audited === undefined) return result
+      const outcome = await result.then(
+        () => ({}),
+        (error: unknown) => ({ error }),
+      )
+      await Promise.all([...this.#listeners].map((listener) => listener({ operation: name, args: audited, caller, ...outcome })))
+      return result
+    })
+  }
+
+  add(operations: Readonly<Record<string, AddedOperation>>): Disposable {
+    checkObject('operations', operations)
+    const entries = Object.entries(operations).map(([name, entry]) => {
+      if (this.#table.has(name)) throw new RangeError(`there is an operation "${name}" already`)
+      if (!isOperation(entry))
+        throw new TypeError(`the operation "${name}" needs valibot schemas as args and result, and a function as handle`)
+      return [name, entry] as const
+    })
+    for (const [name, entry] of entries) this.#table.set(name, entry)
+    return disposable(() => {
+      for (const [name] of entries.splice(0)) this.#table.delete(name)
+    })
+  }
+
+  onChange(listener: (change: OperationChange) => unknown): Disposable {
+    checkFunction('listener', listener)
+    this.#listeners.add(listener)
+    return disposable(() => void this.#listeners.delete(listener))
   }
 
   /** Answers another node. Such a call is never forwarded, so it cannot go round in a circle or gain this node's rights. */
@@ -62,11 +104,14 @@ export class Dispatcher implements NodeOperations {
     carryOut: Operation['handle'],
   ): Promise<unknown> {
     const parts = this.#parts()
-    const { onEvent, principal, signal = new AbortController().signal, tenant, trace } = caller
+    const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined
     const context: OperationContext = {
       ...parts,
       principal,
+      tenant,
+      trace,
+      user,
       signal,
       emit: (event) => void onEvent?.(event, { isDroppable: true }),
       send: async (event) => void (await onEvent?.(event, { isDroppable: false })),
@@ -78,4 +123,19 @@ export class Dispatcher implements NodeOperations {
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })
   }
+}
+
+function isOperation(entry: unknown): entry is Operation {
+  return (
+    isRecord(entry) &&
+    typeof entry['handle'] === 'function' &&
+    [entry['args'], entry['result']].every((one) => isRecord(one) && '~run' in one)
+  )
+}
+
+/** Undefined if the call changes nothing. */
+function auditedArguments(entry: Operation, args: unknown): OperationChange['args'] | undefined {
+  const { audited = AUDITED, right, isChange = right !== 'view' && right !== 'request' } = entry
+  if (!(typeof isChange === 'function' ? isChange(args) : isChange)) return undefined
+  return Object.fromEntries(Object.entries(args ?? {}).filter(([name]) => audited.includes(name)))
 }

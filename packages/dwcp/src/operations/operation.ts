@@ -1,9 +1,9 @@
-import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetRequest } from '../fleet/fleet-messages.js'
-import type { Right } from '../fleet/rights.js'
 import type { FleetParts } from '../node/node-fleet.js'
 import type { DwcpNode } from '../node/node-options.js'
+import type { AddedOperation, OperationCall, ReadonlyResult } from '../node/operation-types.js'
 import type { NodeContext, Runtime } from '../node/runtime.js'
 
 /** The parts of a node that its operations work with. */
@@ -15,25 +15,10 @@ export interface OperationParts {
 }
 
 /** What an operation can use while it runs. */
-export interface OperationContext extends OperationParts {
-  /** Undefined for the node's own user. */
-  readonly principal: Principal | undefined
-  /** Aborts when the caller cancels or disconnects. */
-  readonly signal: AbortSignal
-  /** Sends a progress event, which is dropped while the caller does not read. */
-  readonly emit: (event: object) => void
-  /** Sends an event that must not be dropped, and waits while the caller does not read. */
-  readonly send: (event: object) => Promise<void>
-}
-
-type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T
+export interface OperationContext extends OperationParts, OperationCall {}
 
 /** An entry of the table. */
-export interface Operation<Args = unknown, Result = unknown> {
-  /** What it does, for the reference. */
-  readonly summary: string
-  readonly right: Right
-  /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
+export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle'> {
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
   /** Present if the owner of the argument `workload` carries it out. */
@@ -43,7 +28,7 @@ export interface Operation<Args = unknown, Result = unknown> {
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */
     isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
   }
-  handle(args: Args, context: OperationContext): Promise<Frozen<Result>>
+  handle(args: Args, context: OperationContext): Promise<ReadonlyResult<Result>>
 }
 
 export type Operations = Readonly<Record<string, Operation>>

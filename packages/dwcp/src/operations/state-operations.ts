@@ -31,6 +31,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.get': operation({
     summary: 'Reads a key of a map. Bytes in a value become `{ hex }`.',
     right: 'administer',
+    isChange: false,
     args: v.object({ map: Text, key: v.string(), strong: Flag }),
     result: v.object({ key: v.string(), value: Value }),
     async handle({ map: name, key, strong }, { node, signal }) {
@@ -42,6 +43,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.maps': operation({
     summary: 'Lists the maps, with all fields of `StateStatus`.',
     right: 'administer',
+    isChange: false,
     args: NoArguments,
     result: v.object({ storedBytes: Count, maps: v.array(v.object({ name: Text, keys: Count, consistency: Consistency })) }),
     handle: async (_args, { node: { state } }) => ({
@@ -53,6 +55,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.list': operation({
     summary: 'Sends each key of a map as an event.',
     right: 'administer',
+    isChange: false,
     args: v.object({ map: Text, strong: Flag }),
     result: v.object({ keys: Count }),
     async handle({ map: name, strong }, { node, send, signal }) {
@@ -66,6 +69,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.watch': operation({
     summary: 'Sends each change of a map as an event, until it is cancelled.',
     right: 'administer',
+    isChange: false,
     args: v.object({ map: Text }),
     result: NoResult,
     async handle({ map }, { node, send, signal }) {
@@ -80,6 +84,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.conflicts': operation({
     summary: 'Lists the concurrent writes of a key.',
     right: 'administer',
+    isChange: false,
     args: v.object({ map: Text, key: v.string() }),
     result: v.object({ conflicts: v.array(v.unknown()) }),
     handle: async ({ map, key }, { node }) => ({ conflicts: node.state.map(map).conflicts(key).map(toJson) }),
@@ -88,6 +93,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.consistency': operation({
     summary: 'Says which consistency a map has, or changes it.',
     right: 'administer',
+    isChange: ({ to }) => to !== undefined,
     args: v.object({ map: Text, to: v.optional(Consistency) }),
     result: v.object({ consistency: Consistency }),
     async handle({ map: name, to }, { node, signal }) {

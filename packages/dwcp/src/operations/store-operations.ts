@@ -18,6 +18,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.range': operation({
     summary: 'Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one.',
     right: 'administer',
+    isChange: false,
     args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
     result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
     async handle({ after, revision, ...keys }, context) {
@@ -54,6 +55,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.changes': operation({
     summary: 'Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision.',
     right: 'administer',
+    isChange: false,
     args: v.object({ ...Keys.entries, from: v.optional(Count) }),
     result: v.object({ revision: Count, changes: v.array(Described('change')) }),
     async handle({ from, ...keys }, context) {
@@ -69,6 +71,8 @@ export const STORE_OPERATIONS: Operations = {
   'kv.settings': operation({
     summary: 'Changes the given limits of the store, and says how full it is.',
     right: 'administer',
+    isChange: (limits) => Object.keys(withoutUndefined(limits)).length > 0,
+    audited: Object.keys(Limits.entries),
     args: Limits,
     result: StoreStatus,
     async handle(limits, context) {
@@ -95,6 +99,7 @@ export const STORE_OPERATIONS: Operations = {
     summary:
       'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
     right: 'administer',
+    isChange: false,
     args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
     result: NoResult,
     async handle(lock, context) {

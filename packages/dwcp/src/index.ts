@@ -346,6 +346,7 @@ export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   v1MemoryBaselineId,
 } from './v1.js'
+export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Clock, NodeId } from '@dwcp/interface'
-import type { RequestLabels } from '../workloads/batch-types.js'
+import type { NamedCaller, RequestLabels } from '../workloads/batch-types.js'
 import type { NodeLink } from './node-link.js'
 
 /** The answer of a workload, and how long and how many attempts it took. */
@@ -18,6 +18,7 @@ export interface OpenRequest extends RequestLabels {
   readonly sequence: number
   readonly payload: Uint8Array
   readonly startedMs: number
+  readonly named: NamedCaller | undefined
   /** Undefined until the request gets its turn. */
   lane: number | undefined
   /** Set if it is sent under the client's own name and not on its lane. */

@@ -178,7 +178,12 @@ export class RequestQueue implements Seeker {
       this.#searching().askAll()
       return false
     }
-    if (code === 'ERR_WORKLOAD_STALE_REQUEST' && newest !== undefined && this.#parts.ownSequences.overtake(request, newest)) {
+    if (
+      code === 'ERR_WORKLOAD_STALE_REQUEST' &&
+      !request.named &&
+      newest !== undefined &&
+      this.#parts.ownSequences.overtake(request, newest)
+    ) {
       request.ownSequence = this.#parts.ownSequences.next()
       this.#flushSoon()
       return false
@@ -215,7 +220,7 @@ export class RequestQueue implements Seeker {
       this.#waiting.delete(request)
       this.#open.set(request.sequence, request)
       this.#openBytes += request.payload.length
-      request.lane = this.#freeLanes.pop() ?? this.#parts.nextLane()
+      if (!request.named) request.lane = this.#freeLanes.pop() ?? this.#parts.nextLane()
     }
     const node = this.#isPaused || this.isIdle ? undefined : this.#target
     const link = node?.reach()
@@ -231,9 +236,13 @@ export class RequestQueue implements Seeker {
   #sendBatches({ batches }: KnownNode, link: NodeLink, isOwnLaneOnly: boolean): void {
     let batch: ByteWriter | undefined
     let previous = 0
+    /** The highest sequence so far of each named caller. */
+    let namedPrevious: Map<string, number> | undefined
     for (const request of this.#open.values()) {
+      const { named } = request
+      const before = named ? (namedPrevious?.get(named.name) ?? 0) : previous
       const isRepeated = request.doubts > 0
-      const isOwn = isRepeated ? request.ownSequence !== undefined : isOwnLaneOnly
+      const isOwn = !named && (isRepeated ? request.ownSequence !== undefined : isOwnLaneOnly)
       // The workload cannot keep such a request in order with the lanes, so it is open alone.
       if (isOwn && previous > 0) break
       if (request.heldBy !== link) {
@@ -242,11 +251,12 @@ export class RequestQueue implements Seeker {
         batch ??= beginCalls(this.#parts.instance, this.#workload)
         writeCall(batch, {
           sequence,
-          lane: isOwn ? OWN_LANE : lane,
-          order: ownSequence ?? previous,
+          lane: named ? (named.lane ?? 1) : isOwn ? OWN_LANE : lane,
+          order: ownSequence ?? (before < (named?.sequence ?? sequence) ? before : 0),
           isRepeated,
           tenant,
           traceparent,
+          named,
           payload,
         })
         request.heldBy = link
@@ -258,7 +268,8 @@ export class RequestQueue implements Seeker {
         batch = undefined
       }
       if (isOwn) break
-      previous = request.sequence
+      if (named) (namedPrevious ??= new Map()).set(named.name, Math.max(before, named.sequence))
+      else previous = request.sequence
     }
     if (batch !== undefined) batches?.send(batch.finishPooled())
   }

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { checkNumber, checkObject, checkSignal, checkString, TIMER_MS_MAX, wrongType } from '@dwcp/base'
+import { checkInteger, checkNumber, checkObject, checkSignal, checkString, TIMER_MS_MAX, wrongType } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneOwner, MAX_NAME_LENGTH } from '../workloads/batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from '../workloads/batch-stream.js'
-import type { RequestLabels } from '../workloads/batch-types.js'
+import type { NamedCaller, RequestLabels } from '../workloads/batch-types.js'
 import { KnownNodes } from './known-nodes.js'
 import type { OpenLink } from './node-link.js'
 import { type OpenRequest, OwnSequences, type WorkloadAnswer } from './open-request.js'
@@ -14,6 +14,8 @@ export interface WorkloadRequestOptions extends RequestLabels {
   readonly signal?: AbortSignal
   /** How long to wait for the answer from the call on, in ms. It may be `Infinity`. @defaultValue 30000 */
   readonly timeoutMs?: number
+  /** Makes all requests with this name and sequence count as one, whichever clients send them. */
+  readonly caller?: NamedCaller
 }
 
 interface RequesterOptions {
@@ -73,10 +75,15 @@ export class Requester {
     }
   }
 
-  request(workload: WorkloadId, payload: Uint8Array, options: WorkloadRequestOptions = {}): Promise<WorkloadAnswer> {
+  request(
+    workload: WorkloadId,
+    payload: Uint8Array,
+    options: WorkloadRequestOptions = {},
+    isStanding: boolean = false,
+  ): Promise<WorkloadAnswer> {
     return new Promise((resolve, reject) => {
       checkRequest(workload, payload, options)
-      const { signal, timeoutMs = 30_000, tenant, traceparent } = options
+      const { signal, timeoutMs = 30_000, tenant, traceparent, caller } = options
       signal?.throwIfAborted()
       if (this.#closed !== undefined) throw this.#closed
       const { clock } = this.#parts
@@ -98,6 +105,7 @@ export class Requester {
         tenant,
         traceparent,
         startedMs: clock.monotonicMs(),
+        named: caller && { ...caller },
         lane: undefined,
         ownSequence: undefined,
         heldBy: undefined,
@@ -166,10 +174,16 @@ function checkRequest(workload: WorkloadId, payload: Uint8Array, options: Worklo
     throw new DwcpError('ERR_WORKLOAD_LIMIT', message, { details: { workload } })
   }
   checkObject('options', options)
-  const { signal, timeoutMs, tenant, traceparent } = options
+  const { signal, timeoutMs, tenant, traceparent, caller } = options
   checkSignal(signal)
   if (timeoutMs !== undefined) checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity })
   if (tenant !== undefined) checkName('tenant', tenant)
+  if (caller !== undefined) {
+    checkObject('caller', caller)
+    checkName('caller.name', caller.name)
+    checkInteger('caller.sequence', caller.sequence, { min: 1 })
+    checkInteger('caller.lane', caller.lane ?? 1, { min: 1 })
+  }
   if (traceparent === undefined) return
   checkString('traceparent', traceparent)
   if (!TRACEPARENT.test(traceparent))

@@ -31,6 +31,10 @@ export class SingleSender {
   send(node: KnownNode, request: OpenRequest): DwcpError | undefined {
     const { laneOwner, ownSequences } = this.#parts
     const details = { node: node.name, workload: this.#workload }
+    if (request.named !== undefined) {
+      const text = `${node.name} runs a former version, which cannot make the requests of a named caller count once: upgrade it`
+      return new DwcpError('ERR_CORE_OLDER_NODE', text, { details })
+    }
     if (request.doubts === 0) request.ownSequence ??= ownSequences.next()
     const { lane = 0, ownSequence, payload, sequence } = request
     const message = encodeMessage({ kind: 'ask', workload: this.#workload, sequence: ownSequence ?? sequence, payload })

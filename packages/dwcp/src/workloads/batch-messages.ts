@@ -12,7 +12,7 @@ export const OWN_LANE = 0
 export const MAX_NAME_LENGTH = 256
 
 const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane'] as const
-const FLAGS = { repeated: 1, tenant: 2, traceparent: 4 } as const
+const FLAGS = { repeated: 1, tenant: 2, traceparent: 4, named: 8 } as const
 /** The first byte of a message that is no part of a longer one. */
 const WHOLE = 0
 
@@ -21,15 +21,20 @@ export function laneOwner(name: NodeId, instance: string): string {
   return CLIENT_NAME_PREFIX + createHash('sha256').update(`${instance} ${name}`).digest('base64url').slice(0, 16)
 }
 
+/** The name whose lanes a named caller uses. It is no client's, since no instance has a space. */
+export const namedLaneOwner = (name: string): string => laneOwner(name, ' ')
+
 export function beginCalls(instance: string, workload: WorkloadId): ByteWriter {
   return new ByteWriter().u8(WHOLE).text(instance).text(workload)
 }
 
-export function writeCall(to: ByteWriter, { sequence, lane, order, isRepeated, tenant, traceparent, payload }: Call): void {
+export function writeCall(to: ByteWriter, { sequence, lane, order, isRepeated, tenant, traceparent, named, payload }: Call): void {
   to.varint(sequence).varint(lane).varint(order)
-  to.u8((isRepeated ? FLAGS.repeated : 0) | (tenant === undefined ? 0 : FLAGS.tenant) | (traceparent === undefined ? 0 : FLAGS.traceparent))
+  const labels = (tenant === undefined ? 0 : FLAGS.tenant) | (traceparent === undefined ? 0 : FLAGS.traceparent)
+  to.u8((isRepeated ? FLAGS.repeated : 0) | labels | (named === undefined ? 0 : FLAGS.named))
   if (tenant !== undefined) to.text(tenant)
   if (traceparent !== undefined) to.text(traceparent)
+  if (named !== undefined) to.text(named.name).varint(named.sequence)
   to.varint(payload.length).raw(payload)
 }
 
@@ -41,9 +46,10 @@ export function readCalls(message: Uint8Array): Calls {
   const calls: Call[] = []
   while (!from.isAtEnd) {
     const [sequence, lane, order, flags] = [from.varint(), from.varint(), from.varint(), from.u8()]
-    if (flags >= 2 * FLAGS.traceparent) throw from.error(`the flags ${flags} are not known`)
+    if (flags >= 2 * FLAGS.named) throw from.error(`the flags ${flags} are not known`)
     const tenant = flags & FLAGS.tenant ? readText(from, MAX_NAME_LENGTH) : undefined
     const traceparent = flags & FLAGS.traceparent ? readText(from, MAX_NAME_LENGTH) : undefined
+    const named = flags & FLAGS.named ? { name: readText(from, MAX_NAME_LENGTH), sequence: from.varint() } : undefined
     calls.push({
       sequence,
       lane,
@@ -51,6 +57,7 @@ export function readCalls(message: Uint8Array): Calls {
       isRepeated: (flags & FLAGS.repeated) !== 0,
       tenant,
       traceparent,
+      named,
       payload: from.take(from.varint()),
     })
   }

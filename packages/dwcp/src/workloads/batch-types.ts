@@ -9,6 +9,16 @@ export interface RequestLabels {
   readonly traceparent?: string | undefined
 }
 
+/** The name and number under which a workload knows a request, whichever client sends it. */
+export interface NamedCaller {
+  /** Whoever knows the name can get the last answers to it, so it should be hard to guess. It has at most 256 characters. */
+  readonly name: string
+  /** Grows with each request under this name, from 1. */
+  readonly sequence: number
+  /** Requests that are open at once need a lane each, and a repetition needs the same one. @defaultValue 1 */
+  readonly lane?: number
+}
+
 export interface Call extends RequestLabels {
   /** Grows with each request of the client. The result repeats it. */
   readonly sequence: number
@@ -17,6 +27,8 @@ export interface Call extends RequestLabels {
   readonly order: number
   /** Whether a node may have taken this request before. */
   readonly isRepeated: boolean
+  /** If it is present, `lane` and `order` are those of this caller. */
+  readonly named?: Omit<NamedCaller, 'lane'> | undefined
   readonly payload: Uint8Array
 }
 

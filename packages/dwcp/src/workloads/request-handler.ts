@@ -2,7 +2,7 @@ import { channel } from 'node:diagnostics_channel'
 import { messageOf } from '@dwcp/base'
 import { type HostedWorkload, isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
 import { laneName } from '@dwcp/migration'
-import { OWN_LANE } from './batch-messages.js'
+import { namedLaneOwner, OWN_LANE } from './batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
 import type { Call, Calls, Refusal, RequestLabels } from './batch-types.js'
 import type { Caller } from './caller.js'
@@ -59,7 +59,8 @@ export class RequestHandler {
       if (local === undefined)
         caller.addResult(workload, { kind: 'returned', sequence }, () => void this.#whereabouts.sendOn(caller, workload, sequence))
       else if (caller.stream.backlogBytes > MAX_BACKLOG_BYTES) caller.addResult(workload, { kind: 'returned', sequence })
-      else if (isOwnLaneOnly && call.lane !== OWN_LANE && !call.isRepeated) caller.addResult(workload, { kind: 'ownLane', sequence })
+      else if (isOwnLaneOnly && call.lane !== OWN_LANE && !call.isRepeated && !call.named)
+        caller.addResult(workload, { kind: 'ownLane', sequence })
       else void this.#carryOut(caller, { workload, local, owner }, call)
     }
   }
@@ -88,17 +89,17 @@ export class RequestHandler {
   async #carryOut(
     caller: Caller,
     { workload, local, owner }: { readonly workload: WorkloadId; readonly local: Answering; readonly owner: string },
-    { sequence, lane, order, payload, tenant, traceparent }: Call,
+    { sequence, lane, order, payload, tenant, traceparent, named }: Call,
   ): Promise<void> {
     publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
     try {
-      const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(owner, lane)
+      const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
       const answer = await local.request(
         lane === OWN_LANE
           ? { client, sequence: order, payload }
           : order > 0
-            ? { client, sequence, payload, after: order }
-            : { client, sequence, payload },
+            ? { client, sequence: named?.sequence ?? sequence, payload, after: order }
+            : { client, sequence: named?.sequence ?? sequence, payload },
       )
       if (answer.length <= MAX_PAYLOAD_BYTES) caller.addResult(workload, { kind: 'answer', sequence, payload: answer })
       else caller.addResult(workload, { kind: 'refused', sequence, ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })

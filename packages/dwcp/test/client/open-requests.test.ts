@@ -119,3 +119,20 @@ test('wrong arguments are refused at once, by their name', async () => {
     for (const value of values) await expect(request('w', kv.count(), { [name]: value })).rejects.toThrow(`${name} must`)
   }
 })
+
+test('the requests of a named caller count once and begin in order, whichever clients send them', async () => {
+  const stage = openStage()
+  const [a, b] = [await stage.node('a'), await stage.node('b')]
+  await a.run(program, { id: 'store' })
+  const client = await stage.client([a])
+  const swap = (from: Pick<typeof a, 'request'>, sequence: number, name = 'order'): Promise<string> => {
+    const request = kv.cas('key', sequence === 1 ? undefined : Uint8Array.of(sequence - 1), Uint8Array.of(sequence))
+    return from.request('store', request, { caller: { name, sequence, lane: sequence } }).then(statusOf)
+  }
+  const all = (from: Pick<typeof a, 'request'>): Promise<string>[] => [1, 2, 1, 3].map((sequence) => swap(from, sequence))
+  expect(new Set(await Promise.all([...all(client), ...all(a)]))).toEqual(new Set(['done']))
+  await a.migrate('store', b.address)
+  expect(new Set(await Promise.all(all(b)))).toEqual(new Set(['done']))
+  expect(await swap(client, 1, 'another')).toBe('differs')
+  await expect(swap(client, 0)).rejects.toThrow(RangeError)
+})

@@ -2,11 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { type DwcpNode, startNode } from '@dwcp/core'
+import { connectClient, type DwcpNode, startNode } from '@dwcp/core'
 import { loadWorkload } from '@dwcp/core/samples'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type ControlCaller, createCaller } from '../src/control/call.ts'
+import { createChainTester } from '../src/demo/chain-tester.ts'
 import { runClientProcess } from '../src/demo/client-process.ts'
+import { createDemoClient } from '../src/demo/demo-client.ts'
 import type { Conversation, Proof } from '../src/demo/demo-options.ts'
 import { planWorkloads } from '../src/demo/workload-plan.ts'
 
@@ -81,4 +83,17 @@ test('a plan refuses amounts out of range and has what was asked for, the main w
   expect(planWorkloads({ workload: 'kv' })).toMatchObject([{ program: 'kv', order: { ledgerBytes: 8 * 2 ** 20 } }])
   expect(planWorkloads({ dirtyBytesPerSecond: 0 })[0]?.order.memory).toMatchObject({ pages: 16_384, changingPages: 0, pagesPerSecond: 0 })
   expect(() => planWorkloads({ bytes: 4095 })).toThrow(RangeError)
+})
+
+test('a proof that takes its time is not overtaken by the requests that go on', { timeout: 60_000 }, async () => {
+  await node.run(await loadWorkload('hash-chain'), { id: 'overtaken' })
+  await using client = await connectClient({ nodes: [node.address], plaintext: true })
+  const chain = createChainTester()
+  const late = async (reply: Uint8Array) => demo.settle(5, 200).then(() => reply)
+  const verify: typeof chain.verify = (ask, onProgress) => chain.verify((payload) => ask(payload).then(late), onProgress)
+  const demo = createDemoClient(client, 'overtaken', { ...chain, verify }, new AbortController().signal)
+  await demo.begin(() => undefined)
+  const proof = await demo.verify(() => undefined)
+  expect(await demo.end()).toMatchObject({ lost: 0, repeated: 0, wrong: 0 })
+  expect(proof.verified, proof.text).toBe(true)
 })

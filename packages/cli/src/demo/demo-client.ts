@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { SerialQueue } from '@dwcp/base'
 import type { WorkloadClient } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Conversation, Proof } from './demo-options.js'
@@ -27,6 +28,8 @@ export interface DemoClient {
 export function createDemoClient(client: WorkloadClient, workload: string, tester: WorkloadTester, gone: AbortSignal): DemoClient {
   const stop = new AbortController()
   const total = new Tally()
+  // Answers to open requests may come in any order, and a tester would take an overtaken one for a state that went back.
+  const turns = new SerialQueue()
   let sinceLastTurn = new Tally()
   let requesting: Promise<void> = Promise.resolve()
   let lastMs: number | undefined
@@ -53,7 +56,7 @@ export function createDemoClient(client: WorkloadClient, workload: string, teste
   }
   const requestUntilStopped = async (): Promise<void> => {
     while (!stop.signal.aborted && !gone.aborted) {
-      await requestOnce()
+      await turns.run(requestOnce)
       await delay(PAUSE_MS)
     }
   }
@@ -80,7 +83,12 @@ export function createDemoClient(client: WorkloadClient, workload: string, teste
       })
       await Promise.race([enough, requesting, delay(maxMs, undefined, { ref: false })])
     },
-    verify: (onProgress) => tester.verify(ask, onProgress),
+    verify: (onProgress) =>
+      turns.run(() => {
+        // This pause is the client's own, and counts as no gap.
+        lastMs = undefined
+        return tester.verify(ask, onProgress)
+      }),
     async end() {
       stop.abort()
       await requesting

@@ -12,8 +12,6 @@ const VALUE_BYTES = 32 * 1024
 export function createLedgerTester(bytes: number): WorkloadTester {
   const values = Math.ceil(bytes / VALUE_BYTES)
   let count = 0
-  /** What the last increment that was sent raises the number to. */
-  let sent = 0
   return {
     async prepare(ask, onProgress) {
       for (let index = 0; index < values; index++) {
@@ -21,10 +19,7 @@ export function createLedgerTester(bytes: number): WorkloadTester {
         onProgress((index + 1) * VALUE_BYTES, values * VALUE_BYTES)
       }
     },
-    next() {
-      sent = count + 1
-      return kv.cas(KEY, count === 0 ? undefined : numberBytes(count), numberBytes(sent))
-    },
+    next: () => kv.cas(KEY, count === 0 ? undefined : numberBytes(count), numberBytes(count + 1)),
     judge(reply) {
       const { status, value } = kv.decode(reply)
       if (status === 'done') {
@@ -36,8 +31,6 @@ export function createLedgerTester(bytes: number): WorkloadTester {
       return 'repeated'
     },
     async verify(ask, onProgress) {
-      // The client goes on incrementing the number. Requests begin in the order of their calls, so this one sees all that were sent.
-      const expectedNumber = sent
       const found = numberIn(kv.decode(await ask(kv.get(KEY))).value)
       let unchanged = 0
       for (let index = 0; index < values; index++) {
@@ -47,8 +40,8 @@ export function createLedgerTester(bytes: number): WorkloadTester {
       }
       const valuesText = unchanged === values ? `all ${formatBytes(values * VALUE_BYTES)}` : `only ${unchanged} of ${values} values`
       return {
-        verified: found === expectedNumber && unchanged === values,
-        text: `${formatCount(expectedNumber)} raises, the number is ${formatCount(found)}${values > 0 ? `; ${valuesText} beside it as written` : ''}`,
+        verified: found === count && unchanged === values,
+        text: `${formatCount(count)} raises, the number is ${formatCount(found)}${values > 0 ? `; ${valuesText} beside it as written` : ''}`,
       }
     },
   }

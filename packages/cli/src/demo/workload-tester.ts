@@ -13,6 +13,6 @@ export interface WorkloadTester {
   next(): Uint8Array
   /** Rates the answer to the latest request. Answers come in the order of the requests. */
   judge(reply: Uint8Array): Judgement
-  /** Checks the workload's whole state while it runs. */
+  /** Checks the workload's whole state while it runs. No other request is open meanwhile. */
   verify(ask: Ask, onProgress: (done: number, of: number) => void): Promise<Proof>
 }

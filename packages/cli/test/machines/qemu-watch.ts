@@ -52,20 +52,18 @@ export async function watchQemus(path: string): Promise<QemuWatch> {
 
 /** Compares the memories of two QEMUs byte by byte, and returns the numbers of the pages that differ. */
 export async function differingPages(pids: readonly number[]): Promise<readonly number[]> {
-  const [one, other] = await Promise.all(pids.map(async (pid) => open(await memoryFileOf(pid))))
-  if (one === undefined || other === undefined) throw new Error(`there are not two QEMUs, but ${pids.length}`)
+  const [first, second] = await Promise.all(pids.map(memoryFileOf))
+  if (first === undefined || second === undefined) throw new Error(`there are not two QEMUs, but ${pids.length}`)
+  await using one = await open(first)
+  await using other = await open(second)
   const [left, right] = [Buffer.alloc(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
   const pages: number[] = []
-  try {
-    const { size } = await one.stat()
-    for (let at = 0; at < size; at += PIECE_BYTES) {
-      await Promise.all([one.read(left, 0, PIECE_BYTES, at), other.read(right, 0, PIECE_BYTES, at)])
-      if (left.equals(right)) continue
-      for (let from = 0; from < PIECE_BYTES; from += PAGE_BYTES)
-        if (left.compare(right, from, from + PAGE_BYTES, from, from + PAGE_BYTES) !== 0) pages.push((at + from) / PAGE_BYTES)
-    }
-  } finally {
-    await Promise.all([one.close(), other.close()])
+  const { size } = await one.stat()
+  for (let at = 0; at < size; at += PIECE_BYTES) {
+    await Promise.all([one.read(left, 0, PIECE_BYTES, at), other.read(right, 0, PIECE_BYTES, at)])
+    if (left.equals(right)) continue
+    for (let from = 0; from < PIECE_BYTES; from += PAGE_BYTES)
+      if (left.compare(right, from, from + PAGE_BYTES, from, from + PAGE_BYTES) !== 0) pages.push((at + from) / PAGE_BYTES)
   }
   return pages
 }

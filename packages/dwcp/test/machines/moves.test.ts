@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { rename, rm, stat, writeFile } from 'node:fs/promises'
+import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StateChunk } from '@dwcp/interface'
@@ -184,6 +184,33 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await expect(a.node.migrate('vm', b.node.address)).rejects.toThrow(/has disks of its own for a machine named vm/)
     expect(existsSync(b.disk)).toBe(true)
     await a.expectRunning()
+  })
+
+  test('comes back to a node that crashed before it marked its disks as a copy, and another run does not', async () => {
+    const [a, b] = await pair({ definition: { disks: [{ size: '1MiB' }] } })
+    const markOf = (site: Site) => join(site.directory, 'mark.json')
+    await a.run()
+    let [leaving, arrived] = ['', '']
+    b.hooks.wrap = (target) => ({
+      async import(chunks) {
+        const digest = await target.import(chunks)
+        leaving = await readFile(markOf(a), 'utf8')
+        arrived = await readFile(markOf(b), 'utf8')
+        return digest
+      },
+    })
+    await a.node.migrate('vm', b.node.address, { downtimeMs: 10_000 })
+    expect([leaving, arrived].map((mark) => JSON.parse(mark).disks)).toEqual(['leaving', 'arrived'])
+    for (const [from, to, mark] of [[b, a, leaving] as const, [a, b, arrived] as const]) {
+      await writeFile(markOf(to), mark)
+      await from.onDisk(`write -P ${mark.length} 0 4k`)
+      await moveChecked(from, to)
+    }
+
+    await b.node.end('vm')
+    await writeFile(markOf(a), leaving)
+    await b.run()
+    await expect(b.node.migrate('vm', a.node.address)).rejects.toThrow(/has disks of its own/)
   })
 
   test('builds on an old copy only if that has all disks, over the base of the definition', async () => {

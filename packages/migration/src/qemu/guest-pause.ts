@@ -16,14 +16,16 @@ export class GuestPause {
   wasRunning = true
   readonly #qmp: Qmp
   readonly #files: MachineFiles
+  readonly #run: string
   readonly #throttleEnd = new AbortController()
   #marked: Promise<void> | undefined
   #throttleRatio = 0
   #throttling: Promise<void> | undefined
 
-  constructor(qmp: Qmp, files: MachineFiles) {
+  constructor(qmp: Qmp, files: MachineFiles, run: string) {
     this.#qmp = qmp
     this.#files = files
+    this.#run = run
   }
 
   /** Looks whether the guest runs, unless it may have been paused for the migration already. */
@@ -34,7 +36,7 @@ export class GuestPause {
 
   /** Records that the guest is about to be paused, or that QEMU has paused it. */
   mark(): Promise<void> {
-    this.#marked ??= this.look().then(() => this.#files.writeMark({ disks: 'leaving', isToRun: this.wasRunning }))
+    this.#marked ??= this.look().then(() => this.#files.writeMark({ disks: 'leaving', run: this.#run, isToRun: this.wasRunning }))
     return this.#marked
   }
 

@@ -16,6 +16,8 @@ import type { MachineDefinition } from './definition.js'
 export interface DiskMark {
   readonly disks: 'leaving' | 'arrived' | 'copy'
   readonly state?: string | undefined
+  /** The run of the machine that was leaving or had arrived. */
+  readonly run?: string | undefined
   /** Whether the guest must be let run if it turns out to belong here. */
   readonly isToRun?: boolean | undefined
 }
@@ -23,17 +25,21 @@ export interface DiskMark {
 /** What a QEMU was started for. A later change of the definition's file does not apply to it. */
 export interface MachineRecord {
   readonly id: WorkloadId
+  /** A random name that the machine gets at its start, and keeps through its moves. */
+  readonly run: string
   readonly definition: MachineDefinition
 }
 
 const Mark = v.object({
   disks: v.picklist(['leaving', 'arrived', 'copy']),
   state: v.optional(v.string()),
+  run: v.optional(v.string()),
   isToRun: v.optional(v.boolean()),
 })
 const RecordSchema = v.object({
   version: v.literal(1),
   id: v.string(),
+  run: v.string(),
   definition: v.custom<MachineDefinition>((value) => typeof value === 'object'),
 })
 

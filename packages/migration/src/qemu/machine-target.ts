@@ -129,7 +129,10 @@ export class MachineTarget implements HostingTarget {
     this.#claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
     const mark = await files.readMark()
-    if (files.hasDisks && mark?.disks !== 'copy') {
+    const run = requires['run']
+    if (run === undefined) throw invalid('it does not name its run')
+    // A crash can leave the outcome of a move unmarked. If that same run now comes from another node, it went on there.
+    if (files.hasDisks && mark?.disks !== 'copy' && mark?.run !== run) {
       const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
       throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
     }
@@ -140,7 +143,7 @@ export class MachineTarget implements HostingTarget {
     if (this.former === undefined) await files.remove()
     await files.create()
     await files.writeMark({ disks: 'copy', state: this.former })
-    const record = { id, definition }
+    const record = { id, run, definition }
     await Promise.all([files.writeRecord(record), createDisks(files, definition, true)])
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
@@ -175,7 +178,7 @@ export class MachineTarget implements HostingTarget {
         // The devices find the disks as the guest has left them.
         await Promise.all([
           disks.finish().then(() => this.#writer?.end(chunk.bytes.subarray(1))),
-          this.#files?.writeMark({ disks: 'arrived', state: this.former, isToRun: this.#isToRun }),
+          this.#files?.writeMark({ disks: 'arrived', state: this.former, run: record.run, isToRun: this.#isToRun }),
         ])
       }
     }

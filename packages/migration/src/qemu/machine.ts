@@ -40,6 +40,7 @@ export class Machine implements HostedWorkload {
   readonly finished: Promise<HostedEnd>
   knownStates: readonly Digest[] = []
   pendingBytes: number | undefined
+  readonly #run: string
   readonly #definition: MachineDefinition
   readonly #files: MachineFiles
   readonly #qemu: QemuProcess
@@ -49,8 +50,9 @@ export class Machine implements HostedWorkload {
   #leftAs: Digest | undefined
   #letGo: Promise<void> | undefined
 
-  constructor({ definition, id }: MachineRecord, files: MachineFiles, qemu: QemuProcess) {
+  constructor({ definition, id, run }: MachineRecord, files: MachineFiles, qemu: QemuProcess) {
     this.id = id
+    this.#run = run
     this.#definition = definition
     this.#files = files
     this.#qemu = qemu
@@ -89,7 +91,13 @@ export class Machine implements HostedWorkload {
     this.#memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
     const regions = [this.#memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
     const room = [undefined, ...this.knownStates].map((state) => [`room ${state ?? 'whole'}`, `${firstPassBytes(disks, state)}`])
-    const requires = { definition: definition.name, ...defined, ...hardwareRequirements(hardware), ...Object.fromEntries(room) }
+    const requires = {
+      definition: definition.name,
+      run: this.#run,
+      ...defined,
+      ...hardwareRequirements(hardware),
+      ...Object.fromEntries(room),
+    }
     return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
   }
 
@@ -100,7 +108,7 @@ export class Machine implements HostedWorkload {
     using over = new LinkedAbort(control.signal, qemu.qmp.closed)
     const hash = await loadHash()
     const digest = createTransferDigest(hash)
-    const pause = new GuestPause(qemu.qmp, this.#files)
+    const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
     let unusedState = prefetchAs
     try {
       over.signal.throwIfAborted()

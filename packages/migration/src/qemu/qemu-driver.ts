@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkString } from '@dwcp/base'
@@ -40,7 +41,7 @@ export function createQemuDriver({ definitions, directory }: QemuDriverOptions):
 
 async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkload> {
   const launch = await site.plan(spec['machine'])
-  const record = { id: spec.id, definition: launch.definition }
+  const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
   const files = site.filesOf(spec.id)
   const mark = await files.readMark()

@@ -75,12 +75,7 @@ export class Requester {
     }
   }
 
-  request(
-    workload: WorkloadId,
-    payload: Uint8Array,
-    options: WorkloadRequestOptions = {},
-    isStanding: boolean = false,
-  ): Promise<WorkloadAnswer> {
+  request(workload: WorkloadId, payload: Uint8Array, options: WorkloadRequestOptions = {}): Promise<WorkloadAnswer> {
     return new Promise((resolve, reject) => {
       checkRequest(workload, payload, options)
       const { signal, timeoutMs = 30_000, tenant, traceparent, caller } = options

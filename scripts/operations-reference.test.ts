@@ -28,11 +28,11 @@ function cellOf(schema: JsonSchema): string {
 }
 
 test('each operation converts to JSON Schema, and the reference lists it as it is', async () => {
-  const rows = [...OPERATIONS].map(([name, { args, forwarding, result, right, summary }]) => {
+  const rows = [...OPERATIONS].map(([name, { args, forwarding, result, right, role = '', summary }]) => {
     const what = `${summary}${forwarding ? ' It is forwarded to the owner.' : ''}`
-    return `| \`${name}\` | ${what} | ${right} | ${cellOf(toJsonSchema(args))} | ${cellOf(toJsonSchema(result))} |\n`
+    return `| \`${name}\` | ${what} | ${right} | ${role} | ${cellOf(toJsonSchema(args))} | ${cellOf(toJsonSchema(result))} |\n`
   })
   const [introduction] = readFileSync(PAGE, 'utf8').split(MARK)
-  const head = '| operation | what it does | right | arguments | result |\n| --- | --- | --- | --- | --- |\n'
+  const head = '| operation | what it does | right | role | arguments | result |\n| --- | --- | --- | --- | --- | --- |\n'
   await expect(`${introduction}${MARK}\n${head}${rows.join('')}`).toMatchFileSnapshot(PAGE)
 })

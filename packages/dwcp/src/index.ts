@@ -304,6 +304,8 @@ export {
   type OperationSchema,
   type OperationTrace,
   type ReadonlyResult,
+  ROLES,
+  type Role,
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export {

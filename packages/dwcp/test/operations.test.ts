@@ -198,3 +198,12 @@ test('an added operation is called like the others, and each change is told with
   added[Symbol.dispose]()
   await fails(operations.call('greet'), 'ERR_CORE_OPERATION', 'there is no operation')
 })
+
+test('a caller with a role uploads its program, and names no file of the node', async () => {
+  const { operations } = await new TestNodes().start('a')
+  const module = Buffer.from(program).toString('base64')
+  await fails(operations.call('run', { module }, { role: 'caller' }), 'ERR_CORE_DENIED', 'needs the role deployer')
+  await fails(operations.call('run', { program: 'a.wasm' }, { role: 'admin' }), 'ERR_CORE_DENIED', 'names no file')
+  await fails(operations.call('kv.backup', { file: 'backup' }, { role: 'admin' }), 'ERR_CORE_DENIED', 'from afar')
+  expect(await operations.call('run', { module, id: 'w' }, { role: 'deployer' })).toMatchObject({ id: 'w', state: 'running' })
+})

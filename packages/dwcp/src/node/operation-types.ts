@@ -2,12 +2,20 @@ import { checkObject } from '@dwcp/base'
 import type { Principal } from '@dwcp/interface'
 import type { Right } from '../fleet/rights.js'
 
+/** The roles of callers from afar. Each may do all that those before it may. */
+export const ROLES = ['viewer', 'caller', 'deployer', 'admin'] as const
+
+/** What a caller from afar may do: look, call workloads, start and end them, or everything. */
+export type Role = (typeof ROLES)[number]
+
 /** These options name the caller of an operation and let that caller follow the call. */
 export interface OperationCaller {
   /** The peer on whose behalf the call is made, and whose rights are checked. @defaultValue the node's own user, who may do everything */
   readonly principal?: Principal | undefined
   /** The person or token behind the call, as the audit log names it. @defaultValue the node's own user */
   readonly user?: string | undefined
+  /** The role of a caller from afar, who can call only operations that name a role, and never names a file of the node. */
+  readonly role?: Role | undefined
   /** Travels with the call to the owner of its workload, and is published on both nodes. At most 256 characters. */
   readonly tenant?: string | undefined
   /** The `traceparent` of W3C Trace Context. It travels like `tenant`. */
@@ -23,6 +31,8 @@ export interface OperationDescription {
   readonly name: string
   readonly summary: string
   readonly right: Right
+  /** The least role that may call it from afar. Absent if none may. */
+  readonly role?: Role | undefined
   /** Whether a node passes the operation on to the owner of its `workload`. */
   readonly isForwarded: boolean
   /** The valibot schema of the arguments. It can be converted to JSON Schema. */
@@ -37,7 +47,7 @@ export interface OperationSchema<T> {
 }
 
 /** The caller of an operation, as its handler sees it. */
-export interface OperationCall extends Pick<OperationCaller, 'principal' | 'tenant' | 'trace' | 'user'> {
+export interface OperationCall extends Pick<OperationCaller, 'principal' | 'tenant' | 'trace' | 'user' | 'role'> {
   /** Aborts when the caller cancels or disconnects. */
   readonly signal: AbortSignal
   /** Sends a progress event, which is dropped while the caller does not read. */
@@ -51,6 +61,8 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   /** What it does, for the reference. */
   readonly summary: string
   readonly right: Right
+  /** The least role that may call it from afar. Give none if its arguments name a path. @defaultValue none may */
+  readonly role?: Role
   /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
   readonly args: OperationSchema<Args>
   readonly result: OperationSchema<Result>

@@ -1,14 +1,16 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { checkFunction, checkObject, checkSignal, checkString, disposable, isRecord, withoutUndefined } from '@dwcp/base'
-import type { Principal } from '@dwcp/interface'
+import { DwcpError, type Principal } from '@dwcp/interface'
 import * as v from 'valibot'
-import type {
-  AddedOperation,
-  NodeOperations,
-  OperationCaller,
-  OperationChange,
-  OperationDescription,
-  OperationTrace,
+import {
+  type AddedOperation,
+  type NodeOperations,
+  type OperationCaller,
+  type OperationChange,
+  type OperationDescription,
+  type OperationTrace,
+  ROLES,
+  type Role,
 } from '../node/operation-types.js'
 import { Name } from '../workloads/message-parser.js'
 import { openControl } from './control-adapter.js'
@@ -35,8 +37,8 @@ export class Dispatcher implements NodeOperations {
   }
 
   list(): readonly OperationDescription[] {
-    return [...this.#table].map(([name, { summary, right, forwarding, args, result }]) => {
-      return { name, summary, right, isForwarded: forwarding !== undefined, args, result }
+    return [...this.#table].map(([name, { summary, right, role, forwarding, args, result }]) => {
+      return { name, summary, right, role, isForwarded: forwarding !== undefined, args, result }
     })
   }
 
@@ -104,7 +106,7 @@ export class Dispatcher implements NodeOperations {
     carryOut: Operation['handle'],
   ): Promise<unknown> {
     const parts = this.#parts()
-    const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user } = caller
+    const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user, role } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined
     const context: OperationContext = {
       ...parts,
@@ -112,6 +114,7 @@ export class Dispatcher implements NodeOperations {
       tenant,
       trace,
       user,
+      role,
       signal,
       emit: (event) => void onEvent?.(event, { isDroppable: true }),
       send: async (event) => void (await onEvent?.(event, { isDroppable: false })),
@@ -119,10 +122,18 @@ export class Dispatcher implements NodeOperations {
     const run = async (): Promise<unknown> => {
       signal.throwIfAborted()
       if (principal !== undefined) parts.context.rights.require(principal, entry.right)
+      if (role !== undefined) requireRole(role, name, entry)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })
   }
+}
+
+function requireRole(role: Role, name: string, { role: needed }: Operation): void {
+  if (needed === undefined || !ROLES.includes(needed))
+    throw new DwcpError('ERR_CORE_DENIED', `"${name}" cannot be called from afar: give the order on the node's machine`)
+  if (ROLES.indexOf(role) < ROLES.indexOf(needed))
+    throw new DwcpError('ERR_CORE_DENIED', `"${name}" needs the role ${needed}, and the caller has the role ${role}`)
 }
 
 function isOperation(entry: unknown): entry is Operation {

@@ -24,6 +24,7 @@ export const FLEET_OPERATIONS: Operations = {
   fleet: operation({
     summary: 'Describes the fleet as this node sees it, and what is wrong with it.',
     right: 'view',
+    role: 'viewer',
     args: NoArguments,
     result: View,
     handle: (_args, context) => viewOf(context),
@@ -32,6 +33,7 @@ export const FLEET_OPERATIONS: Operations = {
   'fleet-watch': operation({
     summary: 'Sends the result of `fleet` as an event, at once and after each change.',
     right: 'view',
+    role: 'viewer',
     args: NoArguments,
     result: NoResult,
     async handle(_args, context) {

@@ -19,6 +19,7 @@ export const GROUP_OPERATIONS: Operations = {
   'group.status': operation({
     summary: 'Describes the group as this member sees it, with all fields of `GroupStatus`.',
     right: 'view',
+    role: 'viewer',
     args: NoArguments,
     result: v.object({
       id: Text,
@@ -42,6 +43,7 @@ export const GROUP_OPERATIONS: Operations = {
     summary:
       'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ add: Names, learn: Names, remove: Names, force: Flag, ...Signing.entries }),
     result: Order,
     async handle({ add, learn, remove, force, ...signing }, context) {
@@ -63,6 +65,7 @@ export const GROUP_OPERATIONS: Operations = {
   'group.switch': operation({
     summary: 'Changes the protocol. It is signed like `group.reconfigure`.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ protocol: v.picklist(['raft', 'pbft']), ...Signing.entries }),
     result: Order,
     handle: ({ protocol, ...signing }, context) => reconfigure({ protocol }, signing, context),
@@ -71,6 +74,7 @@ export const GROUP_OPERATIONS: Operations = {
   'group.bury': operation({
     summary: 'Declares a node dead. `force` gives up the only copies that it has, and its machines.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ node: Text, force: Flag }),
     result: NoResult,
     async handle({ node: name, force }, context) {

@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
-import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Flag, NoResult, Status, Text } from './schemas.js'
 
@@ -13,6 +13,7 @@ export const OWNER_OPERATIONS: Operations = {
   'fleet-migrate': operation({
     summary: 'Moves a workload to a node of the fleet, or to `auto`.',
     right: 'deploy',
+    role: 'deployer',
     args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
     result: ReportSchema,
     forwarding: {
@@ -33,6 +34,7 @@ export const OWNER_OPERATIONS: Operations = {
   revive: operation({
     summary: 'Lets a durable workload go on after its program has failed.',
     right: 'deploy',
+    role: 'deployer',
     args: v.object({ workload: Text }),
     result: Status,
     forwarding: {
@@ -49,6 +51,7 @@ export const OWNER_OPERATIONS: Operations = {
   upgrade: operation({
     summary: 'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`.',
     right: 'deploy',
+    role: 'deployer',
     args: Upgrade,
     result: Status,
     forwarding: {
@@ -56,16 +59,17 @@ export const OWNER_OPERATIONS: Operations = {
         return {
           kind: 'upgrade',
           workload: args.workload,
-          module: args.module ?? Buffer.from(await moduleOf(args, context)).toString('base64'),
+          module: args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64'),
         }
       },
     },
-    handle: async (args, context) => context.node.upgrade(args.workload, await moduleOf(args, context)),
+    handle: async (args, context) => context.node.upgrade(args.workload, (await loadProgram(args, context)).module),
   }),
 
   end: operation({
     summary: 'Ends a workload and deletes its state.',
     right: 'deploy',
+    role: 'deployer',
     args: v.object({ workload: Text, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {
@@ -82,10 +86,4 @@ export const OWNER_OPERATIONS: Operations = {
 
 function requireMove(workload: WorkloadId, from: NodeId, to: NodeId): void {
   if (from === to) throw new RangeError(`${workload} is on ${to} already`)
-}
-
-async function moduleOf({ module, program }: v.InferOutput<typeof Upgrade>, context: OperationContext): Promise<Uint8Array> {
-  if (module !== undefined) return new Uint8Array(Buffer.from(module, 'base64'))
-  if (program === undefined) throw operationError('"program" is missing')
-  return (await loadProgram(program, context)).module
 }

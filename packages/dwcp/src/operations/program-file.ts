@@ -2,17 +2,27 @@ import { basename, extname } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { loadWorkload } from '@dwcp/migration'
-import type { OperationContext } from './operation.js'
+import { type OperationContext, operationError } from './operation.js'
 
 const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const
 
-/** Loads a bundled program, or one from a file of this node, and gives the default name of its workload. @throws `ERR_CORE_FILE` */
+/**
+ * Loads the `module` in base64, or else the `program`, which is bundled or a file of this node. It also gives the default name of its
+ * workload. @throws `ERR_CORE_FILE`, `ERR_CORE_DENIED`
+ */
 export async function loadProgram(
-  source: string,
-  { context: { kinds, rights }, principal }: OperationContext,
-): Promise<{ readonly module: Uint8Array; readonly name: string }> {
+  { module: uploaded, program: source }: { readonly module?: string | undefined; readonly program?: string | undefined },
+  { context: { kinds, rights }, principal, role }: OperationContext,
+): Promise<{ readonly module: Uint8Array; readonly name?: string }> {
+  if (uploaded !== undefined) return { module: new Uint8Array(Buffer.from(uploaded, 'base64')) }
+  if (source === undefined) throw operationError('"program" is missing')
   const bundled = BUNDLED.find((name) => name === source)
   if (bundled !== undefined) return { module: await loadWorkload(bundled), name: bundled }
+  if (role !== undefined)
+    throw new DwcpError(
+      'ERR_CORE_DENIED',
+      `a caller from afar names no file of the node: send "module", or name one of ${BUNDLED.join(', ')}`,
+    )
   if (principal !== undefined) rights.require(principal, 'administer')
   try {
     const module = await readFileLimited(source, { maxBytes: kinds.require().maxImageBytes ?? 0 })

@@ -13,6 +13,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.write': operation({
     summary: 'Writes a key of a map, or deletes it if there is no `value`.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ map: Text, key: v.string(), value: Value, strong: Flag }),
     result: v.object({ consistency: Consistency, copies: v.optional(Count) }),
     async handle({ map: name, key, value, strong }, { node: { state }, signal }) {
@@ -31,6 +32,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.get': operation({
     summary: 'Reads a key of a map. Bytes in a value become `{ hex }`.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ map: Text, key: v.string(), strong: Flag }),
     result: v.object({ key: v.string(), value: Value }),
@@ -43,6 +45,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.maps': operation({
     summary: 'Lists the maps, with all fields of `StateStatus`.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: NoArguments,
     result: v.object({ storedBytes: Count, maps: v.array(v.object({ name: Text, keys: Count, consistency: Consistency })) }),
@@ -55,6 +58,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.list': operation({
     summary: 'Sends each key of a map as an event.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ map: Text, strong: Flag }),
     result: v.object({ keys: Count }),
@@ -69,6 +73,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.watch': operation({
     summary: 'Sends each change of a map as an event, until it is cancelled.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ map: Text }),
     result: NoResult,
@@ -84,6 +89,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.conflicts': operation({
     summary: 'Lists the concurrent writes of a key.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ map: Text, key: v.string() }),
     result: v.object({ conflicts: v.array(v.unknown()) }),
@@ -93,6 +99,7 @@ export const STATE_OPERATIONS: Operations = {
   'state.consistency': operation({
     summary: 'Says which consistency a map has, or changes it.',
     right: 'administer',
+    role: 'admin',
     isChange: ({ to }) => to !== undefined,
     args: v.object({ map: Text, to: v.optional(Consistency) }),
     result: v.object({ consistency: Consistency }),

@@ -18,6 +18,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.range': operation({
     summary: 'Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
     result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
@@ -34,6 +35,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.put': operation({
     summary: 'Writes a key.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ key: v.string(), value: v.optional(Base64, '') }),
     result: v.object({ revision: Count }),
     async handle({ key, value }, context) {
@@ -45,6 +47,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.delete': operation({
     summary: 'Deletes a `key`, or the keys with a `prefix`.',
     right: 'administer',
+    role: 'admin',
     args: Keys,
     result: v.object({ deleted: Count }),
     handle: async (keys, context) => ({
@@ -55,6 +58,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.changes': operation({
     summary: 'Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ ...Keys.entries, from: v.optional(Count) }),
     result: v.object({ revision: Count, changes: v.array(Described('change')) }),
@@ -71,6 +75,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.settings': operation({
     summary: 'Changes the given limits of the store, and says how full it is.',
     right: 'administer',
+    role: 'admin',
     isChange: (limits) => Object.keys(withoutUndefined(limits)).length > 0,
     audited: Object.keys(Limits.entries),
     args: Limits,
@@ -86,6 +91,7 @@ export const STORE_OPERATIONS: Operations = {
   'kv.compact': operation({
     summary: 'Forgets the history before a revision.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ revision: Count }),
     result: StoreStatus,
     async handle({ revision }, context) {
@@ -99,6 +105,7 @@ export const STORE_OPERATIONS: Operations = {
     summary:
       'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
     right: 'administer',
+    role: 'admin',
     isChange: false,
     args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
     result: NoResult,

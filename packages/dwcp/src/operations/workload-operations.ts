@@ -7,7 +7,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
 import { type OperationContext, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
+import { Amount, Base64, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40
@@ -24,13 +24,14 @@ const Placement = v.object({
   nodeLabels: v.optional(v.record(v.string(), v.string())),
   domain: v.optional(v.picklist(['trusted', 'any'])),
 })
-const Run = v.object({ program: Text, seed: v.optional(Count), ...Placement.entries })
+const Run = v.object({ program: v.optional(Text), module: v.optional(Base64), seed: v.optional(Count), ...Placement.entries })
 
 /** The operations on a node and its workloads. */
 export const WORKLOAD_OPERATIONS: Operations = {
   status: operation({
     summary: 'Describes the node, its workloads, its links, its flags, and what is wrong with it or its group.',
     right: 'view',
+    role: 'viewer',
     args: NoArguments,
     result: v.object({
       id: Text,
@@ -59,8 +60,9 @@ export const WORKLOAD_OPERATIONS: Operations = {
   }),
 
   run: operation({
-    summary: 'Starts a bundled program, or one from a file of the node.',
+    summary: 'Starts `program`, which is bundled or a file of this node, or `module`.',
     right: 'deploy',
+    role: 'deployer',
     args: Run,
     result: Status,
     handle: (args, context) => run(args, context),
@@ -69,6 +71,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   'run-durable': operation({
     summary: 'Starts a durable workload, unless it exists.',
     right: 'deploy',
+    role: 'deployer',
     args: v.object({ ...Run.entries, replicas: v.optional(Count), whenFewer: v.optional(v.picklist(['wait', 'go on'])) }),
     result: Status,
     handle: ({ replicas, whenFewer, ...args }, context) => run(args, context, withoutUndefined({ replicas, whenFewer })),
@@ -77,6 +80,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   'run-machine': operation({
     summary: 'Starts a virtual machine from a definition that its node has.',
     right: 'deploy',
+    role: 'deployer',
     args: v.object({ machine: Text, ...Placement.entries }),
     result: Status,
     handle: ({ machine, ...options }, { node }) => node.run({ machine }, withoutUndefined(options)),
@@ -85,6 +89,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   migrate: operation({
     summary: 'Moves a workload of this node to a name, an address or `auto`. Events tell the progress.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
     result: Described('NodeMigrationReport'),
     handle: async ({ workload, to, ...options }, { emit, node, signal }) =>
@@ -116,6 +121,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   prefetch: operation({
     summary: 'Gives a node a baseline of a workload of this node. Events tell the progress.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ workload: Text, to: Text }),
     result: Described('PrefetchReport'),
     handle: async ({ workload, to }, { emit, node, signal }) =>
@@ -125,6 +131,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   drain: operation({
     summary: 'Moves all workloads and copies away. Events tell the progress.',
     right: 'administer',
+    role: 'admin',
     args: v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag }),
     result: Described('DrainReport'),
     handle: (options, { emit, node, signal }) =>
@@ -133,12 +140,12 @@ export const WORKLOAD_OPERATIONS: Operations = {
 }
 
 async function run(
-  { program, id, ...options }: v.InferOutput<typeof Run>,
+  { program, module: uploaded, id, ...options }: v.InferOutput<typeof Run>,
   context: OperationContext,
   durable?: DurableOptions,
 ): Promise<StartedWorkload> {
-  const { module, name } = await loadProgram(program, context)
-  return context.node.run(module, { id: id ?? name, ...withoutUndefined({ ...options, durable }) })
+  const { module, name } = await loadProgram({ program, module: uploaded }, context)
+  return context.node.run(module, withoutUndefined({ id: id ?? name, ...options, durable }))
 }
 
 function throttle<Progress extends object>(

@@ -22,6 +22,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['openJournal', 'directory', () => migration.openJournal(wrong(7))],
   ['createJournalOwnership', 'journal', () => createJournalOwnership('a', wrong({ transport }))],
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],
+  ['customSection', 'module', () => migration.customSection(wrong('kv'), 'name')],
   ['laneName', 'client', () => migration.laneName(wrong(undefined), 1)],
   ['laneName', 'lane', () => migration.laneName('a', Number.NaN)],
   ['openDurableStore', 'wal must', () => openDurableStore('store', wrong({}))],

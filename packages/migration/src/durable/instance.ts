@@ -3,7 +3,7 @@ import type { Logger } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
-import { WorkerThread } from '../wasm/driver/worker-thread.js'
+import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { wasmError } from '../wasm/errors.js'
 import type { CheckpointBatch } from '../wasm/worker/recorder.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
@@ -39,7 +39,7 @@ export interface CheckpointCost {
 /** The worker is asked this often within `stopTimeoutMs` whether it still responds. */
 const WATCH_TICKS = 10
 
-export function newThread({ workerFile, logger, record }: Runtime, workload: string, stackSizeMb = 4): WorkerThread {
+export function newThread({ workerFile, logger, record }: Runtime, workload: string, stackSizeMb: number = STACK_MB): WorkerThread {
   return new WorkerThread({ workload, file: workerFile, logger, stackSizeMb, onInput: (input) => record?.(workload, input) })
 }
 

@@ -1,6 +1,6 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import { BufferPool } from '../wasm/buffer-pool.js'
-import type { WorkerThread } from '../wasm/driver/worker-thread.js'
+import { STACK_MB, type WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
@@ -13,7 +13,7 @@ import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
 import type { LogRecord } from './state-disk.js'
 
-const MAX_STACK_MB = 256
+const MAX_STACK_MB = 512
 
 interface Attempt {
   readonly stackSizeMb?: number
@@ -30,7 +30,7 @@ export async function recover(
   runtime: Runtime,
   disk: LocalDisk,
   records: readonly LogRecord[],
-  { stackSizeMb = 4, runsUnconfirmed = true }: Attempt = {},
+  { stackSizeMb = STACK_MB, runsUnconfirmed = true }: Attempt = {},
 ): Promise<Instance> {
   const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = newThread(runtime, disk.id, stackSizeMb)

@@ -55,7 +55,7 @@ export async function replay(
   const events = { onAnswer: (answer: Answer) => answers.push(answer), onLog: () => undefined }
   let program: Program | undefined
   for await (const input of inputs) {
-    program ??= new Program(checked, { hash, limits, events, seed: input.seed ?? 0, restoring: false })
+    program ??= new Program(checked, { hash, limits, events, seed: input.seed ?? 0, key: input.key, restoring: false })
     if (input.slice !== program.slices) throw invalidState(`the recording goes from slice ${program.slices - 1} to ${input.slice}`)
     program.slice(input.nowMs, input.budget, input.requests)
   }

@@ -20,12 +20,18 @@ export type WorkloadEnd =
   | { readonly kind: 'moved' }
   | { readonly kind: 'closed' }
 
+/**
+ * An engine inside a program counts only the stack that lies in its memory, and its limit must come long before that of the thread,
+ * whose frames differ in size from node to node. Stack that is not used takes no memory.
+ */
+export const STACK_MB = 32
+
 export interface WorkerThreadOptions {
   readonly workload: string
   readonly file: string | URL | undefined
   readonly logger: Logger
   readonly onInput: (input: SliceInput) => void
-  /** The size of the thread's stack, in MiB. @defaultValue 4 */
+  /** The size of the thread's stack, in MiB. @defaultValue 32 */
   readonly stackSizeMb?: number
 }
 
@@ -65,7 +71,7 @@ export class WorkerThread {
       name: `dwcp ${options.workload}`,
       execArgv: [],
       workerData: this.#hatch.buffer,
-      resourceLimits: { stackSizeMb: options.stackSizeMb ?? 4 },
+      resourceLimits: { stackSizeMb: options.stackSizeMb ?? STACK_MB },
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
     this.#exited = new Promise((resolve) => {

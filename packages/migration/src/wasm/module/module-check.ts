@@ -1,4 +1,6 @@
 import { unsupported } from '../errors.js'
+import { classSource } from './class-module.js'
+import { ANY_PARAMETERS, DWCP_FUNCTIONS, FIRST_FUNCTIONS, WASI_FUNCTIONS, WASI_MODULE } from './host-functions.js'
 import { type ModuleLayout, readModule } from './module-layout.js'
 
 /** The names of exports that the patch adds begin with this. A module must not use it. */
@@ -7,14 +9,9 @@ export const RESERVED_PREFIX = '$dwcp.'
 export const WASM_PAGE_BYTES: number = 65_536
 const MAX_PAGES = 65_536
 
-/** The functions that the host offers in the module `dwcp`, with their signatures (docs/reference/wasm-abi.md). */
-const HOST_FUNCTIONS: ReadonlyMap<string, string> = new Map([
-  ['now', '->f64'],
-  ['random', '->f64'],
-  ['receive', 'i32,i32->i32'],
-  ['reply', 'i32,i32->'],
-  ['log', 'i32,i32->'],
-  ['wake', 'f64->'],
+const OFFERED: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
+  ['dwcp', DWCP_FUNCTIONS],
+  [WASI_MODULE, WASI_FUNCTIONS],
 ])
 
 const CARRIED: ReadonlySet<string> = new Set(['i32', 'i64', 'f32', 'f64'])
@@ -28,6 +25,9 @@ export interface CheckedModule {
   /** Indices of the globals that are part of the state, ascending. */
   readonly mutableGlobals: readonly number[]
   readonly hasInit: boolean
+  /** Whether it has an import that the first versions of DWCP do not offer. */
+  readonly hasLaterImports: boolean
+  readonly isClass: boolean
 }
 
 /**
@@ -53,17 +53,28 @@ export function checkModule(bytes: Uint8Array, maxMemoryBytes: number): CheckedM
     if (!CARRIED.has(global.type)) throw unsupported(`its mutable global ${index} is a ${global.type}, which cannot be read from outside`)
     mutableGlobals.push(index)
   }
-  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, hasInit: layout.exports.has('init') }
+  const hasLaterImports = layout.imports.some(({ name }) => !FIRST_FUNCTIONS.has(name))
+  if (hasLaterImports) {
+    checkFunction(layout, '_initialize', '->', false)
+    checkFunction(layout, 'busy', '->i32', false)
+  }
+  const traits = { hasInit: layout.exports.has('init'), hasLaterImports, isClass: classSource(bytes) !== undefined }
+  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, ...traits }
 }
 
 function checkImports(layout: ModuleLayout): void {
   for (const { module, name, signature } of layout.imports) {
-    if (module !== 'dwcp')
-      throw unsupported(`it imports ${module}.${name}; only functions of module "dwcp" are offered, so that every input is recorded`)
-    const offered = HOST_FUNCTIONS.get(name)
+    const functions = OFFERED.get(module)
+    if (functions === undefined) {
+      throw unsupported(
+        `it imports ${module}.${name}; only functions of the modules "dwcp" and "${WASI_MODULE}" are offered, so that every input is recorded`,
+      )
+    }
+    const offered = functions.get(name)
     if (offered === undefined)
-      throw unsupported(`it imports dwcp.${name}, which does not exist; there are ${[...HOST_FUNCTIONS.keys()].join(', ')}`)
-    if (offered !== signature) throw unsupported(`it imports dwcp.${name} as (${signature}); its type is (${offered})`)
+      throw unsupported(`it imports ${module}.${name}, which does not exist; there are ${[...functions.keys()].join(', ')}`)
+    if (offered !== signature && offered !== signature.replace(/.*(?=->)/, ANY_PARAMETERS))
+      throw unsupported(`it imports ${module}.${name} as (${signature}); its type is (${offered})`)
   }
 }
 

@@ -165,3 +165,31 @@ test('the answers beyond maxClients travel in a last field of the host state, wh
   const { mailbox } = decodeHostState(encodeHostState({ ...times, ...rest, mailbox: clientRequests.state() }), LIMITS)
   expect([mailbox.olderAnswers, mailbox.answers].map((list) => list?.map(({ sequence }) => sequence).join())).toEqual(['1,2', '3,4,5'])
 })
+
+function holdNext(requests: ClientRequests, request: ReturnType<typeof ask>): number {
+  requests.accept(request)
+  requests.admit()
+  requests.receive()
+  return requests.hold()
+}
+
+test('a held request is not shown again, is answered once by its ticket, and keeps no other out', () => {
+  const first = new ClientRequests(LIMITS)
+  const tickets = ['a', 'b', 'c'].map((client) => holdNext(first, ask(client, 1, 1, 2, 3, 4, 5, 6, 7, 8)))
+  expect([...tickets, first.hold()]).toEqual([0, 1, 2, -1])
+  const requests = new ClientRequests(LIMITS, first.state())
+  expect([requests.accept(ask('b', 1)), requests.hasArrivals, requests.withdraw()]).toEqual([undefined, false, []])
+  expect(holdNext(requests, ask('d', 1, 1, 2, 3, 4, 5, 6, 7, 8))).toBe(3)
+  expect([requests.answer(1, bytes(9)), requests.answer(1, bytes(8))]).toEqual([ask('b', 1, 9), undefined])
+  expect(requests.accept(ask('b', 1))).toEqual(bytes(9))
+  requests.dropHeld()
+  expect([requests.accept(ask('d', 1)), requests.waiting, requests.state().held]).toEqual([bytes(), 0, undefined])
+})
+
+test('past four held requests for each client a request stays open, unless it is of the node', () => {
+  const requests = new ClientRequests(LIMITS)
+  const tickets = Array.from({ length: 13 }, (_, client) => holdNext(requests, ask(`${client}`, 1)))
+  expect(tickets.slice(-2)).toEqual([11, -1])
+  expect(requests.reply(bytes())?.client).toBe('12')
+  expect(holdNext(requests, ask('runner', 1, 0x21))).toBe(12)
+})

@@ -1,5 +1,6 @@
 import type { DwcpError } from '@dwcp/interface'
 import { type WasmErrorCode, wasmError } from '../errors.js'
+import { NODE_REQUEST_BYTE, NOTICE_CLIENT } from '../module/class-module.js'
 import { clientOfLane } from './lanes.js'
 
 /** One request of one client. `sequence` grows with each new request, and stays the same when a request is repeated. */
@@ -38,10 +39,26 @@ export interface MailboxState {
   readonly answers: readonly Answer[]
   /** The answers before the last `maxClients`. They are apart, since former versions refuse a longer list. */
   readonly olderAnswers?: readonly Answer[]
+  /** Absent until the program holds its first request. */
+  readonly held?: HeldRequests
+}
+
+/** The requests that the program has put aside, without their payloads. */
+export interface HeldRequests {
+  readonly nextTicket: number
+  readonly requests: readonly (readonly [ticket: number, request: WorkloadRequest])[]
 }
 
 /** The lanes of all clients together keep at most `maxClients` times this many answers, which bounds what a move has to carry. */
 export const ANSWERS_PER_CLIENT = 8
+
+export const TICKETS: number = 2 ** 31
+const HELD_PER_CLIENT = 4
+/** Room for the requests of the node itself, which clients must not crowd out: held calls may be waiting for them. */
+const HELD_FOR_NODE = 16
+
+/** How many requests a program can hold. They do not count as waiting, or they would keep out the request that they wait for. */
+export const maxHeld = ({ maxClients }: MailboxLimits): number => HELD_PER_CLIENT * maxClients + HELD_FOR_NODE
 
 const NOTHING = new Uint8Array(0)
 /** The most bytes that the numbers of a request take in a record. */
@@ -51,8 +68,9 @@ const REQUEST_HEAD_BYTES = 16
  * Delivers each request once, however often it is sent and wherever the workload has moved meanwhile.
  *
  * arrivals ──slice──▶ queue ──receive──▶ open ──reply──▶ answers (one per client or lane)
+ *                                      └──hold──▶ held ──answer──▶ answers
  *
- * Only slices change the last three, so a recording of the slices' inputs reproduces them exactly. That is why the oldest answer is
+ * Only slices change all but the first, so a recording of the slices' inputs reproduces them exactly. That is why the oldest answer is
  * dropped first, and not the one that was asked for least recently: a repeated request is not an input of the program.
  */
 export class ClientRequests {
@@ -65,6 +83,8 @@ export class ClientRequests {
   readonly #clients = new Map<string, { highestSequence: number; waiting: number; answers: number }>()
   /** How many of them have an answer. */
   #answeredClients = 0
+  readonly #held = new Map<number, WorkloadRequest>()
+  #nextTicket: number | undefined
   #open: WorkloadRequest | undefined
   #waitingBytes = 0
   #answerBytes = 0
@@ -76,6 +96,8 @@ export class ClientRequests {
     this.#queue.push(...state.queue)
     this.#arrivals.push(...state.arrivals)
     this.#open = state.open
+    this.#nextTicket = state.held?.nextTicket
+    for (const [ticket, request] of state.held?.requests ?? []) this.#held.set(ticket, request)
     for (const request of this.#unanswered()) this.#beginWaiting(request)
   }
 
@@ -99,8 +121,8 @@ export class ClientRequests {
       })
     }
     this.#checkOrder(request)
-    if (this.#waiting.size >= this.limits.maxClients) {
-      throw wasmError('ERR_WORKLOAD_BUSY', `${this.#waiting.size} requests are waiting already; ask again later`, {
+    if (this.waiting - this.#held.size >= this.limits.maxClients) {
+      throw wasmError('ERR_WORKLOAD_BUSY', `${this.waiting - this.#held.size} requests are waiting already; ask again later`, {
         maxClients: this.limits.maxClients,
       })
     }
@@ -133,6 +155,15 @@ export class ClientRequests {
     return answer?.sequence === sequence ? answer.payload : undefined
   }
 
+  isWaiting({ client, sequence }: WorkloadRequest): boolean {
+    return this.#waiting.get(client) === sequence
+  }
+
+  /** The request that the program has received, and neither answered nor held. */
+  get open(): WorkloadRequest | undefined {
+    return this.#open
+  }
+
   /** The number of requests that were accepted and not answered yet. */
   get waiting(): number {
     return this.#waiting.size
@@ -155,7 +186,8 @@ export class ClientRequests {
       return bytes > maxBytes
     })
     const admitted = this.#arrivals.splice(0, over < 0 ? this.#arrivals.length : Math.max(1, over))
-    this.#queue.push(...admitted)
+    // A class must learn of its trap before it runs into it again.
+    for (const request of admitted) this.#queue[request.client === NOTICE_CLIENT ? 'unshift' : 'push'](request)
     return admitted
   }
 
@@ -178,12 +210,42 @@ export class ClientRequests {
 
   /** Answers the open request. @returns undefined if none is open. */
   reply(payload: Uint8Array): Answer | undefined {
-    if (this.#open === undefined) return undefined
-    const { client, sequence } = this.#open
-    const answer = { client, sequence, payload }
-    this.#keep(answer)
-    this.#endWaiting(this.#open)
+    const open = this.#open
     this.#open = undefined
+    return open && this.#settle(open, payload)
+  }
+
+  /** Puts the open request aside. @returns its ticket, or -1 if none is open or there is no room. */
+  hold(): number {
+    const open = this.#open
+    if (open === undefined) return -1
+    if (this.#held.size >= maxHeld(this.limits) - (open.payload[0] === NODE_REQUEST_BYTE ? 0 : HELD_FOR_NODE)) return -1
+    let ticket = this.#nextTicket ?? 0
+    while (this.#held.has(ticket)) ticket = (ticket + 1) % TICKETS
+    this.#nextTicket = (ticket + 1) % TICKETS
+    this.#held.set(ticket, { ...open, payload: NOTHING })
+    this.#waitingBytes -= open.payload.length
+    this.#open = undefined
+    return ticket
+  }
+
+  /** Answers a held request. @returns undefined if none has this ticket. */
+  answer(ticket: number, payload: Uint8Array): Answer | undefined {
+    const held = this.#held.get(ticket)
+    this.#held.delete(ticket)
+    return held && this.#settle(held, payload)
+  }
+
+  /** Answers all held requests with zero bytes, since the program that knew their tickets is gone. */
+  dropHeld(): void {
+    for (const ticket of this.#held.keys()) this.answer(ticket, NOTHING)
+    this.#nextTicket = undefined
+  }
+
+  #settle(request: WorkloadRequest, payload: Uint8Array): Answer {
+    const answer = { client: request.client, sequence: request.sequence, payload }
+    this.#keep(answer)
+    this.#endWaiting(request)
     const { maxClients, maxMailboxBytes } = this.limits
     while (
       this.#answers.size > 1 &&
@@ -195,10 +257,11 @@ export class ClientRequests {
     return answer
   }
 
-  /** Removes the unanswered requests that a slice has seen, and returns them. */
-  withdraw(): readonly WorkloadRequest[] {
-    const seen = [...(this.#open === undefined ? [] : [this.#open]), ...this.#queue.splice(0)]
-    this.#open = undefined
+  /** Removes requests that a slice has seen and that are neither answered nor held, and returns them. */
+  withdraw(isChosen: (request: WorkloadRequest) => boolean = () => true): readonly WorkloadRequest[] {
+    const seen = [...(this.#open === undefined ? [] : [this.#open]), ...this.#queue].filter(isChosen)
+    if (seen[0] === this.#open) this.#open = undefined
+    this.#queue.push(...this.#queue.splice(0).filter((request) => !isChosen(request)))
     for (const request of seen) this.#endWaiting(request)
     return seen
   }
@@ -212,6 +275,7 @@ export class ClientRequests {
       open: this.#open,
       answers,
       ...(olderAnswers.length > 0 && { olderAnswers }),
+      ...(this.#nextTicket !== undefined && { held: { nextTicket: this.#nextTicket, requests: [...this.#held] } }),
     }
   }
 
@@ -264,6 +328,7 @@ export class ClientRequests {
 
   *#unanswered(): Iterable<WorkloadRequest> {
     if (this.#open !== undefined) yield this.#open
+    yield* this.#held.values()
     yield* this.#queue
     yield* this.#arrivals
   }

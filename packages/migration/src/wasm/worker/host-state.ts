@@ -1,7 +1,17 @@
 import { decodeBounded } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import { invalidState } from '../errors.js'
-import { ANSWERS_PER_CLIENT, type Answer, type MailboxLimits, type MailboxState, type WorkloadRequest } from './client-requests.js'
+import {
+  ANSWERS_PER_CLIENT,
+  type Answer,
+  type HeldRequests,
+  type MailboxLimits,
+  type MailboxState,
+  maxHeld,
+  TICKETS,
+  type WorkloadRequest,
+} from './client-requests.js'
+import { SECRET_KEY_BYTES, type SecretRandomState } from './secret-random.js'
 import type { RandomState } from './seeded-random.js'
 
 /** The state of a workload that is not in its memory. */
@@ -26,6 +36,8 @@ export interface HostState {
   readonly budget: number
   readonly inputDigest: Uint8Array
   readonly mailbox: MailboxState
+  /** Only for a module that imports `random_get`. */
+  readonly secret?: SecretRandomState
 }
 
 const VERSION = 1
@@ -34,8 +46,15 @@ export const MAX_CLIENT_NAME_BYTES = 256
 const MAX_GLOBALS = 100_000
 
 export function encodeHostState(state: HostState): Uint8Array {
-  const { mailbox } = state
-  const older = mailbox.olderAnswers ?? []
+  const { mailbox, secret } = state
+  const { held, olderAnswers = [] } = mailbox
+  const later = [
+    olderAnswers.map(requestFields),
+    held ? [held.nextTicket, held.requests.map(([ticket, { client, sequence }]) => [ticket, client, sequence])] : [],
+    secret ? [secret.key, secret.position] : [],
+  ]
+  // A state that needs none of these fields has the bytes that former versions gave it.
+  while (later.at(-1)?.length === 0) later.pop()
   return encode(
     [
       VERSION,
@@ -56,7 +75,7 @@ export function encodeHostState(state: HostState): Uint8Array {
       mailbox.queue.map(requestFields),
       mailbox.open === undefined ? [] : [requestFields(mailbox.open)],
       mailbox.answers.map(requestFields),
-      ...(older.length > 0 ? [older.map(requestFields)] : []),
+      ...later,
     ],
     { useBigInt64: true, forceIntegerToFloat: false },
   )
@@ -81,7 +100,24 @@ export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostS
     budget: Math.max(1, fields.integer(2 ** 31 - 1)),
     inputDigest: fields.bytes(INPUT_DIGEST_BYTES, INPUT_DIGEST_BYTES),
     mailbox: readMailbox(fields, limits),
+    ...readSecret(fields.optionalGroup('random stream')),
   }
+}
+
+function readSecret(fields: Fields | undefined): Pick<HostState, 'secret'> {
+  if (fields === undefined) return {}
+  return { secret: { key: fields.bytes(SECRET_KEY_BYTES, SECRET_KEY_BYTES), position: fields.integer(Number.MAX_SAFE_INTEGER) } }
+}
+
+function readHeld(fields: Fields, limits: MailboxLimits): HeldRequests {
+  const nextTicket = fields.integer(TICKETS - 1)
+  const requests = fields.list(maxHeld(limits)).map((item) => {
+    const held = new Fields(item, 'held request')
+    const [ticket, client] = [held.integer(TICKETS - 1), held.text(MAX_CLIENT_NAME_BYTES)]
+    return [ticket, { client, sequence: held.integer(Number.MAX_SAFE_INTEGER), payload: new Uint8Array(0) }] as const
+  })
+  if (new Map(requests).size !== requests.length) throw invalidState('two held requests with one ticket')
+  return { nextTicket, requests }
 }
 
 function readMailbox(fields: Fields, limits: MailboxLimits): MailboxState {
@@ -92,12 +128,15 @@ function readMailbox(fields: Fields, limits: MailboxLimits): MailboxState {
   const answers: readonly Answer[] = letters(limits.maxClients, limits.maxReplyBytes)
   const olderAnswers = fields.isAtEnd ? [] : letters(ANSWERS_PER_CLIENT * limits.maxClients, limits.maxReplyBytes)
   const waiting = [...arrivals, ...queue, ...(open === undefined ? [] : [open])]
-  if (new Set(waiting.map(({ client }) => client)).size !== waiting.length) throw invalidState('two requests of one client at a time')
+  const heldFields = fields.optionalGroup('list of held requests')
+  const held = heldFields && readHeld(heldFields, limits)
+  const unanswered = [...waiting, ...(held?.requests ?? []).map(([, request]) => request)]
+  if (new Set(unanswered.map(({ client }) => client)).size !== unanswered.length) throw invalidState('two requests of one client at a time')
   if (total(waiting) > limits.maxMailboxBytes || total(answers) + total(olderAnswers) > limits.maxMailboxBytes) {
     throw invalidState(`more than ${limits.maxMailboxBytes} bytes of requests or of answers (maxMailboxBytes)`)
   }
   if (waiting.length > limits.maxClients) throw invalidState(`${waiting.length} clients wait, ${limits.maxClients} are allowed`)
-  return { arrivals, queue, open, answers, ...(olderAnswers.length > 0 && { olderAnswers }) }
+  return { arrivals, queue, open, answers, ...(olderAnswers.length > 0 && { olderAnswers }), ...(held && { held }) }
 }
 
 function total(letters: readonly WorkloadRequest[]): number {
@@ -134,7 +173,7 @@ function parse(bytes: Uint8Array, limits: MailboxLimits): unknown {
   const options = {
     useBigInt64: true,
     maxStrLength: MAX_CLIENT_NAME_BYTES,
-    maxBinLength: Math.max(limits.maxRequestBytes, limits.maxReplyBytes, INPUT_DIGEST_BYTES),
+    maxBinLength: Math.max(limits.maxRequestBytes, limits.maxReplyBytes, SECRET_KEY_BYTES),
     maxArrayLength: Math.max(MAX_GLOBALS, ANSWERS_PER_CLIENT * limits.maxClients),
     maxMapLength: 0,
     maxExtLength: 0,
@@ -203,6 +242,12 @@ class Fields {
   list(most: number): readonly unknown[] {
     const value = this.#take()
     return Array.isArray(value) && value.length <= most ? value : this.#refuse(`a list of at most ${most}`)
+  }
+
+  /** Two fields that belong together. They are absent if their list is empty or missing. */
+  optionalGroup(what: string): Fields | undefined {
+    const items = this.isAtEnd ? [] : this.list(2)
+    return items.length === 0 ? undefined : new Fields(items, what)
   }
 
   #take(): unknown {

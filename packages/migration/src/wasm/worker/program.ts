@@ -1,16 +1,21 @@
+import { randomBytes } from 'node:crypto'
 import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { type EngineInstance, type EngineMemory, engine, instantiate } from '../module/engine-types.js'
+import { WASI_MODULE } from '../module/host-functions.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter, patchModule } from '../module/module-patch.js'
 import { type Answer, ClientRequests, type MailboxLimits, type WorkloadRequest } from './client-requests.js'
 import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
+import { SECRET_KEY_BYTES, SecretRandom } from './secret-random.js'
 import { SeededRandom } from './seeded-random.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
+import { MAX_LOG_BYTES, wasiImports } from './wasi.js'
 
-const MAX_LOG_BYTES = 4096
+/** With what the host adds, the reason of a failure still fits into its record. */
+const MAX_REASON_LENGTH = 850
 /** A program that has gone idle this often in front of a request for which it has no room will never make room. */
 const MAX_BLOCKED_SLICES = 10
 
@@ -26,6 +31,8 @@ export interface ProgramOptions {
   readonly events: ProgramEvents
   /** A safe integer of at least 0. */
   readonly seed: number
+  /** The key of `random_get`. @defaultValue a new one */
+  readonly key?: Uint8Array | undefined
   /**
    * Whether the state comes from elsewhere. The instance then has no data of its own and does not run its start function: its memory is
    * filled from outside, and {@link Program.restore} supplies the rest.
@@ -39,6 +46,8 @@ export interface ProgramOptions {
  */
 export class Program {
   readonly memory: EngineMemory
+  readonly hasTimeOfDay: boolean
+  readonly isClass: boolean
   finished = false
   /** Whether the last slice left more to do. */
   more = true
@@ -48,6 +57,8 @@ export class Program {
   wakeMs: number | undefined
   /** Whether the last slice has received a request. */
   hasReceived = false
+  /** The requests that were open in the slice that is running or has trapped. */
+  readonly opened: WorkloadRequest[] = []
   /** How many bytes of new requests one slice is shown at most. */
   admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
@@ -55,6 +66,9 @@ export class Program {
   readonly #instance: EngineInstance
   #clientRequests: ClientRequests
   #random: SeededRandom
+  #secret: SecretRandom | undefined
+  /** What the program has given to `fail` after its message. */
+  #note: string | undefined
   #seed: number
   #begun = false
   /** The capacity that was too small for the next request, and in how many idle slices the program has offered it. */
@@ -72,8 +86,19 @@ export class Program {
     this.#clientRequests = new ClientRequests(options.limits)
     this.#seed = options.seed
     this.#random = SeededRandom.seeded(options.seed)
+    const imports = new Set(module.layout.imports.map(({ name }) => name))
+    this.hasTimeOfDay = imports.has('clock_time_get')
+    this.isClass = module.isClass
+    if (imports.has('random_get'))
+      this.#secret = new SecretRandom({ key: options.key ?? new Uint8Array(randomBytes(SECRET_KEY_BYTES)), position: 0 })
+    const wasi = wasiImports({
+      view: (pointer, lengthBytes) => this.#view(pointer >>> 0, lengthBytes < 0 ? lengthBytes >>> 0 : lengthBytes),
+      nowMs: () => this.nowMs,
+      fillRandom: (bytes) => this.#secret?.fill(bytes),
+      log: (text) => options.events.onLog(text),
+    })
     try {
-      this.#instance = instantiate(patchModule(module, { restore: options.restoring }), { dwcp: this.#imports() })
+      this.#instance = instantiate(patchModule(module, { restore: options.restoring }), { dwcp: this.#imports(), [WASI_MODULE]: wasi })
     } catch (cause) {
       throw unsupported(`the engine refuses the module (${messageOf(cause)})`)
     }
@@ -99,14 +124,15 @@ export class Program {
   slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = []): SliceInput {
     for (const request of replayed) this.#clientRequests.acceptRecorded(request)
     const requests = this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
-    const begins = !this.#begun
-    const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...(begins ? { seed: this.#seed } : {}) }
+    const seeds = this.#begun ? undefined : { seed: this.#seed, ...(this.#secret && { key: this.#secret.state().key }) }
+    const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...seeds }
     this.#inputDigest = extendInputDigest(this.#options.hash, this.#inputDigest, input)
     this.slices++
     this.nowMs = nowMs
     this.wakeMs = undefined
     this.hasReceived = false
     this.#hasDeclined = false
+    this.#noteOpen()
     const status = this.#guarded(() => {
       this.#begin()
       return this.#call('step', budget)
@@ -117,6 +143,7 @@ export class Program {
         slice: input.slice,
       })
     }
+    this.opened.length = 0
     this.more = status === 1
     this.finished = status === 2
     if (this.#blocked !== undefined && this.#hasDeclined && status === 0) this.#blocked.slices++
@@ -136,6 +163,11 @@ export class Program {
     )
   }
 
+  /** How much work is under way that an upgrade would cut off. */
+  busy(): number {
+    return this.#begun && this.#module.hasLaterImports ? Number(this.#guarded(() => this.#call('busy'), 'busy') ?? 0) : 0
+  }
+
   /** Lets the program write its state for its successor. It must not run afterwards. @throws `ERR_WORKLOAD_TRAPPED` */
   leave(): Uint8Array {
     const parts = new ByteWriter()
@@ -150,8 +182,10 @@ export class Program {
 
   /** Lets a new program take over the clock, the clients and what `leave` gave. @throws `ERR_WORKLOAD_TRAPPED` */
   enter(former: HostState, parts: Uint8Array): void {
-    const { globals, memoryPages } = this.state(0, 1)
-    this.restore({ ...former, globals, memoryPages, begun: false, more: true })
+    const { globals, memoryPages, secret } = this.state(0, 1)
+    this.restore({ ...former, globals, memoryPages, ...(secret && { secret }), begun: false, more: true })
+    this.#clientRequests.dropHeld()
+    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now())
     const reader = new ByteReader(parts, (reason) => invalidState(reason))
     const entering: Uint8Array[] = []
     while (!reader.isAtEnd) entering.push(reader.take(reader.varint()))
@@ -188,6 +222,7 @@ export class Program {
       budget,
       inputDigest: this.#inputDigest,
       mailbox: this.#clientRequests.state(),
+      ...(this.#secret && { secret: this.#secret.state() }),
     }
   }
 
@@ -210,6 +245,10 @@ export class Program {
     this.wakeMs = state.wakeMs
     this.#seed = state.seed
     this.#random = new SeededRandom(state.random)
+    if (this.#secret !== undefined) {
+      if (state.secret === undefined) throw unsupported('the key of its random_get has not arrived')
+      this.#secret = new SecretRandom(state.secret)
+    }
     this.slices = state.slices
     this.#inputDigest = state.inputDigest
     this.#clientRequests = new ClientRequests(this.#options.limits, state.mailbox)
@@ -219,6 +258,8 @@ export class Program {
     if (this.#begun) return
     this.#begun = true
     this.#call(PATCHED_START)
+    // A module that former versions run has had to do without this call, and may make it itself.
+    if (this.#module.hasLaterImports) this.#call('_initialize')
     this.#call('init')
   }
 
@@ -230,17 +271,35 @@ export class Program {
         this.wakeMs = Number.isNaN(atMs) ? undefined : atMs
       },
       receive: (pointer: number, capacityBytes: number) => this.#receive(pointer >>> 0, capacityBytes >>> 0),
-      reply: (pointer: number, lengthBytes: number) => {
-        const { maxReplyBytes } = this.#options.limits
-        if (lengthBytes >>> 0 > maxReplyBytes)
-          throw new RangeError(`a reply of ${lengthBytes >>> 0} bytes; ${maxReplyBytes} are allowed (maxReplyBytes)`)
-        this.#reply(this.#view(pointer >>> 0, lengthBytes >>> 0))
+      reply: (pointer: number, lengthBytes: number) => this.#reply(this.#replyAt(pointer >>> 0, lengthBytes >>> 0)),
+      hold: () => (this.#entering === undefined ? this.#clientRequests.hold() : -1),
+      answer: (ticket: number, pointer: number, lengthBytes: number) => {
+        const bytes = this.#replyAt(pointer >>> 0, lengthBytes >>> 0)
+        if (this.#entering === undefined) this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
+      },
+      fail: (pointer: number, lengthBytes: number) => {
+        const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
+        const end = bytes.indexOf(0)
+        const text = (part: Uint8Array): string => new TextDecoder().decode(part.subarray(0, MAX_LOG_BYTES))
+        if (end >= 0) this.#note = text(bytes.subarray(end + 1))
+        throw new Error(text(end < 0 ? bytes : bytes.subarray(0, end)).slice(0, MAX_REASON_LENGTH))
       },
       log: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
         this.#options.events.onLog(new TextDecoder().decode(bytes.subarray(0, MAX_LOG_BYTES)))
       },
     }
+  }
+
+  #replyAt(pointer: number, lengthBytes: number): Uint8Array {
+    const { maxReplyBytes } = this.#options.limits
+    if (lengthBytes > maxReplyBytes) throw new RangeError(`a reply of ${lengthBytes} bytes; ${maxReplyBytes} are allowed (maxReplyBytes)`)
+    return this.#view(pointer, lengthBytes)
+  }
+
+  #noteOpen(): void {
+    const { open } = this.#clientRequests
+    if (open !== undefined) this.opened.push(open)
   }
 
   #reply(bytes: Uint8Array): void {
@@ -269,6 +328,7 @@ export class Program {
     }
     const received = this.#clientRequests.receive()
     if (received === undefined) return -1
+    this.#noteOpen()
     this.#answer(received.abandoned)
     target.set(received.payload)
     return needed
@@ -302,7 +362,7 @@ export class Program {
       throw wasmError(
         'ERR_WORKLOAD_TRAPPED',
         `the program trapped in ${where ?? `slice ${this.slices - 1}`}: ${reason}`,
-        { slice: this.slices - 1 },
+        { slice: this.slices - 1, ...(this.#note !== undefined && { note: this.#note }) },
         cause,
       )
     }

@@ -1,4 +1,5 @@
 import { ByteWriter, messageOf } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { wasmError } from '../errors.js'
 import { pageRange, union } from '../page-lists.js'
@@ -82,6 +83,8 @@ export class Recorder {
   readonly #program: Program
   readonly #options: RecorderOptions
   readonly #refused: Map<string, number>
+  /** Why the requests of the last failures were refused. A checkpoint does not keep that. */
+  readonly #reasons = new Map<string, string>()
   #failure: string | null
   #record: ByteWriter | undefined
   #records = 0
@@ -107,7 +110,7 @@ export class Recorder {
     program.admitBytes = RECORD_BYTES
     options.dirty.open('checkpoint')
     this.sleptMs = options.sinceMs()
-    setInterval(() => this.#recordSleep(), LEAST_SLEEP_STEP_MS).unref()
+    if (!program.hasTimeOfDay) setInterval(() => this.#recordSleep(), LEAST_SLEEP_STEP_MS).unref()
   }
 
   get mayRun(): boolean {
@@ -117,9 +120,19 @@ export class Recorder {
   /** @throws `ERR_WORKLOAD_TRAPPED` if a trap keeps this request from being answered. */
   check(request: WorkloadRequest): void {
     this.#checkUnspoiled()
-    if (this.#program.clientRequests.known(request) !== undefined) return
-    if (this.#failure !== null) throw wasmError('ERR_WORKLOAD_TRAPPED', `${this.#failure}; revive or upgrade the workload`)
-    if (this.#refused.get(request.client) === request.sequence) {
+    const { clientRequests, isClass } = this.#program
+    // A request that outlasts a trap will be carried out, so it must not be refused.
+    if (clientRequests.known(request) !== undefined || clientRequests.isWaiting(request)) return
+    const isRefused = this.#refused.get(request.client) === request.sequence
+    const reason = isRefused && isClass ? this.#reasons.get(request.client) : undefined
+    if (reason !== undefined) throw wasmError('ERR_WORKLOAD_TRAPPED', reason)
+    if (this.#failure !== null) {
+      const message = isClass
+        ? `the call was not carried out, since the program keeps failing; it goes on within a minute, or revive or upgrade it. Last time, ${this.#failure}`
+        : `${this.#failure}; revive or upgrade the workload`
+      throw wasmError('ERR_WORKLOAD_TRAPPED', message)
+    }
+    if (isRefused) {
       throw wasmError('ERR_WORKLOAD_TRAPPED', 'the program failed in a slice that was shown this request; it is not shown again')
     }
   }
@@ -152,7 +165,11 @@ export class Recorder {
 
   /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
   fail(error: unknown): void {
-    const shown = [...this.#answers.splice(0), ...this.#program.clientRequests.withdraw()]
+    const { clientRequests, isClass, opened } = this.#program
+    const hasNote = isDwcpError(error) && error.details['note'] !== undefined
+    // A class handles one request at a time, and leaves a note if it failed at something else.
+    const shown = isClass ? opened.slice(hasNote ? opened.length : -1) : [...new Set([...opened, ...clientRequests.withdraw()])]
+    this.#answers.length = 0
     this.#replies.length = 0
     this.retire()
     this.#send(failureRecord(messageOf(error), shown.map(nameOf)))
@@ -185,10 +202,7 @@ export class Recorder {
     this.#announced = record.kind === 'announced' ? record.input : undefined
     if (record.kind === 'revival') this.#failure = null
     if (record.kind === 'empty') this.sleptMs = Math.max(this.sleptMs, record.sleptMs ?? 0)
-    if (record.kind === 'failure') {
-      this.#failure = record.message
-      this.#refuse([...record.shown, ...this.#program.clientRequests.withdraw().map(nameOf)])
-    }
+    if (record.kind === 'failure') this.#replayFailure(record.message, record.shown)
     if (record.kind === 'slices') this.#replaySlices(record.inputs, record.check)
   }
 
@@ -283,13 +297,20 @@ export class Recorder {
     this.#options.send(data, this.#replies.splice(0))
   }
 
-  #refuse(requests: readonly RequestName[]): void {
-    for (const [client, sequence] of requests) {
+  #replayFailure(message: string, shown: readonly RequestName[]): void {
+    const { clientRequests, isClass } = this.#program
+    const named = new Map(shown)
+    const withdrawn = clientRequests.withdraw(({ client, sequence }) => !isClass || named.get(client) === sequence)
+    this.#failure = message
+    for (const [client, sequence] of [...shown, ...withdrawn.map(nameOf)]) {
       this.#refused.delete(client)
       this.#refused.set(client, sequence)
+      this.#reasons.set(client, message)
     }
     for (const oldest of this.#refused.keys()) {
-      if (this.#refused.size > this.#program.clientRequests.limits.maxClients) this.#refused.delete(oldest)
+      if (this.#refused.size <= clientRequests.limits.maxClients) break
+      this.#refused.delete(oldest)
+      this.#reasons.delete(oldest)
     }
   }
 

@@ -24,7 +24,8 @@ const MAX_WAIT_MS = 2 ** 31 - 1
 
 /**
  * Runs a program slice by slice and returns to the event loop after each, so that a message waits for one slice at most.
- * An idle program costs nothing but a timer. Time stands still for the program while it is stopped.
+ * An idle program costs nothing but a timer. Time stands still for the program while it is stopped, unless its clock is the
+ * time of day.
  */
 export class RunLoop {
   readonly #program: Program
@@ -68,6 +69,7 @@ export class RunLoop {
     if (this.#running || this.#program.finished || this.#trapped) return
     this.#offsetMs = this.#program.nowMs + this.#sinceMs - performance.now()
     this.#running = true
+    this.#catchUp()
     this.#schedule()
   }
 
@@ -111,6 +113,7 @@ export class RunLoop {
   readonly #runSlice = (): void => {
     this.#unschedule()
     if (!this.#running || this.#isHeld) return
+    this.#catchUp()
     const startedMs = performance.now()
     try {
       this.#options.slice(Math.max(this.#program.nowMs, startedMs + this.#offsetMs), this.#budget)
@@ -129,6 +132,11 @@ export class RunLoop {
       this.stop()
       this.#options.onFinished()
     } else this.#schedule()
+  }
+
+  /** A program that is ahead of this host's time of day keeps its lead, since its clock must neither go back nor stand still. */
+  #catchUp(): void {
+    if (this.#program.hasTimeOfDay) this.#offsetMs = Math.max(this.#offsetMs, Date.now() - performance.now())
   }
 
   /**

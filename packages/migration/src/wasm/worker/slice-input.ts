@@ -13,6 +13,8 @@ export interface SliceInput {
   readonly requests: readonly WorkloadRequest[]
   /** The seed of the random generator. Only the first slice has it. */
   readonly seed?: number
+  /** The key of `random_get`, from which the program's secrets follow. Only the first slice of a module that imports it has it. */
+  readonly key?: Uint8Array
 }
 
 const SCRATCH_BYTES = 64 << 10

@@ -201,7 +201,7 @@ export class WorkerWorkload {
     enter: ({ host, parts }) => {
       const program = this.#require(this.#program)
       program.enter(host, parts)
-      this.#loop = this.#newLoop(program, 1, host.sinceMs)
+      this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : host.sinceMs)
     },
   }
 

@@ -27,6 +27,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/ass': [INTERFACE],
   '@dwcp/acp': [INTERFACE, `${NATIVE}/file`, `${NATIVE}/lock`],
   '@dwcp/itp': [INTERFACE, TABLE],
+  '@dwcp/program': [INTERFACE],
   '@dwcp/compliance': [INTERFACE],
   '@dwcp/sim': [INTERFACE],
   '@dwcp/core': [
@@ -38,6 +39,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/migration/durable',
     '@dwcp/migration/qemu',
     '@dwcp/pba/advisor',
+    '@dwcp/program/wire',
     '@dwcp/security/reputation',
     '@dwcp/hde/delta',
     '@dwcp/itp/optimal',
@@ -56,6 +58,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/samples',
     '@dwcp/core/security',
     '@dwcp/core/transfer',
+    '@dwcp/program',
+    '@dwcp/program/wire',
   ],
 }
 

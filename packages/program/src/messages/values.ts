@@ -1,0 +1,80 @@
+// Values as text, for the host and for the runtime in the engine alike. The first letter names the encoding: J is JSON and D is devalue.
+import { parse, stringify } from 'devalue'
+
+/** A request or an answer has at most this many bytes, head and body together. @public */
+export const MAX_MESSAGE_BYTES: number = 1 << 20
+
+/** Deeper values take the slower encoding, which also finds cycles. */
+const PLAIN_DEPTH = 8
+
+const REDUCERS = {
+  // A view must not take along the rest of its buffer, which in Node holds other people's data.
+  Bytes: (value: unknown) => value instanceof Uint8Array && new Uint8Array(value).buffer,
+  Error: (value: unknown) => value instanceof Error && { ...fieldsOf(value), name: value.name, message: value.message },
+  Fields: (value: unknown) => isInstance(value) && fieldsOf(value),
+}
+const REVIVERS = {
+  Bytes: (buffer: ArrayBuffer) => new Uint8Array(buffer),
+  Error: (fields: object) => Object.assign(new Error(), fields),
+  Fields: (fields: object) => fields,
+}
+
+/** Whether JSON carries the value as it is. An object that occurs twice arrives as two. */
+export function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0)
+  if (typeof value !== 'object' || depth === 0) return false
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (prototype !== Object.prototype && prototype !== Array.prototype) return false
+  for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth - 1)) return false
+  return true
+}
+
+/** Writes a value so that it arrives with its type. An instance of a class arrives as its fields. */
+export function writeValue(value: unknown): string {
+  if (value === undefined) return 'J'
+  if (isPlain(value)) return `J${JSON.stringify(value)}`
+  try {
+    return `D${stringify(value, REDUCERS)}`
+  } catch (cause) {
+    if (!(cause instanceof Error && 'path' in cause)) throw cause
+    const where = cause.path === '' ? '' : ` (at ${String(cause.path)})`
+    throw new TypeError(`only data can be sent, and no function, symbol or promise${where}: ${cause.message}`, { cause })
+  }
+}
+
+/** Reads what {@link writeValue} wrote. */
+export function readValue(text: string): unknown {
+  if (text === 'J') return undefined
+  return text.startsWith('D') ? parse(text.slice(1), REVIVERS) : JSON.parse(text.slice(1))
+}
+
+/**
+ * Writes any result or event as JSON. A `Map` becomes an object, or a list of pairs if it has objects as keys. A `Set` and bytes become
+ * lists, a `BigInt` becomes text, and `undefined` becomes `null`.
+ *
+ * @public
+ * @throws TypeError for a value that contains itself.
+ */
+export function toJson(value: unknown): string {
+  return (isPlain(value) ? JSON.stringify(value) : JSON.stringify(value, forJson)) ?? 'null'
+}
+
+function forJson(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value)
+  if (value instanceof Map) return [...value.keys()].some((key) => typeof key === 'object') ? [...value] : Object.fromEntries(value)
+  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)]
+  if (value instanceof Error) return { ...fieldsOf(value), name: value.name, message: value.message }
+  if (value instanceof Set) return [...value]
+  return ArrayBuffer.isView(value) && !(value instanceof DataView) ? Object.values(value) : value
+}
+
+function fieldsOf(value: object): object {
+  return Object.fromEntries(Object.entries(value))
+}
+
+function isInstance(value: unknown): value is object {
+  if (Object.prototype.toString.call(value) !== '[object Object]' || value instanceof URL || value instanceof URLSearchParams) return false
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype !== null && prototype !== Object.prototype
+}

@@ -1,0 +1,24 @@
+// The requests that a program takes and the answers that it gives, for clients, gateways and the runner of effects.
+export type { ProgramErrorCode } from './messages/failure.js'
+export {
+  type Call,
+  decodeEffects,
+  decodeFeedEvents,
+  decodeHttpResponse,
+  decodeResult,
+  type Effect,
+  encodeCall,
+  encodeEffectResult,
+  encodeEffectsPoll,
+  encodeError,
+  encodeFeedRead,
+  encodeHttpRequest,
+  encodeHttpResponse,
+  encodeResult,
+  type FeedEvents,
+  type FeedRead,
+  type HttpRequest,
+  type HttpResponse,
+} from './messages/frames.js'
+export { ProgramError } from './messages/program-error.js'
+export { MAX_MESSAGE_BYTES, toJson } from './messages/values.js'

@@ -102,6 +102,11 @@ export class Leader {
     return progress && progress.matchIndex > 0 && countsAsVote(progress.admissionNumber, this.#state.bootstrapId)
   }
 
+  /** The last index up to which the member is known to have this log on disk. */
+  matchIndexOf(member: MemberId): Index {
+    return this.#others.get(member)?.matchIndex ?? 0
+  }
+
   /**
    * Notes that the next log entry admits the member.
    *

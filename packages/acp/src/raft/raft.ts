@@ -214,6 +214,11 @@ export class Raft {
     return this.#log.termAt(index)
   }
 
+  /** The last index up to which another member has this leader's log on disk. It is 0 if that is not known. */
+  matchIndexOf(member: MemberId): Index {
+    return this.#leader?.matchIndexOf(member) ?? 0
+  }
+
   /** Reports that the state which belongs to a `snapshot` message did not reach the member. */
   snapshotFailed(member: MemberId): void {
     this.#leader?.snapshotFailed(member)

@@ -117,7 +117,7 @@ test('a call into an epoch that nobody leads is forgotten, also by who ends mean
   await using caller = testGroup.network.transport('caller')
   for (const id of MEMBERS) caller.send(id, 'acp.main.epoch', callInto(99))
   const { disk } = testGroup.member('a')
-  await vi.waitFor(() => expect(disk.size).toBe(2), { interval: 1 })
+  await vi.waitFor(() => expect([...disk.values()].filter((log) => log.id.group === 'main')).toHaveLength(2), { interval: 1 })
   // This is the disk that a crash would leave.
   const left = new Map(disk)
   await testGroup.leave('a')

@@ -4,6 +4,7 @@ import { type PbftConfiguration, votersOnly } from '../../pbft/data/configuratio
 import { Pbft } from '../../pbft/pbft.js'
 import { Signatures } from '../../pbft/signatures.js'
 import { configurationFrom, NO_MEMBERS } from '../../raft/configuration.js'
+import { RAFT_DEFAULTS } from '../../raft/options.js'
 import { type Index, isVoter } from '../../raft/quorum.js'
 import { Raft } from '../../raft/raft.js'
 import type { RecoveredLog, Wal, WalLog } from '../../wal/wal.js'
@@ -18,6 +19,7 @@ import { configurationIn, PbftLog } from '../pbft/pbft-log.js'
 import { PbftProtocol } from '../pbft/pbft-protocol.js'
 import { manifestOf } from '../pbft/state-transfer.js'
 import type { Protocol, ProtocolHost } from '../protocol.js'
+import { openMarks } from '../raft/disk-marks.js'
 import { RaftProtocol } from '../raft/raft-protocol.js'
 import { groupError } from '../state/group-errors.js'
 import { headOf } from '../state/machine-state.js'
@@ -135,6 +137,8 @@ export class EpochOpener {
       log,
       storedSnapshot,
       ignoredMembers: isOther ? members : undefined,
+      electionTimeoutMs: settings.electionTimeoutMs ?? RAFT_DEFAULTS.electionTimeoutMs,
+      storedMarks: await openMarks(this.#storage, cluster, name, number),
       envelope: { cluster: clusterBytes, epoch: number },
       // The members' intervals differ, so that they do not all write their snapshots at once.
       snapshotEntries: Math.ceil(snapshotEntries * (1 - shareOf(id) / 2)),

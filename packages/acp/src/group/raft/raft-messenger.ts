@@ -7,11 +7,13 @@ import { decodeMessage, type Envelope, encodeMessage } from '../../wire/message-
 import { malformed, wireReader } from '../../wire/wire-reader.js'
 import { MessageBatcher } from '../messages/message-batcher.js'
 import type { StoredSnapshot } from '../state/member-log.js'
+import { type DiskReport, decodeReport, encodeReport } from './disk-marks.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 
 export interface RaftMessengerEvents {
   readonly message: (message: Message) => void
   readonly request: (from: Principal, bytes: Uint8Array) => void
+  readonly report: (from: NodeId, report: DiskReport) => void
   readonly store: (pieces: AsyncIterable<Uint8Array>) => Promise<StoredState>
   readonly snapshot: (message: Message, given: StoredSnapshot) => void
   readonly refused: (from: Principal, error: Error) => void
@@ -22,6 +24,8 @@ export interface RaftMessengerEvents {
 
 /** Added to a group's name for the address of requests to its leader. */
 const ASK = '?'
+/** Added to it for reports about disks. Older software does not listen there. */
+const REPORT = '#marks'
 
 /** Sends and receives the messages of one group over any transport. Messages from outside the trusted domain are ignored. */
 export class RaftMessenger implements Disposable {
@@ -54,10 +58,17 @@ export class RaftMessenger implements Disposable {
         }
       }
     const messages = guarded((from, bytes) => events.message(this.#decode(from, bytes)))
+    const reports = guarded((from, bytes) => {
+      const report = decodeReport(envelope.cluster, bytes)
+      if (report !== undefined) events.report(from.nodeId, report)
+    })
     this.#receiving = [
       this.#batcher.watch(events.linkDown),
       this.#batcher.receive(name, messages),
       this.#batcher.receive(`${name}${ASK}`, guarded(events.request)),
+      this.#batcher.receive(`${name}${REPORT}`, (from, bytes) => {
+        if (from.domain === 'trusted') reports(from, bytes)
+      }),
       transport.receiveObject(this.#channel, async (from, object) => {
         if (from.domain !== 'trusted') throw malformed('its sender is not trusted')
         const frames = new FrameReader(object.stream)
@@ -86,6 +97,10 @@ export class RaftMessenger implements Disposable {
 
   sendRequest(to: NodeId, bytes: Uint8Array): void {
     this.#batcher.send(to, `${this.#name}${ASK}`, bytes)
+  }
+
+  sendReport(to: NodeId, report: DiskReport): void {
+    this.#batcher.send(to, `${this.#name}${REPORT}`, encodeReport(this.#envelope.cluster, report))
   }
 
   /** Encodes a message. Members that keep up get the same entries, which are encoded once. */

@@ -9,6 +9,7 @@ import type { Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 import type { StoredSnapshot } from '../state/member-log.js'
 import { AdminOperations } from './admin-operations.js'
+import { DiskCheck } from './disk-check.js'
 import { LogClock } from './log-clock.js'
 import type { RaftEnvironment } from './raft-environment.js'
 import { RaftMessenger } from './raft-messenger.js'
@@ -25,6 +26,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
   readonly #messenger: RaftMessenger
   readonly #snapshots: RaftSnapshots
   readonly #clock: LogClock
+  readonly #disk: DiskCheck
   /** Voters whose last message was refused because they are not trusted. */
   readonly #untrusted = new Set<NodeId>()
   #newcomers: readonly NodeId[] = []
@@ -37,15 +39,21 @@ export class RaftProtocol implements Protocol<Write, Message> {
     this.#snapshots = new RaftSnapshots(raft, host, environment)
     this.#router = new RequestRouter(raft, host, this.#clock, environment, (leader, bytes) => this.#messenger.sendRequest(leader, bytes))
     this.admin = new AdminOperations(raft, (condition, signal) => host.waitUntil(condition, signal))
+    this.#disk = new DiskCheck(
+      raft,
+      { appliedIndex: () => host.appliedIndex(), send: (to, report) => this.#messenger.sendReport(to, report) },
+      environment,
+    )
     this.#messenger = new RaftMessenger(environment.transport, environment.name, environment.envelope, {
       message: (message) => {
         this.#untrusted.delete(message.from)
         const { hasGoneBack } = raft
-        host.step(() => raft.step(message))
+        host.step(() => this.#disk.mayReceive(message) && raft.step(message))
         if (raft.hasGoneBack && !hasGoneBack)
           environment.logger.warn({}, 'the disk of this member is an old copy: it has no vote until it has caught up with the others')
       },
       request: (from, bytes) => this.#router.receive(from, bytes),
+      report: (from, report) => host.step(() => this.#disk.receive(from, report)),
       store: (pieces) => host.snapshots.store(pieces),
       snapshot: (message, received) => {
         host.offer(received)
@@ -80,7 +88,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   send(message: Message): void {
     if (message.kind === 'snapshot') this.#snapshots.send(message, this.#messenger)
-    else this.#messenger.send(message)
+    else if (this.#disk.maySend(message)) this.#messenger.send(message)
   }
 
   prepareWrite(write: Write, received: StoredSnapshot | undefined): () => Promise<void> {
@@ -119,6 +127,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   tick(nowMs: number): void {
     this.#snapshots.tick(nowMs)
+    this.#disk.tick(nowMs)
     if (this.#router.tick(nowMs) && this.#environment.log.isInTheWay) this.#host.scheduleTurn()
   }
 
@@ -128,17 +137,20 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   status(): ProtocolStatus {
     const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
-    return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members: stateOf(configuration), newcomers }
+    const [members, { problem }] = [stateOf(configuration), this.#disk]
+    return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members, newcomers, problem }
   }
 
   observed(): readonly unknown[] {
     const { commitIndex, configurationIndex, leaderId, role, term } = this.core
     const { hasCommittedThisTerm, isSealed, isTransferring } = this.core
     const isCommitted = configurationIndex <= commitIndex
-    return [role, term, leaderId, configurationIndex, isCommitted, hasCommittedThisTerm, isSealed, isTransferring, this.#newcomers.join()]
+    const votes = this.#disk.problem ?? this.#newcomers.join()
+    return [role, term, leaderId, configurationIndex, isCommitted, hasCommittedThisTerm, isSealed, isTransferring, votes]
   }
 
   [Symbol.dispose](): void {
+    this.#disk[Symbol.dispose]()
     this.#messenger[Symbol.dispose]()
   }
 

@@ -437,6 +437,9 @@ importers:
       '@dwcp/compliance':
         specifier: workspace:*
         version: link:../compliance
+      '@dwcp/program':
+        specifier: workspace:*
+        version: link:../program
       '@dwcp/sim':
         specifier: workspace:*
         version: link:../sim

@@ -12,7 +12,10 @@ const requireLazily = {
 const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');"
 
 /** How every package is built: types are written by scripts/dts.mjs. */
-export function library(entry: readonly string[], options: object = {}): object {
+export function library(
+  entry: readonly string[],
+  { plugins = [], ...options }: { plugins?: readonly object[]; [name: string]: unknown } = {},
+): object {
   return {
     entry,
     format: ['esm', 'cjs'],
@@ -23,7 +26,7 @@ export function library(entry: readonly string[], options: object = {}): object 
     target: 'node20',
     treeshake: true,
     banner: { js: DISPOSE_SYMBOLS },
-    plugins: [requireLazily],
+    plugins: [requireLazily, ...plugins],
     ...options,
   }
 }

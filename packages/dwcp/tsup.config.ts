@@ -1,6 +1,16 @@
+import { readFileSync } from 'node:fs'
 import { library } from '../../tsup.shared.ts'
 
-export default library([
+const licence = readFileSync(new URL('../program/node_modules/devalue/LICENSE', import.meta.url), 'utf8')
+
+/** The messages of classes are bundled with devalue, so that an application does not have to install the builder. */
+const noticeOfDevalue = {
+  name: 'notice-of-devalue',
+  renderChunk: (code: string): { code: string } | undefined =>
+    code.includes('DevalueError') ? { code: `${code}\n/*! devalue\n${licence}*/\n` } : undefined,
+}
+
+const entries = [
   'src/index.ts',
   'src/consensus.ts',
   'src/delta.ts',
@@ -12,4 +22,9 @@ export default library([
   'src/security.ts',
   'src/transfer.ts',
   'src/v1.ts',
-])
+]
+
+export default library(entries, {
+  plugins: [noticeOfDevalue],
+  esbuildOptions: (options: object) => Object.assign(options, { conditions: ['@dwcp/source'] }),
+})

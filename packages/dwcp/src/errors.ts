@@ -35,6 +35,15 @@ export type CoreErrorCode =
   | 'ERR_CORE_WORKLOAD_LOST'
   | 'ERR_WORKLOAD_FAILED'
 
+/** What a call to a class may fail with; causes and remedies are in the README of @dwcp/program. */
+type CallErrorCode =
+  | 'ERR_PROGRAM_BAD_ANSWER'
+  | 'ERR_PROGRAM_BAD_REQUEST'
+  | 'ERR_PROGRAM_FEED_GAP'
+  | 'ERR_PROGRAM_NO_MEMBER'
+  | 'ERR_PROGRAM_STOPPED'
+  | 'ERR_PROGRAM_THREW'
+
 /**
  * The `code` of every error that this package and what it is made of may throw.
  *
@@ -47,6 +56,7 @@ export type CoreErrorCode =
 export type DwcpErrorCode =
   | AmstErrorCode
   | AssErrorCode
+  | CallErrorCode
   | ConfigurationErrorCode
   | CoreErrorCode
   | GroupErrorCode

@@ -262,9 +262,9 @@ export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustOptions,
 } from '@dwcp/security'
-export { type ClientOptions, type ConnectClientOptions, connectClient, type WorkloadClient } from './client/client.js'
 export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
+export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
@@ -308,6 +308,21 @@ export {
   type Role,
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
+export type {
+  EffectContext,
+  EffectOptions,
+  FeedEntry,
+  FeedOptions,
+  ProgramCallOptions,
+  ProgramCalls,
+  ProgramClient,
+  ProgramRequest,
+  ProgramResponse,
+  ProgramTarget,
+  Remote,
+  RemoteFeed,
+  RemoteOptions,
+} from './programs/program-types.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

@@ -16,7 +16,7 @@ import type {
   WorkloadId,
 } from '@dwcp/interface'
 import type { MigrateOptions, MigrationLimits, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
-import type { WorkloadClient } from '../client/client.js'
+import type { WorkloadClient } from '../connect-client.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { NodeRights } from '../fleet/rights.js'

@@ -21,11 +21,14 @@ import {
   type TlsCredentials,
   type WorkloadId,
 } from '@dwcp/interface'
-import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
-import { formatAddress, parseAddress } from '../links/peer-directory.js'
-import { sessionLinks } from './node-link.js'
-import type { WorkloadAnswer } from './open-request.js'
-import { checkName, Requester, type WorkloadRequestOptions } from './requester.js'
+import { sessionLinks } from './client/node-link.js'
+import type { WorkloadAnswer } from './client/open-request.js'
+import { checkName, Requester, type WorkloadRequestOptions } from './client/requester.js'
+import { CLIENT_NAME_PREFIX } from './links/link-monitor.js'
+import { formatAddress, parseAddress } from './links/peer-directory.js'
+import { createProgramClient } from './programs/program-client.js'
+import type { ProgramClient } from './programs/program-types.js'
+import { ShardRouter } from './programs/shard-router.js'
 
 /** The options of a client: the nodes to ask, its name and its security. */
 export interface ClientOptions {
@@ -72,6 +75,9 @@ export interface WorkloadClient extends AsyncDisposable {
   close(): Promise<void>
 }
 
+/** What `connectClient` gives: it sends requests, and calls classes. */
+export interface DwcpClient extends WorkloadClient, ProgramClient {}
+
 /** A node that is frozen or cut off must not hold up `close`. */
 const LIMITS = { closeTimeoutMs: 500 }
 
@@ -80,7 +86,7 @@ const LIMITS = { closeTimeoutMs: 500 }
  *
  * @throws `ERR_CORE_ADDRESS`, `ERR_AMST_PLAINTEXT_REFUSED`; TypeError or RangeError for an option.
  */
-export async function connectClient(options: ConnectClientOptions): Promise<WorkloadClient> {
+export async function connectClient(options: ConnectClientOptions): Promise<DwcpClient> {
   checkOptions(options)
   const { clock = systemClock, maxOpenRequests, plaintext, resendMs, tls, trust } = options
   const logger = completeLogger(options.logger)
@@ -94,7 +100,12 @@ export async function connectClient(options: ConnectClientOptions): Promise<Work
     maxOpenRequests,
   })
   const close = (): Promise<void> => requester.close('the client')
-  return { request: (workload, payload, given) => requester.request(workload, payload, given), close, [Symbol.asyncDispose]: close }
+  return {
+    request: (workload, payload, given) => requester.request(workload, payload, given),
+    ...createProgramClient(new ShardRouter(requester, clock), clock),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
 }
 
 function checkOptions(options: ConnectClientOptions): void {

@@ -1,59 +1,47 @@
 import { availableParallelism } from 'node:os'
 import { configDefaults, defineConfig } from 'vitest/config'
-import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { ALONE, project } from './vitest.shared.ts'
+import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 
-/** Files that take longest. They begin first, so that no core waits for one of them in the end. */
-const SLOWEST = [
-  'cli/test/group.test.ts',
-  'cli/test/machines/linux-guest.test.ts',
-  'cli/test/machines/demo.test.ts',
-  'dwcp/test/group/ownership.test.ts',
-  'native-rdma/test/core.test.ts',
-  'migration/test/engine.test.ts',
-  'cli/test/demo.test.ts',
-  'cli/test/transfer.test.ts',
-  'wan/live.test.ts',
-  'scripts/manual.test.ts',
-  'hde/test/encoding.test.ts',
-  'scripts/examples.test.ts',
-]
+/** Tests that measure times or rates of the machine: they run one at a time, when all others are done. */
+const ALONE = '**/*.alone.test.ts'
 
-class SlowestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ moduleId }: TestSpecification): number => {
-      const place = SLOWEST.findIndex((end) => moduleId.endsWith(end))
-      return place < 0 ? SLOWEST.length : place
-    }
-    return (await super.sort(files)).toSorted((one, other) => rankOf(one) - rankOf(other))
-  }
+/** Siblings are read from source, so that no test needs a built sibling. */
+const ssr = { resolve: { conditions: ['@dwcp/source', 'node', 'import', 'module', 'default'] } }
+
+const shared = {
+  testTimeout: 30_000,
+  // The files of a package share a process, which saves a quarter of their time. A file that mocks modules or loads them anew resets them.
+  isolate: false,
+  pool: processPerPackage,
+  // The release is built below node_modules. Node itself would load it with the conditions above, and fail at its TypeScript.
+  server: { deps: { inline: [/dwcp-released-\w+\/packages\//] } },
+  setupFiles: ['vitest.setup.ts'],
+  globalSetup: ['scripts/test-builds.mjs'],
 }
-
-const alone = project('alone')
 
 export default defineConfig({
   test: {
     projects: [
-      'packages/*/vitest.config.ts',
-      '{benchmarks,scripts}/vitest.config.ts',
+      // All packages are one project, because each project would transform the sources of its siblings and map their coverage again.
       {
-        ...alone,
+        ssr,
         test: {
-          ...alone.test,
-          include: [ALONE],
-          exclude: configDefaults.exclude,
-          fileParallelism: false,
-          // They come after all others, which have the default order 0.
-          sequence: { groupOrder: 1 },
-          globalSetup: ['benchmarks/vitest.build.ts'],
+          ...shared,
+          name: 'packages',
+          include: ['packages/*/{src,test}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
+          exclude: [...configDefaults.exclude, ALONE],
         },
       },
+      { test: { name: 'repository', include: ['scripts/*.test.ts'], testTimeout: 120_000, isolate: false } },
+      // They come after all others, which have the default order 0.
+      { ssr, test: { ...shared, name: 'alone', include: [ALONE], fileParallelism: false, sequence: { groupOrder: 1 } } },
     ],
     sequence: { sequencer: SlowestFirst },
     // Many tests wait for timers and processes: one more than there are cores keeps those busy.
     maxWorkers: availableParallelism() + 1,
     coverage: {
-      provider: 'v8',
+      provider: 'custom',
+      customProviderModule: 'scripts/coverage-provider.mjs',
       include: ['packages/*/src/**/*.ts'],
       reporter: ['json'],
       reportOnFailure: true,

@@ -1,7 +1,7 @@
 // Runs the whole suite in one vitest, and ends with one line `N passed, N failed`. Arguments go to vitest.
-// With DWCP_COVERAGE=1, as CI runs it, the coverage of each package is measured, which takes a sixth of the time.
+// With DWCP_COVERAGE=1, as CI runs it, the coverage of each package is measured.
 // What is drawn at random follows from the commit (seed.mjs).
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { coverageByPackage, coverageTable, packagesBelowFloor } from './coverage.mjs'
 import { linesRunElsewhere } from './process-coverage.mjs'
@@ -25,6 +25,7 @@ const elsewhere = join(root, 'node_modules', '.dwcp-coverage')
 rmSync(reportFile, { force: true })
 rmSync(coverageFile, { force: true })
 rmSync(elsewhere, { recursive: true, force: true })
+mkdirSync(elsewhere)
 const seed = seedOfRun()
 // Tests that start `node` from PATH must start this one.
 const env = {

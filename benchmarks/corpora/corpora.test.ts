@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
 
-// The modules read these variables when they are loaded, so the variables must be set first.
+// The modules read these variables when they are loaded, so the variables must be set first. Other test files share the modules.
 const folder = await mkdtemp(join(tmpdir(), 'dwcp-corpora-'))
+vi.resetModules()
 vi.stubEnv('DWCP_CORPORA', folder)
 vi.stubEnv('DWCP_VM_DUMPS', join(folder, 'nowhere'))
 const { CorpusAbsent, corpusFile, withScratch } = await import('./corpora-folder.ts')
@@ -14,7 +15,11 @@ const { foundHistories } = await import('../suites/promised/histories.ts')
 const { guestPair } = await import('./guest-memory.ts')
 const { nodeDocuments } = await import('./node-documents.ts')
 const { randomData } = await import('./incompressible.ts')
-afterAll(() => rm(folder, { recursive: true }))
+afterAll(async () => {
+  vi.unstubAllEnvs()
+  vi.resetModules()
+  await rm(folder, { recursive: true })
+})
 
 test('a corpus is built once, and one whose building failed leaves nothing that could be taken for it', async () => {
   let built = 0

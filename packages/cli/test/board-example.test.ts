@@ -14,7 +14,7 @@ test.skipIf(!hasChromium)('the page of the example goes on after kill -9 of its 
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-board-'))
   const example = spawn(process.execPath, [START, '--dir', directory, '--node-port', String(await reservePort())], {
     stdio: ['ignore', 'pipe', 'inherit'],
-    env: { ...process.env, NODE_V8_COVERAGE: undefined },
+    env: { ...process.env, DWCP_COVERAGE_DIRECTORY: undefined },
   })
   // The node has inherited the pipe, so it closes when both have ended.
   const closed = once(example, 'close')

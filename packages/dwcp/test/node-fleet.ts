@@ -253,8 +253,7 @@ export class NodeFleet implements AsyncDisposable {
   async #fork(): Promise<NodeProcess> {
     const child = fork(fileURLToPath(new URL('./node-process.mjs', import.meta.url)), {
       execArgv: [...(this.#options.execArgv ?? [])],
-      // Coverage is not collected here: other tests cover this code, and counting its lines costs a fifth of its speed.
-      env: { ...process.env, NODE_V8_COVERAGE: undefined, ...this.#options.env },
+      env: { ...process.env, ...this.#options.env },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     const forked = new NodeProcess(child)

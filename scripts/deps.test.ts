@@ -45,6 +45,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/itp/optimal',
     '@dwcp/itp/trace',
   ],
+  '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
     INTERFACE,
     NATIVE,
@@ -58,6 +59,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/samples',
     '@dwcp/core/security',
     '@dwcp/core/transfer',
+    '@dwcp/gateway',
+    '@dwcp/gateway/client',
     '@dwcp/program',
     '@dwcp/program/wire',
   ],

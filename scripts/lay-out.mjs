@@ -1,10 +1,12 @@
 // Lays out the published packages as one. In dist/node_modules they find one another as if each had been installed. dist/ has the entries
 // of the facade, since `exports` may not lead into a folder named node_modules.
-import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { publishable, root } from './workspace.mjs'
 
 const FACADE = '@dwcp/core'
+/** The packages above the facade. `@dwcp/gateway/client` becomes `dwcp/gateway/client`. */
+const ABOVE = ['@dwcp/control', '@dwcp/gateway', '@dwcp/telemetry']
 const PARTS = ['package.json', 'dist', 'build/Release/dwcp_native.node']
 const folder = join(root, 'dist')
 
@@ -16,14 +18,15 @@ export function layOut() {
     for (const part of PARTS.filter((one) => existsSync(join(directory, one))))
       cpSync(join(directory, part), join(folder, 'node_modules', name, part), { recursive: true })
   }
-  const { manifest } = packages.find(({ name }) => name === FACADE)
-  for (const key of Object.keys(manifest.publishConfig.exports).filter((one) => !one.endsWith('.json'))) writeEntry(key.slice(2))
+  for (const { name, manifest } of packages.filter((one) => [FACADE, ...ABOVE].includes(one.name))) {
+    for (const key of Object.keys(manifest.publishConfig.exports).filter((one) => !one.endsWith('.json'))) writeEntry(name + key.slice(1))
+  }
 }
 
-/** @param {string} name of the entry, empty for the main one */
-function writeEntry(name) {
-  const file = join(folder, name || 'index')
-  const specifier = name === '' ? FACADE : `${FACADE}/${name}`
+/** @param {string} specifier of the entry in its own package */
+function writeEntry(specifier) {
+  const file = join(folder, specifier.replace(/^@dwcp\/(core\/?)?/, '') || 'index')
+  mkdirSync(dirname(file), { recursive: true })
   for (const suffix of ['js', 'd.ts', 'd.cts']) writeFileSync(`${file}.${suffix}`, `export * from '${specifier}'\n`)
   writeFileSync(`${file}.cjs`, `module.exports = require('${specifier}')\n`)
 }

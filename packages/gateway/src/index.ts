@@ -1,0 +1,1 @@
+export type { GatewayErrorCode } from './errors.js'

@@ -266,8 +266,10 @@ export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
 export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
+export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
+export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
 export type {
   FleetChange,
   FleetLinkStatus,
@@ -365,5 +367,6 @@ export {
 } from './v1.js'
 export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
+export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

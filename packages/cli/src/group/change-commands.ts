@@ -4,7 +4,7 @@ import { Argument, type Command } from 'commander'
 import { hasFields } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { outputFor } from '../output.js'
+import { outputFor, printNotice } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
 import { addMemberFlags, ask, type MemberFlags, type MemberStatus, statusIn, withMember } from './members.js'
 import { findSigner, type SigningFlags } from './operator-key.js'
@@ -74,6 +74,7 @@ async function change(op: string, args: ControlArguments, flags: ChangeFlags): P
       )
     }
     const answer = await ask(member, op, sign ? { ...args, toSign: true } : args, limits)
+    if (hasFields<{ readonly warning: string }>(answer, 'warning')) printNotice(`dwcp: ${answer.warning}`)
     if (sign && hasFields<{ readonly order: string }>(answer, 'order')) {
       const signature = Buffer.from(sign(Buffer.from(answer.order, 'base64'))).toString('base64')
       await ask(member, op, { ...args, signature }, limits)

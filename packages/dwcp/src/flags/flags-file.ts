@@ -14,9 +14,11 @@ export interface FlagsStatus {
   readonly path: string | undefined
   /** Why the present file is not used. The last valid flags stay in force. */
   readonly error: string | undefined
+  /** The flags that are set for the whole fleet, and override those of the file. Absent if the fleet has never set any. */
+  readonly fleet?: Partial<Flags>
 }
 
-export interface FlagsFile extends Disposable {
+interface FlagsFile extends Disposable {
   readonly status: FlagsStatus
 }
 

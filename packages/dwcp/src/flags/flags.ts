@@ -31,6 +31,9 @@ export const FLAG_DEFAULTS: Flags = {
   forceV1Mode: false,
 }
 
+/** A component's place in this list is its bit on the wire. */
+const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
+
 const NAMES: Readonly<Record<FlaggedComponent, keyof Flags>> = {
   transport: 'enableV3Transport',
   compression: 'enableV3Compression',
@@ -80,6 +83,12 @@ export function parseFlags(text: string, source: string): Flags {
 export function usesV3(flags: Flags, component: FlaggedComponent, node: NodeId): boolean {
   return !flags.forceV1Mode && flags[NAMES[component]] === true && rolloutBucket(node) < flags.v3RolloutPercentage
 }
+
+/** The components that behave as in v1 on a node, as the bits of a number. */
+export const v1Mask = (flags: Flags, node: NodeId): number =>
+  COMPONENTS.reduce((mask, component, bit) => (usesV3(flags, component, node) ? mask : mask | (1 << bit)), 0)
+
+export const componentsIn = (mask: number): readonly FlaggedComponent[] => COMPONENTS.filter((_, bit) => mask & (1 << bit))
 
 /**
  * The bucket of a node, from 0 to 99: the 32-bit FNV-1a hash of its name in UTF-8, modulo 100. v1 nodes compute the same one, so that a

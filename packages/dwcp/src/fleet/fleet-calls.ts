@@ -33,6 +33,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['find', 3_000],
   ['program', 3_000],
   ['expect', 5_000],
+  ['flags', 3_000],
+  ['trace', 3_000],
 ])
 /** All other requests are orders, whose outcome matters. */
 const ORDER_SILENCE_MS = 30_000
@@ -98,7 +100,7 @@ export class FleetCalls implements Disposable {
     using ending = new LinkedAbort(signal, this.#closing.signal)
     ending.signal.throwIfAborted()
     const unanswered = (): DwcpError =>
-      new DwcpError('ERR_CORE_NO_ANSWER', `${to} did not answer about ${request.workload} for ${silenceMs} ms`, {
+      new DwcpError('ERR_CORE_NO_ANSWER', `${to} did not answer about ${request.workload ?? request.kind} for ${silenceMs} ms`, {
         retryable: true,
         details: { node: to, workload: request.workload },
       })

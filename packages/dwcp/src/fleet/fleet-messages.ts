@@ -1,6 +1,7 @@
 import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { FlagOrder } from '../flags/flag-orders.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
 import { AddressSchema } from '../workloads/request-messages.js'
@@ -31,6 +32,8 @@ export interface NodeMetadata {
   readonly hasJoined: boolean
   /** The kinds of workloads that it runs. A node without them runs only programs, and knows neither images nor `domain`. */
   readonly kinds?: readonly string[]
+  /** Which orders for flags it has, and which of its components behave as in v1. A node without this knows neither `flags` nor `trace`. */
+  readonly flags?: { readonly digest: string; readonly v1: number }
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
@@ -54,9 +57,13 @@ export interface Origin {
 }
 
 /** What one node asks of another. The table of operations has the schemas. */
-export type FleetRequest = Origin & { readonly workload: WorkloadId } & (
+export type FleetRequest = WorkloadRequest | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
+
+type WorkloadRequest = Origin & { readonly workload: WorkloadId } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' }
+    /** Gives the target of a migration the context of its trace. */
+    | { readonly kind: 'trace' }
     /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
     | { readonly kind: 'expect'; readonly needs: Needs }
     /** Has `module` and `seed`, or else `fields` and `image`. A node that announces no kinds refuses a request without a module. */
@@ -111,6 +118,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     isInGroup: v.boolean(),
     hasJoined: v.boolean(),
     kinds: v.exactOptional(v.array(Name)),
+    flags: v.exactOptional(v.object({ digest: v.string(), v1: Amount })),
   }),
 )
 

@@ -4,8 +4,9 @@ import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
 import { disposable, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
-import type { FlagsFile } from '../flags/flags-file.js'
+import { v1Mask } from '../flags/flags.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
+import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
@@ -28,6 +29,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly scheduler: Scheduler
   readonly calls: FleetCalls
   readonly names: WorkloadNames
+  readonly flagExchange: FlagExchange
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
@@ -41,11 +43,7 @@ const TEXT_LENGTH_MAX = 512
 export function openFleet(
   context: NodeContext,
   runtime: Runtime,
-  {
-    flags,
-    state,
-    ...sources
-  }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly flags: FlagsFile; readonly state: State },
+  { state, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly state: State },
 ): FleetParts {
   const { changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
   const owned = new Owned()
@@ -61,7 +59,7 @@ export function openFleet(
     clock,
     ownMetadata: () => metadataOf(context),
     ownRecords(): FleetRecords {
-      const records = recordsOf(workloadsHere(context, runtime), warningsHere(context, flags, state), network)
+      const records = recordsOf(workloadsHere(context, runtime), warningsHere(context, state), network)
       return group?.status().role === 'leader' ? new Map([...records, ['members', { members: membersOf(group) }]]) : records
     },
   }
@@ -94,7 +92,8 @@ export function openFleet(
   }
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
-  const scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation, flags })
+  const scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation })
+  const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
 
   return {
     view,
@@ -102,6 +101,7 @@ export function openFleet(
     scheduler,
     calls,
     names,
+    flagExchange,
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)
@@ -121,10 +121,12 @@ export function fleetNameOf({ cluster, group, trust }: NodeOptions): string {
   return certified ?? cluster ?? group?.cluster ?? 'dwcp'
 }
 
-export function metadataOf({ group, kinds, options, room }: NodeContext): NodeMetadata {
+export function metadataOf({ flags, group, kinds, options, room }: NodeContext): NodeMetadata {
   const { capacity, labels, isDraining } = room
   const hasJoined = (options.join ?? []).length > 0
-  return { capacity, free: room.free(), labels, kinds: kinds.names, isDraining, isInGroup: group !== undefined, hasJoined }
+  const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
+  const obeyed = { digest: flags.digest, v1: v1Mask(flags.status.flags, options.id) }
+  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed }
 }
 
 function workloadsHere(
@@ -154,7 +156,7 @@ function durableOf({ durable, reason }: WorkloadStatus): FleetWorkload['durable'
   return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX) }) }
 }
 
-function warningsHere({ group, warnings }: NodeContext, flags: FlagsFile, state: State): readonly Warning[] {
+function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {
   const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
   return [...Object.entries(problems), ...warnings.list().map(({ kind, message }) => [kind, message] as const)].flatMap(
     ([kind, message]) => (message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }]),

@@ -8,7 +8,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
 export function serveRequests(
-  { clock, group, network, own, rights }: NodeContext,
+  { clock, counter, group, network, own, rights }: NodeContext,
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
@@ -22,6 +22,7 @@ export function serveRequests(
     openRequestServer({
       transport,
       clock,
+      counter,
       authorize: (from) => rights.require(from, 'request'),
       onReply: (from, message) => client.onReply(from, message),
       find: (workload) => table.answering(workload),

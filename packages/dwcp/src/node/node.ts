@@ -4,7 +4,6 @@ import { checkBoolean, checkBytes, checkString } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
-import type { FlagsFile } from '../flags/flags-file.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
 import { fleetOrders } from './fleet-orders.js'
@@ -21,15 +20,14 @@ interface NodeParts {
   readonly fleet: FleetParts
   readonly operations: NodeOperations
   readonly state: State
-  readonly flags: FlagsFile
   readonly close: () => Promise<void>
 }
 
 /** Puts the public face on the parts of a node. */
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
-  const { changes, closing, group, kinds, network, room } = context
+  const { changes, closing, flags, group, kinds, network, room } = context
   const { id } = context.options
-  const { close, flags, operations, state } = parts
+  const { close, operations, state } = parts
   const { publisher, scheduler, view } = parts.fleet
   const { durable, migrator, table } = parts.runtime
   const requireGroup = (): NodeGroup => {

@@ -25,6 +25,7 @@ import {
 import { type Broadcast, createBroadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
+import type { NodeFlags } from '../flags/node-flags.js'
 import type { Rights } from '../fleet/rights.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
@@ -33,6 +34,7 @@ import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { type Own, Owned } from '../owned.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
+import type { NodeCounter } from '../workloads/node-counts.js'
 import { WorkloadTable } from '../workloads/workload-table.js'
 import { settleFormerRun } from './former-run.js'
 import type { NodeGroup } from './node-group.js'
@@ -54,6 +56,8 @@ export interface NodeContext {
   readonly changes: Broadcast<NodeChange>
   /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
   readonly closing: AbortSignal
+  readonly flags: NodeFlags
+  readonly counter: NodeCounter
   readonly isV1: (component: FlaggedComponent) => boolean
   readonly own: Own
   readonly clock: Clock
@@ -117,6 +121,7 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
       room.arrived(workload.id)
+      context.counter.arrived(workload.id, from)
       if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
     onPhase: (workload, phase) => phases.send({ workload, phase }),

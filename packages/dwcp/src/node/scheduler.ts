@@ -6,7 +6,6 @@ import type { Placer } from '@dwcp/itp'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
-import type { FlagsFile } from '../flags/flags-file.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { Epoch, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
 import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
@@ -33,7 +32,6 @@ export interface SchedulerParts extends NodeContext, Runtime {
   readonly names: WorkloadNames
   readonly reputation: Reputation
   readonly launches: Launches
-  readonly flags: FlagsFile
 }
 
 /** Without any demand, `auto` would never see a node fill up. */
@@ -316,7 +314,7 @@ export class Scheduler {
   }
 
   async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
-    const { closing, migrator, network, progress, publisher, room, view } = this.#parts
+    const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
     await this.#requireTarget(workload.id, target)
     const needs = room.needsOf(workload.id)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
@@ -334,13 +332,18 @@ export class Scheduler {
       if (view.isMember(target) || greetings.fleets.get(target) === fleet) await this.#expect(target, workload.id, needs, options.signal)
     }
     closing.throwIfAborted()
-    return migrator.migrate(workload, target, {
-      ...options,
-      onProgress: (now) => {
-        progress.set(workload, now)
-        publisher.publishSoon()
-        options.onProgress?.(now)
-      },
+    return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
+      if (trace !== undefined && view.isAlive(target) && view.metadata(target)?.flags !== undefined)
+        await calls.call(target, { kind: 'trace', workload: workload.id, trace }, options.signal).catch(() => undefined)
+      return migrator.migrate(workload, target, {
+        ...options,
+        onProgress: (now) => {
+          if (phases.at(-1)?.phase !== now.phase) phases.push({ phase: now.phase, startMs: performance.now() })
+          progress.set(workload, now)
+          publisher.publishSoon()
+          options.onProgress?.(now)
+        },
+      })
     })
   }
 

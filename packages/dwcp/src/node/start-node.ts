@@ -9,7 +9,8 @@ import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
-import { watchFlags } from '../flags/flags-file.js'
+import type { FlagsStatus } from '../flags/flags-file.js'
+import { openNodeFlags } from '../flags/node-flags.js'
 import { startGossip } from '../fleet/gossip.js'
 import { checkRights, Rights } from '../fleet/rights.js'
 import { Room } from '../fleet/room.js'
@@ -24,6 +25,7 @@ import { keepMembership, type Membership } from '../membership/sync-membership.j
 import { type Own, Owned } from '../owned.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
+import { NodeCounter } from '../workloads/node-counts.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
 import { checkNodeOptions, withoutOff } from './node-arguments.js'
@@ -94,7 +96,9 @@ async function openParts(
   const journal = own(await openJournal(ownershipDirectory))
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
-  const flags = own(await watchFlags(options.flags, (status) => changes.send({ kind: 'flags', status }), logger))
+  const formerFleet = options.group?.recoverFromCluster ?? options.group?.successorOf
+  const onChange = (status: FlagsStatus): void => changes.send({ kind: 'flags', status })
+  const flags = own(await openNodeFlags({ path: options.flags, dataDirectory, fleet: name, formerFleet, onChange, logger }))
   const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)
 
   const addresses = own(await openAddressBook(ownershipDirectory, logger))
@@ -120,7 +124,8 @@ async function openParts(
     certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, clock, logger }))
   const warnings = own(watchWarnings(options, network, { clock, logger }))
   const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
-  const group = options.group && own(await openNodeGroup(options.group, place))
+  const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
+  const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
   const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
@@ -134,7 +139,8 @@ async function openParts(
     isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
     requireMember: (peer) => group?.requireMember(peer),
   })
-  const context = { options, network, domains, group, kinds, rights, room, survivors, warnings, changes, closing, isV1, own, clock, logger }
+  const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
+  const context = { options, network, domains, group, kinds, rights, room, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
   if (group) void reportEvidence(group.group, reputation)
@@ -146,21 +152,19 @@ async function openParts(
       roster: membership,
       fleet: name,
       group: group?.group,
-      formerFleet: options.group?.recoverFromCluster ?? options.group?.successorOf,
+      formerFleet,
       isV1: () => isV1('stateSync'),
     }),
   )
 
   const runtime = own(await openRuntime(context, journal))
-  const fleet = own(
-    openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), flags, state: shared.state }),
-  )
+  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), state: shared.state }))
   const requester = serveRequests(context, runtime, fleet)
   // These two close before the request server, so that clients are answered until the last migration is settled.
   own(runtime)
   own(fleet)
   const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
-  const node: DwcpNode = createNode(context, { requester, runtime, fleet, operations, state: shared.state, flags, close })
+  const node: DwcpNode = createNode(context, { requester, runtime, fleet, operations, state: shared.state, close })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)

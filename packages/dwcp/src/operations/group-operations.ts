@@ -9,6 +9,7 @@ import { type OperationContext, type Operations, operation, operationError } fro
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LINK_MS = 5000
+const AGAINST_FLAGS = 'the flags keep this node’s consensus at v1, which has only Raft; a switch to PBFT is made all the same'
 
 const Names = v.optional(v.array(Text), [])
 const Signing = v.object({ toSign: Flag, signature: v.optional(Base64) })
@@ -67,8 +68,13 @@ export const GROUP_OPERATIONS: Operations = {
     right: 'administer',
     role: 'admin',
     args: v.object({ protocol: v.picklist(['raft', 'pbft']), ...Signing.entries }),
-    result: Order,
-    handle: ({ protocol, ...signing }, context) => reconfigure({ protocol }, signing, context),
+    result: v.object({ ...Order.entries, warning: v.optional(Text) }),
+    async handle({ protocol, ...signing }, context) {
+      const { isV1, logger } = context.context
+      const warning = protocol === 'pbft' && isV1('consensus') ? AGAINST_FLAGS : undefined
+      if (warning !== undefined) logger.warn({}, warning)
+      return { ...(await reconfigure({ protocol }, signing, context)), warning }
+    },
   }),
 
   'group.bury': operation({

@@ -1,10 +1,11 @@
+import { X509Certificate } from 'node:crypto'
 import { withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../node/health-types.js'
-import type { DwcpNode } from '../node/node-options.js'
+import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { OperationParts } from './operation.js'
 import { Text } from './schemas.js'
 
@@ -70,6 +71,15 @@ export async function groupHealthOf({ node, context: { network } }: OperationPar
 export async function contactOf(node: DwcpNode): Promise<'in touch' | 'cut off'> {
   for await (const contact of node.ownership.contact()) return contact
   return 'cut off'
+}
+
+/** When the node's certificate ends. Undefined without TLS, and for a certificate that cannot be read, which is among the problems. */
+export function certificateEndOf({ tls }: NodeOptions): number | undefined {
+  try {
+    return tls && Date.parse(new X509Certificate(('credentials' in tls ? tls.credentials() : tls).cert).validTo)
+  } catch {
+    return undefined
+  }
 }
 
 /** A group knows the workloads of its members for good. Those of other nodes are known while these are listed as gone. */

@@ -1,5 +1,7 @@
 import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
+import { OrdersSchema } from '../flags/flag-orders.js'
+import { EchoSchema } from '../fleet/flag-exchange.js'
 import { Epoch, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
 import { Name } from '../workloads/message-parser.js'
 import { type OperationContext, type Operations, operation } from './operation.js'
@@ -34,6 +36,22 @@ export const PEER_OPERATIONS: Operations = {
     args: v.object({ workload: Name, needs: NeedsSchema }),
     result: v.void(),
     handle: async ({ workload, needs }, context) => context.context.room.expect(workload, peerOf(context), needs),
+  }),
+
+  trace: operation({
+    summary: 'Announces a traced migration. Whoever traces this node finds the context on the channel of operations.',
+    right: 'view',
+    args: v.object({ workload: Name }),
+    result: v.void(),
+    handle: async () => undefined,
+  }),
+
+  flags: operation({
+    summary: 'Exchanges the orders for flags. Those of a node outside the trusted domain are ignored.',
+    right: 'view',
+    args: v.object({ orders: OrdersSchema }),
+    result: EchoSchema,
+    handle: async ({ orders }, context) => context.fleet.flagExchange.answer(peerOf(context), orders),
   }),
 
   run: operation({

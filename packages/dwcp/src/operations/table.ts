@@ -1,3 +1,4 @@
+import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
 import type { Operation } from './operation.js'
@@ -13,6 +14,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
     ...FLEET_OPERATIONS,
+    ...FLAG_OPERATIONS,
     ...GROUP_OPERATIONS,
     ...STORE_OPERATIONS,
     ...STATE_OPERATIONS,

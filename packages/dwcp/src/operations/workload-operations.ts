@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { parseAddress } from '../links/peer-directory.js'
 import type { StartedWorkload } from '../node/node-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
-import { HEALTH_FIELDS, healthOf } from './health.js'
+import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { type OperationContext, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
@@ -40,6 +40,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       workloads: v.array(Status),
       links: v.array(Described('LinkStatus')),
       flags: Described('FlagsStatus'),
+      certificateEndsMs: v.optional(Count),
       ...HEALTH_FIELDS,
     }),
     async handle(_args, context) {
@@ -52,6 +53,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         workloads: node.workloads(),
         links: node.links().map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
         flags: node.flags(),
+        ...withoutUndefined({ certificateEndsMs: certificateEndOf(context.context.options) }),
         group,
         down,
         problems,

@@ -6,6 +6,7 @@ import { namedLaneOwner, OWN_LANE } from './batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
 import type { Call, Calls, Refusal, RequestLabels } from './batch-types.js'
 import type { Caller } from './caller.js'
+import type { NodeCounter } from './node-counts.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
 import type { Whereabouts } from './whereabouts.js'
 
@@ -15,6 +16,7 @@ export interface RequestHandlerParts {
   readonly find: (workload: WorkloadId) => Answering | undefined
   /** Throws if the client may not send requests. */
   readonly authorize: (from: Principal) => void
+  readonly counter: NodeCounter
 }
 
 /** What the diagnostics channel `dwcp:request` gets each time that a node hands a request to a workload. */
@@ -92,6 +94,8 @@ export class RequestHandler {
     { sequence, lane, order, payload, tenant, traceparent, named }: Call,
   ): Promise<void> {
     publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
+    const { counter } = this.#parts
+    const startMs = counter.beginRequest()
     try {
       const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
       const answer = await local.request(
@@ -101,11 +105,15 @@ export class RequestHandler {
             ? { client, sequence: named?.sequence ?? sequence, payload, after: order }
             : { client, sequence: named?.sequence ?? sequence, payload },
       )
+      counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES)
       if (answer.length <= MAX_PAYLOAD_BYTES) caller.addResult(workload, { kind: 'answer', sequence, payload: answer })
       else caller.addResult(workload, { kind: 'refused', sequence, ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return caller.addResult(workload, { kind: 'returned', sequence })
-      if (!hasStopped(error)) return caller.addResult(workload, { kind: 'refused', sequence, ...refusalFor(error) })
+      if (!hasStopped(error)) {
+        counter.endRequest(startMs, true)
+        return caller.addResult(workload, { kind: 'refused', sequence, ...refusalFor(error) })
+      }
       caller.addResult(workload, { kind: 'interrupted', sequence }, () => {
         if (this.#parts.find(workload) === local) this.#whereabouts.letWait(caller, workload, sequence)
         else void this.#whereabouts.locate(caller, workload, sequence)
@@ -126,16 +134,20 @@ export class RequestHandler {
       return this.#answerSingle(caller, ask)
     }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length })
+    const { counter } = this.#parts
+    const startMs = counter.beginRequest()
     try {
       const answer = await local.request({ client: caller.peer.nodeId, sequence, payload })
       const reply = { kind: 'answer', workload, sequence, payload: answer } as const
       const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
+      counter.endRequest(startMs, excessBytes > 0)
       if (excessBytes <= 0) caller.reply(reply)
       else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
-      if (hasStopped(error)) this.#whereabouts.letWait(caller, workload, sequence)
-      else refuse(refusalFor(error))
+      if (hasStopped(error)) return this.#whereabouts.letWait(caller, workload, sequence)
+      counter.endRequest(startMs, true)
+      refuse(refusalFor(error))
     }
   }
 }

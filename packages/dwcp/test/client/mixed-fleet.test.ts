@@ -38,6 +38,22 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     await Promise.all(chains.map((chain) => chain.finish()))
   })
 
+  test('the kill switch names a released node, which goes on answering and taking workloads', async () => {
+    const [stage, released] = [openStage(), await loadReleased()]
+    const [op, old] = await securities(kind, 'old')
+    const newer = await stage.node('op', op)
+    const older = await stage.node('old', { ...old, join: [newer.address] }, released)
+    await vi.waitUntil(() => newer.fleet.nodes().length === 2, PATIENCE)
+    await newer.run(await loadWorkload('kv'), { id: 'store' })
+    const chain = new Chain(newer)
+    const nodes = [{ id: 'old', state: 'older' }, { state: 'obeys' }]
+    expect(await newer.operations.call('flags.kill')).toMatchObject({ nodes })
+    await newer.migrate('store', 'old')
+    await chain.advance()
+    expect(older.fleet.nodes().map(({ capacity }) => capacity !== undefined)).toEqual([true, true])
+    await chain.finish()
+  })
+
   test('a released keeper takes over a workload with open requests, and a new one takes it back', async () => {
     const [stage, released] = [openStage(), await loadReleased()]
     const group = ['op', 'b', 'c']

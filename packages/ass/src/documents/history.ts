@@ -10,6 +10,17 @@ export interface Candidate extends Omit<Change, 'ops'> {
   readonly bytes: Uint8Array
   readonly operationCount: number
   readonly jsonBytes: number
+  readonly conversion?: Conversion | undefined
+}
+
+/** A text that was made from a string, or at a free key. */
+export interface Conversion {
+  readonly text: string
+  /** The object and the key or item. */
+  readonly slot: string
+  readonly old: string
+  /** The operation that had stored the string. */
+  readonly replaces: string | undefined
 }
 
 export interface Selection {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import * as Automerge from '@automerge/automerge/slim'
 import { asError, messageOf } from '@dwcp/base'
 import { actorPrefix, type Change, packChange, unpackChange } from './change-format.js'
+import { type Backend, ConvertedTexts, conversionIn, convert } from './converted-texts.js'
 import type { AuthoredChange, RefusedChange } from './document-types.js'
 import { type Edit, isObject } from './edits.js'
 import { type Candidate, History, type Selection } from './history.js'
@@ -9,7 +10,6 @@ import { type Answer, changeId, type Step } from './steps.js'
 
 type Doc = Automerge.Doc<Record<string, unknown>>
 type Outcome = Pick<Answer, 'made' | 'failure'>
-type Backend = ReturnType<typeof Automerge.getBackend>
 
 /** A node stops writing at half of the limits, which leaves room for what others have written at the same time. */
 const WRITABLE_RATIO = 0.5
@@ -28,6 +28,7 @@ export class MergedDocument {
   /** A string says why the change is malformed. */
   readonly #changes = new Map<string, { readonly author: string; readonly parsed: Candidate | string }>()
   #selection: Selection = this.#history.select([])
+  #texts = new ConvertedTexts([])
   #doc: Doc = Automerge.init()
   /** It is drawn anew at each start, so that a node that has lost its disk repeats no sequence number. */
   #actor: string | undefined
@@ -42,7 +43,8 @@ export class MergedDocument {
       const reason = this.#reasonAgainst(id)
       return reason === undefined ? [] : [{ author, reason }]
     })
-    return { ...outcome, json: JSON.stringify(toPlain(this.#doc)), refused }
+    const value = this.#texts.isPlain ? toPlain(this.#doc) : this.#texts.read(Automerge.getBackend(this.#doc), '_root', false)
+    return { ...outcome, json: JSON.stringify(value), refused }
   }
 
   #edit(edits: readonly Edit[]): Outcome {
@@ -50,7 +52,8 @@ export class MergedDocument {
     if (usedRatio >= WRITABLE_RATIO || operations >= WRITABLE_OPERATIONS)
       return { failure: 'its history is full: copy its content into a new document' }
     let outcome: Outcome = {}
-    for (const textLength of operations < TEXT_OPERATIONS ? TEXT_LENGTHS : TEXT_LENGTHS.slice(-1)) {
+    const hasRoom = operations < TEXT_OPERATIONS || edits[0]?.kind === 'text'
+    for (const textLength of hasRoom ? TEXT_LENGTHS : TEXT_LENGTHS.slice(-1)) {
       outcome = this.#attempt(edits, textLength)
       if (outcome.failure === undefined) break
     }
@@ -60,7 +63,9 @@ export class MergedDocument {
   #attempt(edits: readonly Edit[], textLength: number): Outcome {
     this.#actor ??= actorPrefix(this.#self) + randomBytes(8).toString('hex')
     const copy = Automerge.getBackend(this.#doc).fork(this.#actor)
-    const fits = edits.every((edit) => applyEdit(copy, edit, textLength))
+    // The indexes of the edits leave out what is gone.
+    if (!this.#texts.isPlain) this.#texts.read(copy, '_root', false, (object, key) => copy.delete(object, key))
+    const fits = edits.every((edit) => applyEdit(copy, this.#texts, edit, textLength))
     const binary = fits && copy.commit() ? copy.getLastLocalChange() : null
     copy.free()
     if (!fits) return { failure: `the change touches more than ${MAX_OPERATIONS} values and characters` }
@@ -91,6 +96,7 @@ export class MergedDocument {
         Automerge.free(this.#doc)
         this.#doc = next
         this.#selection = selection
+        this.#texts = new ConvertedTexts(all)
         return
       }
       this.#history.refuse(firstThatFails(all), 'the change leaves a document that cannot be loaded')
@@ -108,7 +114,14 @@ function parse(change: AuthoredChange): Candidate | string {
     const { ops, ...header } = unpackChange(change.bytes)
     if (!header.actor.startsWith(actorPrefix(change.author))) return 'the change uses the actor of another node'
     const { hash } = Automerge.decodeChange(encode({ ...header, ops }))
-    return { ...header, id: changeId(change), hash, bytes: change.bytes, operationCount: ops.length }
+    return {
+      ...header,
+      id: changeId(change),
+      hash,
+      bytes: change.bytes,
+      operationCount: ops.length,
+      conversion: conversionIn({ ...header, ops }),
+    }
   } catch (error) {
     rethrowTrap(error)
     return messageOf(error)
@@ -156,7 +169,7 @@ function rethrowTrap(error: unknown): void {
 }
 
 /** Makes the operations that Automerge's own draft makes for the call. Returns false if the change has become too large. */
-function applyEdit(doc: Backend, edit: Edit, textLength: number): boolean {
+function applyEdit(doc: Backend, texts: ConvertedTexts, edit: Edit, textLength: number): boolean {
   const fits = (addedOperations: number): boolean => doc.pendingOps() + addedOperations <= MAX_OPERATIONS
   const write = (parent: string, key: string | number, value: unknown, inserts: boolean): boolean => {
     const isText = typeof value === 'string' && value.length <= textLength
@@ -173,7 +186,7 @@ function applyEdit(doc: Backend, edit: Edit, textLength: number): boolean {
     return isText || (isList ? [...value.entries()] : Object.entries(value)).every(([step, child]) => write(object, step, child, isList))
   }
 
-  const parent = edit.path.slice(0, -1).reduce<string>((object, step) => String(doc.getWithType(object, step)?.[1]), '_root')
+  const parent = edit.path.slice(0, -1).reduce<string>((object, step) => String(texts.valuesAt(doc, object, step)[0]?.[1]), '_root')
   const key = edit.path.at(-1) ?? ''
   if (edit.kind === 'put') return write(parent, key, edit.value, false)
   if (edit.kind === 'splice') {
@@ -181,10 +194,17 @@ function applyEdit(doc: Backend, edit: Edit, textLength: number): boolean {
     for (let count = 0; count < edit.deleteCount; count++) doc.delete(parent, Number(key) + edit.values.length)
   } else if (edit.kind === 'delete') doc.delete(parent, key)
   else {
-    const old = doc.getWithType(parent, key)
-    const text = old?.[0] === 'text' ? old[1] : doc.putObject(parent, key, '')
+    const values = texts.valuesAt(doc, parent, key)
+    const [type, content = '""'] = values[0] ?? []
+    const old: unknown = type === 'text' ? '' : (JSON.parse(String(content)) ?? '')
+    // A string that does not fit as a text can only be replaced.
+    const start = typeof old === 'string' && old.length <= textLength ? old : undefined
+    if (!fits(start?.length ?? 0)) return false
+    const made = (): string => (start === undefined ? doc.putObject(parent, key, '') : convert(doc, parent, key, start))
+    const text = type === 'text' ? String(content) : made()
     if (!fits(Math.abs(edit.value.length - doc.length(text)))) return false
-    doc.updateText(text, edit.value)
+    if (values.length > 1) texts.update(doc, values, edit.value)
+    else doc.updateText(text, edit.value)
   }
   return fits(0)
 }

@@ -1,12 +1,12 @@
 import * as Automerge from '@automerge/automerge/slim'
 import { seededRandom } from '@dwcp/base'
 import { beforeAll, expect, test } from 'vitest'
-import { loadAutomerge } from '../../src/documents/bounded-automerge.ts'
 import { actorPrefix } from '../../src/documents/change-format.ts'
 import type { AuthoredChange } from '../../src/documents/document-types.ts'
 import { recordEdits } from '../../src/documents/draft.ts'
 import { type Edit, recordTextEdit } from '../../src/documents/edits.ts'
 import { MergedDocument } from '../../src/documents/merged-document.ts'
+import { automergeMemory } from './automerge-memory.ts'
 
 // oxlint-disable-next-line typescript/no-explicit-any
 type Json = any
@@ -15,7 +15,7 @@ type Path = (string | number)[]
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 const LIVES = process.env['DWCP_WHOLE'] === '1' ? 300 : 3
 
-beforeAll(() => loadAutomerge(2 ** 30))
+beforeAll(automergeMemory)
 
 class Node {
   readonly changes = new Set<AuthoredChange>()
@@ -181,3 +181,58 @@ test('strings that are too long for a text are stored whole, and the short ones 
   ann.merge(bob)
   expect(ann.value).toEqual({ long, short: 'abc' })
 })
+
+/** Three nodes that share strings which are stored whole, since their change had no room for texts. */
+function withWholeStrings(value: object): readonly [Node, Node, Node] {
+  const nodes = [new Node('ann'), new Node('bob'), new Node('cy')] as const
+  nodes[0].change((draft) => Object.assign(draft, value, { ballast: Array.from({ length: 100 }, () => 'x'.repeat(250)) }))
+  nodes[0].change((draft) => delete draft.ballast)
+  for (const node of nodes) node.merge(nodes[0])
+  return nodes
+}
+
+test('first edits of a string that is stored whole merge with each other, with an assignment and with a deletion', () => {
+  const [ann, bob] = withWholeStrings({ both: 'be kind', set: 'old', gone: 'old', list: ['one', 'two', 'three'] })
+  for (const path of [['both'], ['set'], ['gone'], ['free'], ['list', 0], ['list', 1]]) ann.editText(path, (text) => `${text}!`)
+  bob.change((draft) => [(draft.set = 'old one'), delete draft.gone, draft.list.shift()])
+  for (const path of [['both'], ['list', 0]]) bob.editText(path, (text) => `🙂 ${text}`)
+  bob.editText(['free'], () => '!')
+  ann.merge(bob)
+  expect(ann.value).toEqual({ both: '🙂 be kind!', set: 'old one', free: '!!', list: ['🙂 two!', 'three'] })
+  ann.change((draft) => draft.list.splice(1, 1, 'four'))
+  ann.editText(['both'], () => '🙂🙂 be kind?')
+  bob.merge(ann)
+  expect(bob.value).toEqual({ both: '🙂🙂 be kind?', set: 'old one', free: '!!', list: ['🙂 two!', 'four'] })
+})
+
+test.each(Array.from({ length: LIVES }, (_, life) => SEED + life))(
+  'random edits of a string that is stored whole keep what plain Automerge keeps (seed %i)',
+  (seed) => {
+    const random = seededRandom(seed)
+    const below = (count: number): number => Math.floor(random() * count)
+    const old = 'abcdefgh🙂ijklmnop'
+    const start = Automerge.from<Json>({ text: old })
+    const pairs = withWholeStrings({ text: old }).map((ours) => ({ ours, plain: Automerge.clone(start) }))
+    // Insertions at one place may come in either order, so each character is used once and the sets are compared.
+    const sorted = (text: string): string => Array.from(text).sort().join('')
+    for (let step = 0; step < 30; step++) {
+      const [pair, other] = [pairs[step % 3], pairs[below(3)]]
+      if (pair === undefined || other === undefined) throw new RangeError('there are three nodes')
+      if (step > 2 && pair !== other && below(2) === 0) {
+        pair.ours.merge(other.ours)
+        pair.plain = Automerge.merge(pair.plain, other.plain)
+      } else {
+        const characters = Array.from<string>(pair.ours.value.text)
+        const added = String.fromCodePoint(0x4e00 + step, 0x1f400 + step)
+        const removed = characters.splice(below(characters.length + 1), below(3), added)
+        pair.ours.editText(['text'], () => characters.join(''))
+        expect(pair.ours.value.text).toBe(characters.join(''))
+        const next = Array.from<string>(pair.plain['text']).filter((character) => !removed.includes(character))
+        pair.plain = Automerge.change(pair.plain, (draft: Json) => Automerge.updateText(draft, ['text'], next.join('') + added))
+      }
+      expect(sorted(pair.ours.value.text), `step ${step}`).toBe(sorted(pair.plain['text']))
+    }
+    for (const pair of pairs) for (const other of pairs) pair.ours.merge(other.ours)
+    expect(new Set(pairs.map(({ ours }) => ours.value.text)).size).toBe(1)
+  },
+)

@@ -3,13 +3,13 @@ import * as Automerge from '@automerge/automerge/slim'
 import { seededRandom } from '@dwcp/base'
 import fc from 'fast-check'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { loadAutomerge } from '../../src/documents/bounded-automerge.ts'
 import { actorPrefix, packChange, unpackChange } from '../../src/documents/change-format.ts'
 import type { AuthoredChange } from '../../src/documents/document-types.ts'
 import { recordEdits } from '../../src/documents/draft.ts'
 import { recordTextEdit } from '../../src/documents/edits.ts'
 import { History } from '../../src/documents/history.ts'
 import { MergedDocument } from '../../src/documents/merged-document.ts'
+import { automergeMemory, type Memory } from './automerge-memory.ts'
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 const WHOLE = process.env['DWCP_WHOLE'] === '1'
@@ -46,11 +46,9 @@ function merge(...changes: readonly AuthoredChange[]): { readonly value: unknown
   return first as never
 }
 
-let memory: { readonly buffer: ArrayBuffer; grow(pages: number): number }
+let memory: Memory
 beforeAll(async () => {
-  using instantiate = vi.spyOn(Reflect.get(globalThis, 'WebAssembly'), 'instantiate')
-  await loadAutomerge(2 ** 30)
-  memory = instantiate.mock.settledResults[0]?.value.instance.exports.memory
+  memory = await automergeMemory()
 })
 
 test("Automerge's memory cannot grow past its limit", () => {

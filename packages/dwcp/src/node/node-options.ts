@@ -24,6 +24,7 @@ import type { KindOptions } from '../kinds/kinds.js'
 import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
+import type { ProgramClient } from '../programs/program-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
@@ -172,7 +173,7 @@ export interface Movable {
 }
 
 /** A node. It runs workloads, moves them to other nodes and accepts workloads from them. */
-export interface DwcpNode extends AsyncDisposable {
+export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly id: NodeId
   readonly address: Address
   /** The nodes, workloads and links of the whole fleet. */

@@ -6,6 +6,8 @@ import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
+import { createProgramClient } from '../programs/program-client.js'
+import { ShardRouter } from '../programs/shard-router.js'
 import { fleetOrders } from './fleet-orders.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
@@ -56,6 +58,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     closing.throwIfAborted()
     return call()
   }
+  const request: DwcpNode['request'] = (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options))
+  const router = new ShardRouter({ request }, context.clock)
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
     checkTarget(to)
@@ -108,7 +112,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     workload: workloadOf,
     migrate,
-    request: (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options)),
+    request,
+    ...createProgramClient(router, context.clock),
     async prefetch(workload, to, options = {}) {
       checkString('workload', workload)
       checkTarget(to)

@@ -45,6 +45,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/itp/optimal',
     '@dwcp/itp/trace',
   ],
+  '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
   '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
     INTERFACE,
@@ -61,6 +62,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/transfer',
     '@dwcp/gateway',
     '@dwcp/gateway/client',
+    '@dwcp/telemetry',
     '@dwcp/program',
     '@dwcp/program/wire',
   ],

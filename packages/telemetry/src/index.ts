@@ -1,0 +1,6 @@
+export { alertRules } from './alert-rules.js'
+export { grafanaDashboard } from './grafana-dashboard.js'
+export { createJsonLogger, type JsonLoggerOptions } from './json-log.js'
+export { type Monitor, type MonitorOptions, type MonitorPage, openMonitor } from './monitor.js'
+export type { ControlFigures } from './sample.js'
+export { traceMigrations } from './traces.js'

@@ -1,0 +1,63 @@
+import { checkObject, isRecord } from '@dwcp/base'
+import type { DwcpNode, Health } from '@dwcp/core'
+import { EXPOSITION_TYPE, expose } from './exposition.js'
+import { type ControlFigures, Tally } from './sample.js'
+
+/** The answer to an HTTP request. `type` is its `Content-Type`. */
+export interface MonitorPage {
+  readonly status: 200 | 503
+  readonly type: string
+  readonly body: string
+}
+
+/** The pages by which a node is watched. It counts until it is disposed. */
+export interface Monitor extends Disposable {
+  /**
+   * `/healthz` fails only once the node is closed. `/readyz` also fails while the node is draining, or is a member without a majority.
+   * These two name nothing, so that they need no token.
+   */
+  readonly pages: Readonly<Record<'/metrics' | '/healthz' | '/readyz', () => Promise<MonitorPage>>>
+}
+
+/** Options of {@link openMonitor}. */
+export interface MonitorOptions {
+  /** The control loop of this node, whose figures are then included. */
+  readonly control?: { stats(): ControlFigures } | undefined
+}
+
+/** Begins to count what a node does, and gives its pages. `serveApi` of @dwcp/gateway serves them, and so can any HTTP server. */
+export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monitor {
+  checkObject('node', node, 'flags', 'workloads')
+  checkObject('options', options)
+  const tally = new Tally(node.id)
+  const healthOf = async (operation: 'status' | 'fleet'): Promise<Health | undefined> => {
+    const result = await node.operations.call(operation).catch(() => undefined)
+    return isHealth(result) ? result : undefined
+  }
+  const closed = plain('the node is closed')
+  return {
+    pages: {
+      async '/metrics'() {
+        const [status, fleet] = await Promise.all([healthOf('status'), healthOf('fleet')])
+        if (status === undefined || fleet === undefined) return closed
+        return { status: 200, type: EXPOSITION_TYPE, body: expose({ node, status, fleet, tally, control: options.control?.stats() }) }
+      },
+      '/healthz': async () => ((await healthOf('status')) === undefined ? closed : plain()),
+      async '/readyz'() {
+        const status = await healthOf('status')
+        if (status === undefined) return closed
+        if (node.fleet.nodes().some(({ isDraining, isSelf }) => isSelf && isDraining)) return plain('the node is draining')
+        return plain(status.group?.hasMajority === false ? 'the node reaches no majority of its group' : undefined)
+      },
+    },
+    [Symbol.dispose]: () => tally[Symbol.dispose](),
+  }
+}
+
+const isHealth = (result: unknown): result is Health => isRecord(result) && 'problems' in result
+
+const plain = (fault?: string): MonitorPage => ({
+  status: fault === undefined ? 200 : 503,
+  type: 'text/plain; charset=utf-8',
+  body: `${fault ?? 'ok'}\n`,
+})

@@ -1,0 +1,58 @@
+import { kv, loadWorkload } from '@dwcp/core/samples'
+import { expect, test, vi } from 'vitest'
+import { type Monitor, openMonitor } from '../src/index.ts'
+import { start, startPair } from './nodes.ts'
+
+const linesOf = async ({ pages }: Monitor): Promise<readonly string[]> => (await pages['/metrics']()).body.split('\n')
+const statuses = async ({ pages }: Monitor): Promise<readonly number[]> => [
+  (await pages['/healthz']()).status,
+  (await pages['/readyz']()).status,
+]
+
+test('counts the requests and migrations of its own node, and not those of another in the process', async () => {
+  const [a, b] = await startPair()
+  using here = openMonitor(a)
+  using there = openMonitor(b)
+  await a.run(await loadWorkload('kv'), { id: 'store' })
+  for (const key of ['x', 'y', 'z']) await b.request('store', kv.put(key, Uint8Array.of(1)))
+  await expect(a.request('store', new Uint8Array(2 << 20))).rejects.toMatchObject({ code: 'ERR_WORKLOAD_LIMIT' })
+  b.fleet.setDraining(true)
+  await expect(a.migrate('store', 'b')).rejects.toThrow('draining')
+  await expect(a.migrate('store', 'b', { signal: AbortSignal.abort() })).rejects.toThrow('aborted')
+  b.fleet.setDraining(false)
+  const { wireBytes } = await a.migrate('store', 'b')
+  expect(await linesOf(here)).toEqual(
+    expect.arrayContaining([
+      'dwcp_requests_total{outcome="answered"} 3',
+      'dwcp_requests_total{outcome="failed"} 1',
+      'dwcp_request_duration_seconds_bucket{le="+Inf"} 4',
+      ...['done', 'failed', 'cancelled'].map((outcome) => `dwcp_migrations_total{outcome="${outcome}"} 1`),
+      `dwcp_migration_bytes_total{form="wire"} ${wireBytes}`,
+      'dwcp_migration_pause_seconds_count 1',
+      'dwcp_workloads 0',
+    ]),
+  )
+  expect(await linesOf(there)).toEqual(expect.arrayContaining(['dwcp_requests_total{outcome="answered"} 0', 'dwcp_workloads 1']))
+})
+
+test('keeps a name with quotes and line breaks inside its label, and shows the loop’s figures', async () => {
+  const figures = { isLeader: true, isPaused: false, states: { running: 2 }, decisions: { start: 2 }, unwrittenRecords: 0 }
+  using monitor = openMonitor(await start('a', { cluster: 'say "x"\\\nup 1' }), { control: { stats: () => figures } })
+  expect(await linesOf(monitor)).toEqual(
+    expect.arrayContaining(['dwcp_node_info{node_id="a",fleet="say \\"x\\"\\\\\\nup 1"} 1', 'dwcp_declared_workloads{state="running"} 2']),
+  )
+})
+
+test('a node is alive until it closes, and is not ready while it drains or has no majority', async () => {
+  const node = await start('a', { group: { members: ['a'] } })
+  using monitor = openMonitor(node)
+  await vi.waitFor(async () => expect(await statuses(monitor)).toEqual([200, 200]), 30_000)
+  node.fleet.setDraining(true)
+  expect(await statuses(monitor)).toEqual([200, 503])
+  await node.close()
+  expect([...(await statuses(monitor)), (await monitor.pages['/metrics']()).status]).toEqual([503, 503, 503])
+
+  using lonely = openMonitor(await start('b', { group: { members: ['b', 'c', 'd'] } }))
+  expect(await statuses(lonely)).toEqual([200, 503])
+  expect(await linesOf(lonely)).toContain('dwcp_group_has_majority 0')
+})

@@ -753,6 +753,9 @@ importers:
       quickjs-wasi:
         specifier: 3.7.1
         version: 3.7.1
+      tinyqueue:
+        specifier: 3.0.0
+        version: 3.0.0
       tsup:
         specifier: 'catalog:'
         version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)

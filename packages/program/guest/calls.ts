@@ -1,0 +1,74 @@
+// The requests that wait for their answer, and the call on whose behalf the present turn runs.
+import { type Failure, failureOf, type ProgramErrorCode } from '../src/messages/failure.js'
+import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
+import { ANSWER, BUSY, host } from './host.js'
+import { framesOf } from './stack.js'
+
+/** A request that the node holds for us. */
+export interface Held {
+  readonly ticket: number
+  isAnswered: boolean
+}
+
+/** Timers and effects remember the call that began them. If what follows from them has to be stopped, that call fails. */
+export const turn: {
+  call: Held | undefined
+  /** The timer or the effect that began this turn, if no client's request did. */
+  cause: { readonly timer: number } | { readonly effect: number } | undefined
+  /** Is false while the top level of the user's code runs, in the builder. */
+  hasStarted: boolean
+} = { call: undefined, cause: undefined, hasStarted: false }
+
+/** An error of the runtime, which keeps its code on the way to the caller. */
+export class Refusal extends Error {
+  readonly failure: Failure
+
+  constructor(code: ProgramErrorCode, message: string, details: Failure['details'] = {}) {
+    super(message)
+    this.failure = { code, name: 'ProgramError', message, stack: '', details }
+  }
+}
+
+let underWay = 0
+
+/** Counts the calls and effects for which an upgrade has to wait. */
+export function countUnderWay(change: number): number {
+  underWay += change
+  if (change !== 0) host(BUSY, underWay)
+  return underWay
+}
+
+export function answer(held: Held, head: string, body?: Uint8Array): void {
+  if (held.isAnswered) return
+  const lengthBytes = body === undefined ? host(ANSWER, held.ticket, head) : host(ANSWER, held.ticket, head, body.slice().buffer)
+  if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the answer', lengthBytes)
+  held.isAnswered = true
+  if (waiting.delete(held)) countUnderWay(-1)
+}
+
+export function refuse(held: Held, thrown: unknown): void {
+  answer(held, `E${JSON.stringify(thrown instanceof Refusal ? thrown.failure : failureOf(thrown, framesOf(thrown)))}`)
+}
+
+const waiting = new Set<Held>()
+
+/** Passes the result to `finish`, at once or when it has come. An error of either refuses the call. */
+export function whenDone(held: Held, result: unknown, finish: (value: unknown) => unknown): void {
+  if (typeof result !== 'object' || result === null || !('then' in result) || typeof result.then !== 'function') return void finish(result)
+  if (!waiting.has(held)) countUnderWay(1)
+  waiting.add(held)
+  Promise.resolve(result)
+    .then(finish)
+    .catch((thrown: unknown) => refuse(held, thrown))
+}
+
+export function tooLong(what: string, lengthBytes: number): RangeError {
+  return new RangeError(`${what} has ${lengthBytes} bytes, and ${MAX_MESSAGE_BYTES} are allowed; send it in parts`)
+}
+
+export function checkStarted(what: string): void {
+  if (!turn.hasStarted)
+    throw new Error(
+      `${what} cannot be used at the top level, which runs when the program is built; use it in the constructor or in a method`,
+    )
+}

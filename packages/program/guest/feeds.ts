@@ -1,0 +1,57 @@
+// Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
+import { Feed } from '../src/feed.js'
+import { answer, type Held, Refusal } from './calls.js'
+import { dropTimer, setTimeout } from './timers.js'
+
+/** A reader that has gone away is forgotten after this time. */
+const LONGEST_WAIT_MS = 20_000
+/** With escapes and UTF-8, a character takes at most three bytes. */
+const MAX_ANSWER_LENGTH = 300_000
+
+const readers = new Map<Feed<never>, Set<() => void>>()
+
+// The readers are answered after the code that pushes, so that they get its events together.
+Feed.onPush = (feed) => {
+  const waiting = readers.get(feed)
+  if (waiting === undefined) return
+  readers.delete(feed)
+  for (const serve of waiting) queueMicrotask(serve)
+}
+
+export function readFeed(held: Held, feed: Feed<never>, position: unknown): void {
+  const from = position === 'oldest' ? oldestOf(feed) : position === 'next' ? feed.next : position
+  if (typeof from !== 'number' || !Number.isSafeInteger(from))
+    throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'a feed is read from a whole number')
+  if (position !== feed.next) return send(held, feed, from)
+  const waiting = readers.get(feed) ?? new Set()
+  const serve = (): void => {
+    dropTimer(timer)
+    waiting.delete(serve)
+    if (readers.get(feed)?.size === 0) readers.delete(feed)
+    send(held, feed, from)
+  }
+  const timer = setTimeout(serve, LONGEST_WAIT_MS)
+  readers.set(feed, waiting.add(serve))
+}
+
+function oldestOf(feed: Feed<never>): number {
+  return Math.max(0, feed.next - feed.keep)
+}
+
+function send(held: Held, feed: Feed<never>, from: number): void {
+  const [oldest, next] = [oldestOf(feed), feed.next]
+  if (from < oldest || from > next) {
+    const why =
+      from < oldest ? `the reader has fallen behind, and the oldest is ${oldest} (keep: ${feed.keep})` : `the next will be ${next}`
+    const { failure } = new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: ${why}`, { oldest, next })
+    return answer(held, `E${JSON.stringify(failure)}`)
+  }
+  const texts: string[] = []
+  for (let number = from, length = 0; number < next; number++) {
+    const text = feed.texts[number % feed.keep] ?? 'J'
+    length += text.length + 1
+    if (length > MAX_ANSWER_LENGTH) break
+    texts.push(text)
+  }
+  answer(held, `F${JSON.stringify([from, texts])}`)
+}

@@ -1,0 +1,45 @@
+// Blob, File and FormData, and forms as bodies. https://www.rfc-editor.org/rfc/rfc7578
+import * as library from 'formdata-node'
+import { textOf } from '../bytes.js'
+import { shared } from '../host.js'
+
+Object.assign(globalThis, { Blob: library.Blob, File: library.File, FormData: library.FormData })
+
+const quoted = (name: string): string => `"${name.replaceAll(/["\r\n]/g, encodeURIComponent)}"`
+const unquoted = (text: string): string => text.replaceAll(/%(22|0D|0A)/g, decodeURIComponent)
+
+function write(form: FormData): Blob {
+  const boundary = crypto.randomUUID()
+  const parts = [...form].flatMap(([name, value]) => {
+    const file =
+      typeof value === 'string' ? '' : `; filename=${quoted(value.name)}\r\nContent-Type: ${value.type || 'application/octet-stream'}`
+    return [`--${boundary}\r\nContent-Disposition: form-data; name=${quoted(name)}${file}\r\n\r\n`, value, '\r\n']
+  })
+  return new Blob([...parts, `--${boundary}--\r\n`], { type: `multipart/form-data; boundary=${boundary}` })
+}
+
+function read(bytes: Uint8Array, type: string): FormData {
+  const form = new FormData()
+  if (/^application\/x-www-form-urlencoded/i.test(type)) {
+    for (const [name, value] of new URLSearchParams(textOf(bytes))) form.append(name, value)
+    return form
+  }
+  const boundary = /^multipart\/form-data;.*boundary="?([^";]+)/i.exec(type)?.[1]
+  if (boundary === undefined) throw new TypeError(`the body is no form: its content type is "${type}"`)
+  // One character for each byte, so that places in the text are places in the bytes.
+  let text = '\r\n'
+  for (let at = 0; at < bytes.length; at += 8192) text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 8192))
+  const mark = `\r\n--${boundary}`
+  for (let start = text.indexOf(mark); !text.startsWith('--', start + mark.length); ) {
+    const [split, end] = [text.indexOf('\r\n\r\n', start + mark.length), text.indexOf(mark, start + mark.length)]
+    if (start < 0 || split < 0 || end < split) throw new TypeError('the form is cut off')
+    const [head, content] = [textOf(bytes.subarray(start, split - 2)), bytes.subarray(split + 2, end - 2)]
+    const [name = '', file] = [/; name="([^"]*)"/i, /; filename="([^"]*)"/i].map((pattern) => pattern.exec(head)?.[1])
+    const options = { type: /^content-type: *(.*)/im.exec(head)?.[1] ?? 'text/plain' }
+    form.append(unquoted(name), file === undefined ? textOf(content) : new File([content.slice()], unquoted(file), options))
+    start = end
+  }
+  return form
+}
+
+shared.forms = { write, read }

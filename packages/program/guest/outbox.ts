@@ -1,0 +1,134 @@
+// What the program wants done outside waits here until its result has come. The node asks for it with a request, so that an effect leaves
+// the program as an answer does: only when the state that asked for it is durable.
+import type { Failure } from '../src/messages/failure.js'
+import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
+import { joinBytes, textOf, utf8 } from './bytes.js'
+import { answer, checkStarted, countUnderWay, type Held, tooLong, turn } from './calls.js'
+
+/** What came back, in the form of an answer. */
+export type Outcome = readonly [head: string, body: Uint8Array]
+
+interface Effect {
+  readonly head: string
+  readonly body: Uint8Array
+  readonly lengthBytes: number
+  readonly call: Held | undefined
+  readonly lane: number | undefined
+  resolve(outcome: Outcome): void
+}
+
+/** The rest of an answer is for the incarnation and the brackets. */
+const MAX_EFFECT_BYTES = MAX_MESSAGE_BYTES - 64
+const ERRORS: Readonly<Record<string, ErrorConstructor>> = { TypeError, RangeError, SyntaxError }
+
+/** Is carried through an upgrade, so that no key is used twice. */
+export const numbering = { incarnation: '', lastId: 0, lastLane: 0 }
+/** The arguments with which each stand-in for functions or for a workload was made. */
+export const standIns: WeakMap<object, readonly string[]> = new WeakMap()
+
+const outbox = new Map<number, Effect>()
+const freeLanes: number[] = []
+let poll: { readonly held: Held; readonly after: number } | undefined
+
+/** Adds an effect. Its promise rejects with the error that the node reports, which gets the stack of this call. */
+export async function perform(fields: object, body: Uint8Array, signal?: AbortSignal): Promise<Outcome> {
+  checkStarted('an effect')
+  signal?.throwIfAborted()
+  const { stack } = new Error()
+  const id = numbering.lastId + 1
+  const lane = 'workload' in fields ? (freeLanes.at(-1) ?? numbering.lastLane + 1) : undefined
+  const head = JSON.stringify([id, body.length, { ...fields, lane }])
+  const lengthBytes = utf8(head).length + 1 + body.length
+  if (lengthBytes > MAX_EFFECT_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
+  numbering.lastId = id
+  if (lane !== undefined && freeLanes.pop() === undefined) numbering.lastLane = lane
+  countUnderWay(1)
+  queueMicrotask(servePoll)
+  let abort = (): void => {}
+  const outcome = await new Promise<Outcome>((resolve, reject) => {
+    outbox.set(id, { head, body, lengthBytes, call: turn.call, lane, resolve })
+    abort = () => {
+      dropEffect(id)
+      reject(signal?.reason)
+    }
+    signal?.addEventListener('abort', abort)
+  })
+  signal?.removeEventListener('abort', abort)
+  if (!outcome[0].startsWith('E')) return outcome
+  const { code, name, message, details }: Failure = JSON.parse(outcome[0].slice(1))
+  const error = new (Object.hasOwn(ERRORS, name) ? (ERRORS[name] ?? Error) : Error)(message)
+  Object.defineProperties(error, { name: { value: name, writable: true }, stack: { value: stack, writable: true } })
+  throw Object.assign(error, code === 'ERR_PROGRAM_THREW' ? details['thrown'] : { code })
+}
+
+export function pollEffects(held: Held, after: number): void {
+  if (poll !== undefined) answer(poll.held, `X["${numbering.incarnation}",[]]`)
+  poll = { held, after }
+  servePoll()
+}
+
+/** Takes the first result of an effect, and ignores those of its repetitions. */
+export function settleEffect(id: number, result: Uint8Array): void {
+  const effect = outbox.get(id)
+  if (effect === undefined) return
+  turn.call = dropEffect(id)
+  turn.cause = { effect: id }
+  const zero = result.indexOf(0)
+  effect.resolve(zero < 0 ? [textOf(result), new Uint8Array(0)] : [textOf(result.subarray(0, zero)), result.slice(zero + 1)])
+}
+
+/** Returns the call that began the effect. */
+export function dropEffect(id: number): Held | undefined {
+  const effect = outbox.get(id)
+  if (effect === undefined) return undefined
+  outbox.delete(id)
+  if (effect.lane !== undefined) freeLanes.push(effect.lane)
+  countUnderWay(-1)
+  return effect.call
+}
+
+export function effects(): object {
+  return standIn([], (name, args) => perform({ kind: 'function', name }, utf8(writeValue(args))))
+}
+
+export function program(workload: unknown, object: unknown = ''): object {
+  if (typeof workload !== 'string' || typeof object !== 'string')
+    throw new TypeError('the names of a workload and of an object are strings')
+  return standIn([workload, object], (method, args) => {
+    return perform({ kind: 'call', workload, object }, utf8(writeValue([object, method, ...args]).replace(/^J/, 'P')))
+  })
+}
+
+export class StandIn {
+  declare private readonly brand: never
+}
+
+function standIn(madeWith: readonly string[], start: (name: string, args: unknown[]) => Promise<Outcome>): object {
+  const method =
+    (name: string) =>
+    async (...args: unknown[]) => {
+      const [head] = await start(name, args)
+      if (!/^[JD]/.test(head)) throw new TypeError(`"${madeWith[0]}" does not answer as a class does`)
+      return readValue(head)
+    }
+  // With `then` it would pass for a promise, and with `toJSON` a log line would call it.
+  const isMethod = (name: string | symbol): name is string => typeof name === 'string' && name !== 'then' && name !== 'toJSON'
+  const made = new Proxy(new StandIn(), { get: (_, name) => (isMethod(name) ? method(name) : undefined) })
+  standIns.set(made, madeWith)
+  return made
+}
+
+function servePoll(): void {
+  if (poll === undefined || numbering.lastId <= poll.after) return
+  const fresh: Effect[] = []
+  let lengthBytes = 0
+  for (const [id, effect] of outbox) {
+    if (id <= poll.after) continue
+    lengthBytes += effect.lengthBytes
+    if (lengthBytes > MAX_EFFECT_BYTES) break
+    fresh.push(effect)
+  }
+  if (fresh.length === 0) return
+  answer(poll.held, `X["${numbering.incarnation}",[${fresh.map(({ head }) => head).join()}]]`, joinBytes(fresh.map(({ body }) => body)))
+  poll = undefined
+}

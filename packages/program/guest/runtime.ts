@@ -1,0 +1,98 @@
+// The runtime that the builder evaluates in the engine before the user's code. It sets up the globals, and takes the glue's events.
+import { Feed } from '../src/feed.js'
+import { checkStarted, turn } from './calls.js'
+import { console, log } from './console.js'
+import { FAIL, host, RANDOM, shared } from './host.js'
+import { fetch, Request, Response } from './http.js'
+import { classes, isClass, objectNamed } from './objects.js'
+import { effects, numbering, program } from './outbox.js'
+import { type Note, serveRequest } from './requests.js'
+import { errorText, framesOf } from './stack.js'
+import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
+import { enter } from './upgrade/enter.js'
+import { leave } from './upgrade/leave.js'
+
+const REASONS = [
+  'the program was stopped because it ran too long without waiting, as in an endless loop (maxSteps)',
+  'the program was stopped because it is out of memory (maxHeapBytes)',
+]
+
+const clearTimer = (id: unknown): void => void dropTimer(id)
+const performance = { timeOrigin: 0, now: () => Date.now() - performance.timeOrigin }
+const rejected = new Map<unknown, unknown>()
+
+Object.assign(globalThis, { console, fetch, Request, Response, setTimeout, setInterval, self: globalThis, global: globalThis })
+Object.assign(globalThis, { clearTimeout: clearTimer, clearInterval: clearTimer })
+Object.defineProperty(globalThis, 'performance', { value: performance, writable: true, configurable: true })
+// The engine's own generator would have the same seed in every workload of a module.
+Math.random = () => host(RANDOM)
+Error.stackTraceLimit = 24
+
+/** Traps with what `run` throws. */
+const orTrap = (run: () => void) => () => {
+  turn.call = turn.cause = undefined
+  try {
+    run()
+  } catch (thrown) {
+    host(
+      FAIL,
+      errorText(thrown)
+        .replace(/^Error: /, '')
+        .replaceAll('\0', ' '),
+    )
+  }
+}
+
+function start(): void {
+  turn.hasStarted = true
+  performance.timeOrigin = Date.now()
+  numbering.incarnation = crypto.randomUUID().replaceAll('-', '')
+  objectNamed('')
+}
+
+function stop(reason: number): void {
+  const [message, stack] = [REASONS[reason] ?? '', framesOf(new Error())]
+  const note: Note = { ...turn.cause, message, stack }
+  host(FAIL, `${message}\n${stack}`.trimEnd() + (turn.cause === undefined ? '' : `\0${JSON.stringify(note)}`))
+}
+
+function logRejections(): void {
+  for (const reason of rejected.values()) log('unhandled rejection:', reason)
+  rejected.clear()
+}
+
+/** In the order of the glue's events. */
+const handlers: readonly ((...values: never[]) => unknown)[] = [
+  orTrap(start),
+  serveRequest,
+  fireTimer,
+  orTrap(leave),
+  orTrap(enter),
+  stop,
+  (thrown: unknown) => log('uncaught:', thrown),
+  (promise: unknown, reason: unknown) => rejected.set(promise, reason),
+  (promise: unknown) => rejected.delete(promise),
+  logRejections,
+]
+
+Object.assign(shared, {
+  api: { Feed, effects, program },
+  entry: (event: number, first: never, second: never, third: never) => void handlers[event]?.(first, second, third),
+  /** The user's bundle ends in a call of this. */
+  serve(exported: object): void {
+    for (const [name, value] of Object.entries(exported)) if (isClass(value)) classes.set(name, value)
+    if (!classes.has('default')) throw new Error('the file must have a class as its default export: write `export default class …`')
+    Reflect.deleteProperty(globalThis, '$dwcp')
+  },
+  /** For the builder. */
+  errorText,
+  /** The builder calls this when the top level asks for the time or for randomness. Libraries do that for harmless ends. */
+  refusalOf(what: string): string {
+    try {
+      checkStarted(what)
+    } catch (error) {
+      if (what === 'crypto' || !/^.*node_modules\//.test(framesOf(error))) return errorText(error)
+    }
+    return ''
+  },
+})

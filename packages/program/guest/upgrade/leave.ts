@@ -1,0 +1,197 @@
+import { Feed } from '../../src/feed.js'
+import { countUnderWay } from '../calls.js'
+import { ANSWER, CLASS_OF, host } from '../host.js'
+import { classes, type Fields, objects } from '../objects.js'
+import { numbering } from '../outbox.js'
+import { timersOfCalls } from '../timers.js'
+import {
+  AGAIN,
+  BIG_INT,
+  FEED,
+  type Header,
+  type Kind,
+  LEAF,
+  LOST,
+  NODE,
+  NUMBER,
+  ODD_NUMBER,
+  privateKeysOf,
+  SHAPE,
+  type Shape,
+  transientOf,
+  UNDEFINED,
+  VERSION,
+} from './format.js'
+import { LEAF_NAMES, LEAVES } from './leaves.js'
+
+type Key = string | symbol
+
+/** How the objects of one prototype are written. */
+interface Family {
+  readonly kind: Kind
+  readonly name: string | null
+  readonly leaf: string | undefined
+  readonly lost: string | undefined
+  /** Is false for a plain array, `Map` or `Set`, whose keys would cost more than its items. */
+  readonly hasKeys: boolean
+  readonly privateKeys: readonly symbol[]
+  readonly transient: ReadonlySet<unknown>
+  readonly layouts: Map<string, Layout>
+  last: Layout | undefined
+}
+
+interface Layout {
+  readonly token: number
+  readonly kind: Kind
+  /** All keys of the object, and those that are written. */
+  readonly own: readonly Key[]
+  readonly keys: readonly Key[]
+}
+
+const PART_TOKENS = 8192
+/** A character takes at most three bytes. */
+const PIECE_LENGTH = 300_000
+const BASES = [Array, Map, Set, Error] as const
+const KINDS: readonly Kind[] = ['Array', 'Map', 'Set', 'Error']
+
+/** Writes the fields of all objects for the next program. The engine is slow, so the loops here are plain. */
+export function leave(): void {
+  if (countUnderWay(0) > 0) throw new Error(`${countUnderWay(0)} calls and effects are under way`)
+  const families = new Map<unknown, Family>()
+  const seen = new Map<object, number>()
+  const nodes: Fields[] = []
+  const layouts: Layout[] = []
+  let shapes = 0
+  let tokens: unknown[] = []
+
+  function flush(): void {
+    const text = JSON.stringify(tokens)
+    tokens = []
+    for (let start = 0, end = 0; start < text.length; start = end) {
+      end = start + PIECE_LENGTH
+      // A piece must not end in half a character.
+      if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
+      host(ANSWER, -1, (end < text.length ? '+' : 'J') + text.slice(start, end))
+    }
+  }
+
+  function write(value: unknown): void {
+    if (typeof value === 'string' || typeof value === 'boolean' || value === null) tokens.push(value)
+    else if (typeof value === 'number') {
+      if (value - value === 0 && (value !== 0 || 1 / value > 0)) tokens.push(NUMBER, value)
+      else tokens.push(ODD_NUMBER, value === 0 ? '-0' : String(value))
+    } else if (isObject(value)) {
+      const index = seen.get(value)
+      if (index === undefined) mention(value)
+      else tokens.push(AGAIN, index)
+    } else if (value === undefined) tokens.push(UNDEFINED)
+    else if (typeof value === 'bigint') tokens.push(BIG_INT, String(value))
+    else tokens.push(LOST, `a ${typeof value}`)
+    if (tokens.length > PART_TOKENS) flush()
+  }
+
+  function mention(value: Fields): void {
+    const prototype = Reflect.getPrototypeOf(value)
+    let family = families.get(prototype)
+    if (family === undefined) families.set(prototype, (family = familyOf(value, prototype)))
+    if (family.leaf !== undefined) {
+      const parts: unknown[] = Reflect.apply(LEAVES.get(family.leaf)?.split ?? Array, undefined, [value])
+      tokens.push(LEAF, family.leaf, parts.length)
+      for (let i = 0; i < parts.length; i++) write(parts[i])
+      seen.set(value, seen.size)
+      return
+    }
+    const layout = family.lost === undefined ? layoutOf(value, family) : undefined
+    if (layout === undefined) return void tokens.push(LOST, family.lost ?? 'an object with a symbol as a key')
+    tokens.push(layout.token)
+    seen.set(value, seen.size)
+    nodes.push(value)
+    layouts.push(layout)
+  }
+
+  function layoutOf(value: Fields, family: Family): Layout | undefined {
+    const { last } = family
+    if (last !== undefined && !family.hasKeys) return last
+    let own = family.hasKeys ? Reflect.ownKeys(value) : []
+    if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
+    if (last?.own.length === own.length) {
+      let same = 0
+      while (same < own.length && own[same] === last.own[same]) same++
+      if (same === own.length) return last
+    }
+    if (own.some((key) => typeof key === 'symbol')) return undefined
+    const signature = JSON.stringify(own)
+    family.last = family.layouts.get(signature)
+    if (family.last !== undefined) return family.last
+    const keys = [...own, ...family.privateKeys].filter((key) => !family.transient.has(typeof key === 'string' ? key : key.description))
+    const shape: Shape = [family.kind, family.name, keys.map((key) => (typeof key === 'string' ? key : [key.description ?? '']))]
+    tokens.push(SHAPE, shape)
+    family.last = { token: NODE + shapes++, kind: family.kind, own, keys }
+    family.layouts.set(signature, family.last)
+    return family.last
+  }
+
+  const { incarnation, lastId } = numbering
+  const header: Header = { version: VERSION, incarnation, lastId, objects: objects.size, timers: timersOfCalls() }
+  tokens.push(header)
+  objects.forEach((object, name) => {
+    tokens.push(name)
+    write(object)
+  })
+  for (let index = 0; index < nodes.length; index++) {
+    const node = nodes[index]
+    const layout = layouts[index]
+    if (node === undefined || layout === undefined) break
+    if (layout.kind === 'Object') {
+      // It has nothing but keys.
+    } else if (Array.isArray(node)) {
+      tokens.push(node.length)
+      for (let i = 0; i < node.length; i++) write(node[i])
+    } else if (node instanceof Map) {
+      tokens.push(node.size)
+      Map.prototype.forEach.call(node, (item: unknown, key: unknown) => {
+        write(key)
+        write(item)
+      })
+    } else if (node instanceof Set) {
+      tokens.push(node.size)
+      Set.prototype.forEach.call(node, write)
+    }
+    const { keys } = layout
+    for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
+  }
+  flush()
+}
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object'
+}
+
+function familyOf(value: Fields, prototype: object | null): Family {
+  const base = BASES.findIndex((Base) => value instanceof Base)
+  const kind = KINDS[base] ?? 'Object'
+  const isOwn = prototype === (BASES[base] ?? Object).prototype
+  const name = prototype === null ? null : isOwn ? '' : nameOf(prototype)
+  // Only an ordinary object keeps all that it has in its keys. A promise or a WeakMap does not.
+  const isOrdinary = kind !== 'Object' || isOwn || host(CLASS_OF, value) === host(CLASS_OF, {})
+  return {
+    kind,
+    name: name ?? null,
+    leaf: LEAF_NAMES.get(prototype),
+    lost: name === undefined ? 'an object whose prototype belongs to no class' : isOrdinary ? undefined : `a ${name}`,
+    hasKeys: !isOwn || kind === 'Object' || kind === 'Error',
+    privateKeys: privateKeysOf(value),
+    transient: transientOf(prototype),
+    layouts: new Map(),
+    last: undefined,
+  }
+}
+
+/** A class that is not exported goes by its own name, so that the next program can still export it. The bundler may have put `_` first. */
+function nameOf(prototype: object): string | undefined {
+  if (prototype === Feed.prototype) return FEED
+  const exported = [...classes].filter(([, Class]) => Class.prototype === prototype).map(([name]) => name)
+  if (exported.length > 0) return exported.includes('default') ? 'default' : exported[0]
+  const Class = Object.hasOwn(prototype, 'constructor') ? prototype.constructor : undefined
+  return typeof Class === 'function' && Class.name !== '' ? Class.name.replace(/^_/, '') : undefined
+}

@@ -1,0 +1,59 @@
+// Builds what runs inside a program into dist/guest: the engine, the runtime, and the Web APIs that a program gets only if it uses them.
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
+import { link } from './link.mjs'
+
+const root = join(dirname(fileURLToPath(import.meta.url)), '..')
+const require = createRequire(import.meta.url)
+const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']
+
+/** Tests run this too, so that they see the guest as its source is now. */
+export async function setup() {
+  const optional = readdirSync(join(root, 'guest', 'optional')).map((name) => `guest/optional/${name}`)
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    entryPoints: ['guest/runtime.ts', ...optional],
+    entryNames: '[name]',
+    outdir: 'dist/guest',
+    bundle: true,
+    format: 'iife',
+    // For a browser, a library would only hand out the browser's own classes.
+    platform: 'neutral',
+    mainFields: ['module', 'main'],
+    target: 'es2023',
+    minifyWhitespace: true,
+    minifySyntax: true,
+    write: false,
+  })
+  for (const { path, contents } of outputFiles) replace(path, contents)
+  const engine = readFileSync(require.resolve('quickjs-wasi/quickjs.wasm'))
+  const extensions = EXTENSIONS.map((name) => readFileSync(require.resolve(`quickjs-wasi/${name}.so`)))
+  replace(join(root, 'dist', 'guest', 'engine.wasm'), link({ engine, extensions, glue: await compileGlue() }))
+}
+
+/** The compiler takes seconds to load, so its result is kept. */
+async function compileGlue() {
+  const source = join(root, 'guest', 'assembly', 'glue.ts')
+  const hash = createHash('sha256')
+    .update(readFileSync(source))
+    .update(readFileSync(join(root, 'package.json')))
+  const kept = join(root, 'node_modules', '.cache', `glue-${hash.digest('hex').slice(0, 16)}.wasm`)
+  if (existsSync(kept)) return readFileSync(kept)
+  const { default: asc } = await import('assemblyscript/asc')
+  const flags = ['-O1', '--runtime', 'stub', '--importMemory', '--noExportMemory', '--use', 'abort=', '--outFile', 'glue.wasm']
+  const { error, stderr } = await asc.main([source, ...flags], { writeFile: (_name, bytes) => replace(kept, bytes) })
+  if (error) throw new Error(stderr.toString())
+  return readFileSync(kept)
+}
+
+function replace(file, bytes) {
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(`${file}.${process.pid}`, bytes)
+  renameSync(`${file}.${process.pid}`, file)
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await setup()

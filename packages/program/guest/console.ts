@@ -22,6 +22,7 @@ export const console: object = {
 function show(value: unknown): string {
   if (value instanceof Error) return errorText(value)
   if (typeof value === 'function') return `[Function ${value.name}]`
+  // oxlint-disable-next-line typescript/no-base-to-string -- It is no object.
   if (typeof value !== 'object') return String(value)
   try {
     return toJson(value)

@@ -1,14 +1,19 @@
 // The runtime's way out of the engine. assembly/glue.ts has the same numbers.
 
+interface Host {
+  (operation: typeof RANDOM): number
+  (operation: typeof WAKE | typeof BUSY, number: number): void
+  (operation: typeof LOG | typeof FAIL, text: string): void
+  /** Returns the length in bytes, and sends nothing if that is too much. */
+  (operation: typeof ANSWER, ticket: number, head: string, body?: ArrayBufferLike): number
+  (operation: typeof NEXT_PART): string | undefined
+  (operation: typeof CLASS_OF, value: object): number
+  (operation: typeof PRIVATE_KEYS, value: object): symbol[]
+}
+
 /** What the builder, the runtime and the optional parts share. It is the global `$dwcp` until the user's code has been evaluated. */
 export interface Shared {
-  host(operation: 0): number
-  host(operation: 1 | 2, number: number): void
-  host(operation: 3 | 4, text: string): void
-  host(operation: 5, ticket: number, head: string, body?: ArrayBufferLike): number
-  host(operation: 6): string | undefined
-  host(operation: 7, value: object): number
-  host(operation: 8, value: object): symbol[]
+  readonly host: Host
   /** See src/build/line-table.ts. */
   lines?: ArrayBuffer
   /** The names of the source files, one on each line. */
@@ -22,7 +27,7 @@ export interface Shared {
 declare const $dwcp: Shared
 
 export const shared: Shared = $dwcp
-export const host: Shared['host'] = shared.host
+export const host: Host = shared.host
 export const RANDOM = 0
 export const WAKE = 1
 export const BUSY = 2

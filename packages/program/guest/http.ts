@@ -123,7 +123,7 @@ export class Request extends Body {
   }
 
   clone(): Request {
-    return new Request(this, { body: this.copyOfBody() })
+    return new Request(this, { method: this.method, body: this.copyOfBody() })
   }
 }
 

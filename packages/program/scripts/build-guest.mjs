@@ -11,8 +11,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const require = createRequire(import.meta.url)
 const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']
 
-/** Tests run this too, so that they see the guest as its source is now. */
-export async function setup() {
+async function buildGuest() {
   const optional = readdirSync(join(root, 'guest', 'optional')).map((name) => `guest/optional/${name}`)
   const { outputFiles } = await build({
     absWorkingDir: root,
@@ -45,8 +44,8 @@ async function compileGlue() {
   if (existsSync(kept)) return readFileSync(kept)
   const { default: asc } = await import('assemblyscript/asc')
   const flags = ['-O1', '--runtime', 'stub', '--importMemory', '--noExportMemory', '--use', 'abort=', '--outFile', 'glue.wasm']
-  const { error, stderr } = await asc.main([source, ...flags], { writeFile: (_name, bytes) => replace(kept, bytes) })
-  if (error) throw new Error(stderr.toString())
+  const { error } = await asc.main([source, ...flags], { stderr: process.stderr, writeFile: (_name, bytes) => replace(kept, bytes) })
+  if (error) throw error
   return readFileSync(kept)
 }
 
@@ -56,4 +55,4 @@ function replace(file, bytes) {
   renameSync(`${file}.${process.pid}`, file)
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await setup()
+await buildGuest()

@@ -2,8 +2,8 @@
 import { effects, program, StandIn, standIns } from '../outbox.js'
 
 interface Leaf {
-  split(value: never): readonly unknown[]
-  make(...parts: never[]): object
+  readonly split: (value: never) => readonly unknown[]
+  readonly make: (...parts: never[]) => object
 }
 
 type View = new (buffer: ArrayBuffer, offset: number, length: number) => ArrayBufferView

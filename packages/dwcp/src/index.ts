@@ -175,6 +175,7 @@ export type {
   SliceInput,
   WasmDriverOptions,
   WasmErrorCode,
+  WasmRequestOptions,
   WasmStats,
   WasmWorkload,
   WorkloadEnd,

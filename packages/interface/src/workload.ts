@@ -196,11 +196,14 @@ export interface HostedWorkload extends Workload {
   /**
    * Answers a client. The same `sequence` sent again gets the same answer. Present if the driver has the capability `requests`. A client
    * uses another name for each of its open requests, and `after` is the sequence of the one that must have begun before this one.
+   * It may call `onHeld` if the answer will take long; the client then sends further requests in its place.
    */
   request?(
     request: { readonly client: string; readonly sequence: number; readonly payload: Uint8Array; readonly after?: number },
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal; readonly onHeld?: () => void },
   ): Promise<Uint8Array>
+  /** The WebAssembly module that it runs, if it runs one. It must not be changed. */
+  readonly module?: Uint8Array
   /**
    * Lets go of a workload that outlives its node, and leaves it as it is, running or paused. A closing node calls this instead of
    * `close`, and its next process finds the workload with `recover` of the driver.

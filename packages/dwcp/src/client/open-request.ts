@@ -25,6 +25,8 @@ export interface OpenRequest extends RequestLabels {
   ownSequence: number | undefined
   /** The link whose node has the request and owes a result. */
   heldBy: NodeLink | undefined
+  /** Whether the program has put it aside. It then no longer counts as one of the open requests that a client may have. */
+  isAside: boolean
   sends: number
   /** How many of its sends a node may have taken. Only while there are none may the request change its name. */
   doubts: number

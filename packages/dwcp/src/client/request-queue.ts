@@ -24,6 +24,8 @@ export interface RequestQueueParts extends SingleSenderParts {
 const MAX_OPEN_BYTES = 4 << 20
 /** How long new requests go under the client's own name after a node has asked for that. */
 const OWN_LANE_MS = 1000
+/** While the program holds all requests, silence is no bad sign, and the nodes are asked this many times less often. */
+const ASIDE_PAUSE_RATIO = 10
 
 /**
  * The requests of one client to one workload. Each open one has a lane, under whose name the workload keeps its answer, and names the
@@ -38,6 +40,8 @@ export class RequestQueue implements Seeker {
   readonly #open = new Map<number, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
   readonly #freeLanes: number[] = []
+  /** How many of the open requests the program has put aside, and the bytes of the others. */
+  #aside = 0
   #openBytes = 0
   /** The node to which requests are sent. */
   #target: KnownNode | undefined
@@ -63,8 +67,13 @@ export class RequestQueue implements Seeker {
     return !this.#isPaused && this.#target?.link !== undefined
   }
 
+  get #isAllAside(): boolean {
+    return this.#aside === this.#open.size + this.#waiting.size && this.isHeld
+  }
+
   add(request: OpenRequest): void {
     if (this.isIdle) this.#begin(request.startedMs)
+    else if (this.#isAllAside) this.#heardMs = request.startedMs
     this.#waiting.add(request)
     this.#flushSoon()
   }
@@ -84,9 +93,10 @@ export class RequestQueue implements Seeker {
 
   /** Says why a request has no answer yet. */
   describe(request: OpenRequest): string {
+    if (request.isAside && this.isHeld) return 'the program has taken it and not answered yet'
     const reason = this.#searching().describe()
-    return this.#waiting.has(request) && this.#open.size > 0
-      ? `it was not sent, since ${this.#open.size} others are open: ${reason}`
+    return this.#waiting.has(request) && this.#open.size > this.#aside
+      ? `it was not sent, since ${this.#open.size - this.#aside} others are open: ${reason}`
       : reason
   }
 
@@ -127,6 +137,10 @@ export class RequestQueue implements Seeker {
           ms: nowMs - request.startedMs,
         })
         hasEnded = true
+        continue
+      }
+      if (result.kind === 'held') {
+        this.#putAside(request)
         continue
       }
       if (result.kind !== 'interrupted') request.doubts--
@@ -200,9 +214,18 @@ export class RequestQueue implements Seeker {
     this.#isPaused = true
   }
 
+  #putAside(request: OpenRequest): void {
+    if (request.isAside) return
+    request.isAside = true
+    this.#aside++
+    this.#openBytes -= request.payload.length
+    if (this.#waiting.size > 0) this.#flushSoon()
+  }
+
   #remove(request: OpenRequest): void {
     if (!this.#open.delete(request.sequence)) return void this.#waiting.delete(request)
-    this.#openBytes -= request.payload.length
+    if (request.isAside) this.#aside--
+    else this.#openBytes -= request.payload.length
     if (request.lane !== undefined) this.#freeLanes.push(request.lane)
     this.#single.release()
     if (!this.isIdle) this.#flushSoon()
@@ -216,7 +239,7 @@ export class RequestQueue implements Seeker {
   readonly #flush = (): void => {
     this.#isFlushDue = false
     for (const request of this.#waiting) {
-      if (this.#open.size >= this.#parts.maxOpenRequests || this.#openBytes >= MAX_OPEN_BYTES) break
+      if (this.#open.size - this.#aside >= this.#parts.maxOpenRequests || this.#openBytes >= MAX_OPEN_BYTES) break
       this.#waiting.delete(request)
       this.#open.set(request.sequence, request)
       this.#openBytes += request.payload.length
@@ -311,11 +334,11 @@ export class RequestQueue implements Seeker {
     if (this.isIdle) return
     const { clock, resendMs } = this.#parts
     const nowMs = clock.monotonicMs()
-    const leftMs = (): number => this.#heardMs + resendMs * (this.#search?.pauseRatio ?? 1) - nowMs
+    const leftMs = (): number => this.#heardMs + resendMs * (this.#isAllAside ? ASIDE_PAUSE_RATIO : (this.#search?.pauseRatio ?? 1)) - nowMs
     if (leftMs() < 1) {
       this.#heardMs = nowMs
       this.#searching().onSilence()
     }
-    this.#timer ??= clock.after(leftMs(), this.#onTimer)
+    this.#timer ??= clock.after(this.#isAllAside ? resendMs : leftMs(), this.#onTimer)
   }
 }

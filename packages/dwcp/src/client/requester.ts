@@ -104,6 +104,7 @@ export class Requester {
         lane: undefined,
         ownSequence: undefined,
         heldBy: undefined,
+        isAside: false,
         sends: 0,
         doubts: 0,
         resolve(answer) {

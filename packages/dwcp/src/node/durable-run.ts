@@ -1,10 +1,11 @@
 import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
+import { moduleTraits } from '@dwcp/migration'
 import * as v from 'valibot'
 import { settingsFor } from '../durable/settings.js'
 import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
 import type { Launch } from '../fleet/launches.js'
-import { digestOf } from '../kinds/image.js'
+import { bytesOf, digestOf } from '../kinds/image.js'
 import { RETRY_MS } from '../limits.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
@@ -111,10 +112,17 @@ async function askOwner(
 }
 
 async function requireProgram({ image, workload }: Launch, owner: NodeId, program: string | undefined, signal: AbortSignal): Promise<void> {
-  if (program === undefined || (image && program === `sha-256:${await digestOf(image, signal)}`)) return
+  if (program === undefined || (image && (await isProgram(image, program, signal)))) return
   throw new DwcpError('ERR_CORE_OTHER_PROGRAM', `${workload} is on ${owner} with another program: upgrade it, or end it first`, {
     details: { workload, owner },
   })
+}
+
+/** A class stays the same program when another version of DWCP builds it. @param program - As `programDigest` gives it. */
+async function isProgram(image: WorkloadImage, program: string, signal: AbortSignal): Promise<boolean> {
+  const [, source] = program.split(';source=')
+  if (source !== undefined) return moduleTraits(await bytesOf(image)).source === source
+  return program.split(';')[0] === `sha-256:${await digestOf(image, signal)}`
 }
 
 function notDurable(workload: WorkloadId, owner: NodeId): DwcpError {

@@ -11,7 +11,7 @@ export const RESULTS_CHANNEL = 'workload/results'
 export const OWN_LANE = 0
 export const MAX_NAME_LENGTH = 256
 
-const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane'] as const
+const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane', 'held'] as const
 const FLAGS = { repeated: 1, tenant: 2, traceparent: 4, named: 8 } as const
 /** The first byte of a message that is no part of a longer one. */
 const WHOLE = 0

@@ -46,9 +46,12 @@ export interface Refusal {
   readonly newest?: number | undefined
 }
 
-export type Result = { readonly sequence: number } & (
+export type Result = { readonly sequence: number } & Outcome
+
+export type Outcome =
   | { readonly kind: 'answer'; readonly payload: Uint8Array }
   | ({ readonly kind: 'refused' } & Refusal)
   /** All three ask for the request again. It was not taken, may have been taken, or is only taken on `OWN_LANE`. */
   | { readonly kind: 'returned' | 'interrupted' | 'ownLane' }
-)
+  /** The program has put the request aside. Its result is still to come. */
+  | { readonly kind: 'held' }

@@ -32,6 +32,10 @@ export class Caller {
     this.stream = new BatchStream({ send: (message) => link.send(RESULTS_CHANNEL, message), isOpen: () => link.isOpen() }, clock)
   }
 
+  get isOpen(): boolean {
+    return this.#link.isOpen()
+  }
+
   laneOwner(instance: string): string {
     if (this.#owner.instance !== instance) this.#owner = { instance, name: laneOwner(this.peer.nodeId, instance) }
     return this.#owner.name

@@ -1,16 +1,16 @@
 import { channel } from 'node:diagnostics_channel'
 import { messageOf } from '@dwcp/base'
-import { type HostedWorkload, isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
+import { isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
 import { laneName } from '@dwcp/migration'
 import { namedLaneOwner, OWN_LANE } from './batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
-import type { Call, Calls, Refusal, RequestLabels } from './batch-types.js'
+import type { Call, Calls, Outcome, Refusal, RequestLabels } from './batch-types.js'
 import type { Caller } from './caller.js'
+import { type Answering, HeldCalls, type Waiter } from './held-calls.js'
 import type { NodeCounter } from './node-counts.js'
+import { checkClientRequest, traitsOf } from './owned-programs.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
 import type { Whereabouts } from './whereabouts.js'
-
-type Answering = Required<Pick<HostedWorkload, 'request'>>
 
 export interface RequestHandlerParts {
   readonly find: (workload: WorkloadId) => Answering | undefined
@@ -28,6 +28,8 @@ export interface RequestEvent extends RequestLabels {
 
 /** A client with more unread results gets its requests back until it has read them. */
 const MAX_BACKLOG_BYTES = 64 << 20
+/** How many repetitions of one held request wait for its answer. */
+const MAX_WAITERS = 1024
 const requests = channel('dwcp:request')
 
 /** Hands the requests of clients to the workloads of this node, and sends back what becomes of each. */
@@ -36,6 +38,7 @@ export class RequestHandler {
   readonly #whereabouts: Whereabouts
   /** The single requests that wait for an answer. Their clients repeat them, and one answer does for all repetitions. */
   readonly #open = new WeakMap<Caller, Set<string>>()
+  readonly #held = new HeldCalls()
 
   constructor(parts: RequestHandlerParts, whereabouts: Whereabouts) {
     this.#parts = parts
@@ -54,7 +57,8 @@ export class RequestHandler {
     // The state of a workload that is on its way has its last answers to this client. The requests are handled as soon as it runs.
     const arriving = local === undefined ? this.#whereabouts.arrival(workload) : undefined
     if (arriving !== undefined) return void arriving.then(() => this.take(caller, batch, needsOwnLane))
-    const isOwnLaneOnly = local !== undefined && needsOwnLane()
+    // A former version refuses a module with later imports, and a request that is held on the own lane would block all others.
+    const isOwnLaneOnly = local !== undefined && needsOwnLane() && !traitsOf(local).hasLaterImports
     const owner = caller.laneOwner(batch.instance)
     for (const call of calls) {
       const { sequence } = call
@@ -93,27 +97,46 @@ export class RequestHandler {
     { workload, local, owner }: { readonly workload: WorkloadId; readonly local: Answering; readonly owner: string },
     { sequence, lane, order, payload, tenant, traceparent, named }: Call,
   ): Promise<void> {
+    const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
+    const request =
+      lane === OWN_LANE
+        ? { client, sequence: order, payload }
+        : order > 0
+          ? { client, sequence: named?.sequence ?? sequence, payload, after: order }
+          : { client, sequence: named?.sequence ?? sequence, payload }
+    const earlier = this.#held.waitersOf(local, client, request.sequence)
+    if (earlier !== undefined) {
+      earlier.push({ caller, sequence })
+      // The node cannot tell which calls a client has given up. One that has not is sent again.
+      this.#interrupt(earlier.splice(0, earlier.length - MAX_WAITERS), workload, local)
+      return caller.addResult(workload, { kind: 'held', sequence })
+    }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
     const { counter } = this.#parts
     const startMs = counter.beginRequest()
+    const waiters = [{ caller, sequence }]
+    const onHeld = (): void => {
+      this.#held.add(local, client, { sequence: request.sequence, waiters })
+      caller.addResult(workload, { kind: 'held', sequence })
+    }
     try {
-      const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
-      const answer = await local.request(
-        lane === OWN_LANE
-          ? { client, sequence: order, payload }
-          : order > 0
-            ? { client, sequence: named?.sequence ?? sequence, payload, after: order }
-            : { client, sequence: named?.sequence ?? sequence, payload },
-      )
+      checkClientRequest(local, payload)
+      const answer = await local.request(request, { onHeld })
       counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES)
-      if (answer.length <= MAX_PAYLOAD_BYTES) caller.addResult(workload, { kind: 'answer', sequence, payload: answer })
-      else caller.addResult(workload, { kind: 'refused', sequence, ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
+      if (answer.length <= MAX_PAYLOAD_BYTES) tell(waiters, workload, { kind: 'answer', payload: answer })
+      else tell(waiters, workload, { kind: 'refused', ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
     } catch (error) {
-      if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return caller.addResult(workload, { kind: 'returned', sequence })
-      if (!hasStopped(error)) {
-        counter.endRequest(startMs, true)
-        return caller.addResult(workload, { kind: 'refused', sequence, ...refusalFor(error) })
-      }
+      if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return tell(waiters, workload, { kind: 'returned' })
+      if (hasStopped(error)) return this.#interrupt(waiters, workload, local)
+      counter.endRequest(startMs, true)
+      tell(waiters, workload, { kind: 'refused', ...refusalFor(error) })
+    } finally {
+      this.#held.delete(local, client, waiters)
+    }
+  }
+
+  #interrupt(waiters: readonly Waiter[], workload: WorkloadId, local: Answering): void {
+    for (const { caller, sequence } of waiters) {
       caller.addResult(workload, { kind: 'interrupted', sequence }, () => {
         if (this.#parts.find(workload) === local) this.#whereabouts.letWait(caller, workload, sequence)
         else void this.#whereabouts.locate(caller, workload, sequence)
@@ -137,6 +160,7 @@ export class RequestHandler {
     const { counter } = this.#parts
     const startMs = counter.beginRequest()
     try {
+      checkClientRequest(local, payload)
       const answer = await local.request({ client: caller.peer.nodeId, sequence, payload })
       const reply = { kind: 'answer', workload, sequence, payload: answer } as const
       const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
@@ -150,6 +174,10 @@ export class RequestHandler {
       refuse(refusalFor(error))
     }
   }
+}
+
+function tell(waiters: readonly Waiter[], workload: WorkloadId, outcome: Outcome): void {
+  for (const { caller, sequence } of waiters) caller.addResult(workload, { sequence, ...outcome })
 }
 
 function publish(event: RequestEvent): void {

@@ -15,6 +15,8 @@ import {
 import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { DurableStatus } from './durable-types.js'
+import type { Answering } from './held-calls.js'
+import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './request-server.js'
 
 /**
@@ -99,6 +101,7 @@ const FINISHED = 'finished'
 
 /** The workloads that run here, and what ownership knows of the others. */
 export class WorkloadTable {
+  readonly programs: OwnedPrograms
   readonly #parts: TableParts
   readonly #local = new Map<WorkloadId, Entry>()
   readonly #loaded = new Map<WorkloadId, HostedWorkload>()
@@ -112,6 +115,7 @@ export class WorkloadTable {
 
   constructor(parts: TableParts) {
     this.#parts = parts
+    this.programs = new OwnedPrograms(parts.clock)
   }
 
   answerFor(durable: DurableSide): void {
@@ -129,7 +133,7 @@ export class WorkloadTable {
     this.#local.set(workload.id, entry)
     if (grant !== undefined) this.#watchGrant(entry, grant)
     void workload.finished.then((end) => this.#onEnd(entry, end))
-    this.#parts.onChange(workload.id)
+    this.#changed(workload.id)
   }
 
   addDurable(workload: HostedWorkload): void {
@@ -139,12 +143,12 @@ export class WorkloadTable {
       this.#finished.add(workload)
       this.#parts.onChange(workload.id)
     })
-    this.#parts.onChange(workload.id)
+    this.#changed(workload.id)
   }
 
   removeDurable(id: WorkloadId): void {
     this.#loaded.delete(id)
-    this.#parts.onChange(id)
+    this.#changed(id)
   }
 
   /** The workload, if it is in this node's memory. */
@@ -178,7 +182,7 @@ export class WorkloadTable {
   }
 
   /** Returns what answers the requests to a workload that is here, if only with the reason why it cannot. */
-  answering(id: WorkloadId): Required<Pick<HostedWorkload, 'request'>> | undefined {
+  answering(id: WorkloadId): Answering | undefined {
     const workload = this.find(id)
     if (workload !== undefined && takesRequests(workload)) return workload
     if (workload !== undefined) {
@@ -206,6 +210,7 @@ export class WorkloadTable {
 
   async upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
     await this.#durable?.upgrade(id, module)
+    this.#changed(id)
   }
 
   /** Ends a workload that has finished and is not durable, so that its name is free. */
@@ -350,6 +355,11 @@ export class WorkloadTable {
     return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode }), ...kept }
   }
 
+  #changed(id: WorkloadId): void {
+    this.programs.update(id, this.find(id))
+    this.#parts.onChange(id)
+  }
+
   #isOwn({ ended, owner }: Grant): boolean {
     return owner === this.#parts.self && ended === undefined
   }
@@ -383,6 +393,7 @@ export class WorkloadTable {
     entry.watch.abort()
     entry.expiry?.[Symbol.dispose]()
     this.#local.delete(entry.workload.id)
+    this.programs.update(entry.workload.id, this.find(entry.workload.id))
   }
 
   #free(entry: Entry): Promise<void> {
@@ -427,8 +438,7 @@ export class WorkloadTable {
   }
 }
 
-const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Required<Pick<HostedWorkload, 'request'>> =>
-  workload.request !== undefined
+const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
 
 function reasonFor(end: HostedEnd): string {
   if (end.kind === 'failed') return `failed: ${end.error.message}`

@@ -3,8 +3,11 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
-import { kv, loadWorkload, type NodeOptions } from '../../src/index.ts'
+import { type DwcpNode, kv, loadWorkload, type NodeOptions } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
+import { counting } from '../durable/counting-program.ts'
+import { holding } from '../durable/holding-program.ts'
+import { eventually } from '../fleet/nodes.ts'
 import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 
@@ -86,3 +89,28 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     await chain.finish()
   })
 })
+
+test.runIf(RELEASED)(
+  'a node of the last release takes a module with later imports neither as a target nor as a keeper',
+  { timeout: 180_000 },
+  async () => {
+    const [stage, members] = [openStage(), ['new', 'old', 'older']]
+    const released = await loadReleased()
+    const count = async (): Promise<unknown> => (await owner.request('w', Buffer.from('count'))).payload[0]
+    const ports = await Promise.all(members.map(() => reservePort()))
+    const peers = Object.fromEntries(members.map((id, at) => [id, `127.0.0.1:${ports[at]}`]))
+    const start = (id: string, at: number) =>
+      stage.node(id, { peers, listen: { port: ports[at] ?? 0 }, group: { members } }, at === 0 ? undefined : released)
+    const [owner] = (await Promise.all(members.map(start))) as [DwcpNode]
+    const keepers = (): unknown => owner.workloads().find(({ id }) => id === 'w')?.durable?.keepers
+    await eventually(() => owner.run(holding(), { id: 'plain' }))
+    await expect(owner.migrate('plain', 'old')).rejects.toThrow('it requires abi 2; this node offers abi 1')
+
+    await owner.run(counting(), { id: 'w', durable: { replicas: 1 } })
+    await eventually(() => expect(keepers()).toHaveLength(2))
+    await owner.upgrade('w', holding())
+    expect([keepers(), await count()]).toEqual([['new'], 1])
+    await expect(owner.migrate('w', 'old')).rejects.toThrow('it requires abi 2; this node offers abi 1')
+    expect([keepers(), await count()]).toEqual([['new'], 2])
+  },
+)

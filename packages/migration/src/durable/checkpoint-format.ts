@@ -6,6 +6,7 @@ import { frameHeader, readFrames } from '../live/state-framing.js'
 import { Count, Name, Reason } from '../parser.js'
 import { maxHostStateBytes } from '../wasm/driver/wasm-target.js'
 import { invalidState } from '../wasm/errors.js'
+import { moduleTraits } from '../wasm/module/class-module.js'
 import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import type { Failures } from '../wasm/worker/recorder.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
@@ -57,9 +58,14 @@ const State = v.object({
   memoryDigest: Name,
 })
 
-/** The digest by which a durable workload knows its program. */
+/**
+ * The digest by which a durable workload knows its program: `sha-256:` and the hash of the module. That of a module with later imports
+ * goes on with `;abi=2`, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
+ * `;source=` and the hash of the user's code.
+ */
 export function programDigest(module: Uint8Array): string {
-  return `sha-256:${createHash('sha256').update(module).digest('hex')}`
+  const { hasLaterImports, source } = moduleTraits(module)
+  return `sha-256:${createHash('sha256').update(module).digest('hex')}${hasLaterImports ? ';abi=2' : ''}${source ? `;source=${source}` : ''}`
 }
 
 export function encodePart(part: CheckpointPart): Uint8Array {

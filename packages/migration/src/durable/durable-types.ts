@@ -79,9 +79,9 @@ export interface DurableWorkload extends WasmWorkload {
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
   revive(): Promise<void>
   /**
-   * Replaces the program, which also revives a failed one. Requests wait meanwhile.
+   * Replaces the program, which also revives a failed one. Requests wait meanwhile, and held ones are answered with zero bytes.
    *
-   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
+   * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
    */
   upgrade(module: Uint8Array): Promise<void>
 }

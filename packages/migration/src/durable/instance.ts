@@ -5,6 +5,7 @@ import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
 import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { wasmError } from '../wasm/errors.js'
+import { moduleTraits } from '../wasm/module/class-module.js'
 import type { CheckpointBatch } from '../wasm/worker/recorder.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
@@ -49,10 +50,13 @@ export class Instance {
   readonly workload: WorkerWasmWorkload
   readonly module: Uint8Array
   readonly program: string
+  readonly isClass: boolean
   readonly #runtime: Runtime
   readonly #options: InstanceOptions
   readonly #digest: MemoryDigest
   #watch: NodeJS.Timeout | undefined
+  /** The limit for how long the worker may be silent. */
+  limit: 'stopTimeoutMs' | 'upgradeTimeoutMs' = 'stopTimeoutMs'
   /** The index behind which the records of this worker follow. */
   startIndex = 0
   /** Whether another instance is about to take its place. */
@@ -76,6 +80,7 @@ export class Instance {
     this.thread = thread
     this.module = module
     this.program = programDigest(module)
+    this.isClass = moduleTraits(module).source !== undefined
     this.workload = new WorkerWasmWorkload({
       id,
       thread,
@@ -102,19 +107,20 @@ export class Instance {
   }
 
   /**
-   * Ends the worker if it does not respond for `stopTimeoutMs`. This counts ticks and reads no clock, so that a process which was
+   * Ends the worker if it does not respond within its `limit`. This counts ticks and reads no clock, so that a process which was
    * suspended does not blame its programs.
    */
   watch(): void {
-    const { stopTimeoutMs } = this.#runtime.limits
+    const { limits } = this.#runtime
+    const tickMs = Math.min(limits.stopTimeoutMs, limits.upgradeTimeoutMs) / WATCH_TICKS
     let silentTicks = 0
     const onReply = (): void => void (silentTicks = 0)
     this.#watch ??= setInterval(() => {
       if (silentTicks++ === 0) this.thread.call('stats', undefined).then(onReply, onReply)
-      if (silentTicks <= WATCH_TICKS) return
-      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${stopTimeoutMs} ms (stopTimeoutMs)`)
+      if (silentTicks <= Math.round(limits[this.limit] / tickMs)) return
+      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limits[this.limit]} ms (${this.limit})`)
       void this.thread.terminate({ kind: 'failed', error })
-    }, stopTimeoutMs / WATCH_TICKS).unref()
+    }, tickMs).unref()
   }
 
   /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. Pages are valid until the next part is asked for. */

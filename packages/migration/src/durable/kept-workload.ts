@@ -1,6 +1,6 @@
 import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { type Digest, type DwcpError, type ExportControl, type StateChunk, systemClock, type WorkloadManifest } from '@dwcp/interface'
-import type { WorkloadEnd } from '../wasm/driver/worker-thread.js'
+import type { WasmRequestOptions, WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
@@ -15,6 +15,7 @@ import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
+import { Revivals } from './revivals.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
 import { successorOf } from './upgrade.js'
 
@@ -50,10 +51,11 @@ export class KeptWorkload implements DurableWorkload {
   readonly #listeners = new Set<() => void>()
   readonly #requests = new OpenRequests({
     ending: this.#ending.signal,
-    ask: (request) => this.#use(({ workload }) => workload.request(request)),
+    ask: (request, options) => this.#use(({ workload }) => workload.request(request, options)),
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
+  readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #instance: Instance
   #closing: Promise<void> | undefined
@@ -89,6 +91,10 @@ export class KeptWorkload implements DurableWorkload {
     return this.#instance.program
   }
 
+  get module(): Uint8Array {
+    return this.#instance.module
+  }
+
   /** Resolves when a workload that is ending has let go of its disk. */
   get closing(): Promise<void> | undefined {
     return this.#closing
@@ -98,12 +104,12 @@ export class KeptWorkload implements DurableWorkload {
     this.#ending.signal.throwIfAborted()
     if (this.#isStarted) return
     this.#isStarted = true
-    await this.#use(({ workload }) => workload.start())
+    await this.#use((instance) => this.#run(instance))
     this.#review()
   }
 
-  request(request: WorkloadRequest, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
-    return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#requests.answer(request))
+  request(request: WorkloadRequest, { signal, onHeld }: WasmRequestOptions = {}): Promise<Uint8Array> {
+    return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#requests.answer(request, onHeld && { onHeld }))
   }
 
   stats(): Promise<WasmStats> {
@@ -162,8 +168,7 @@ export class KeptWorkload implements DurableWorkload {
       const instance = this.#instance
       this.#checkSettled()
       if (instance.failure === null) throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" has not failed, so there is nothing to revive`)
-      await Promise.all([instance.thread.call('revive', undefined), this.#isStarted ? instance.thread.call('run', undefined) : undefined])
-      instance.failure = null
+      await this.#revivals.revive(instance, this.#disks.index, this.#isStarted)
       this.#review()
     })
     await this.#disks.safe()
@@ -176,7 +181,8 @@ export class KeptWorkload implements DurableWorkload {
       let next: Instance | undefined
       this.#isUpgrading = true
       try {
-        next = await successorOf(former, { runtime: this.#options.runtime, profile: this.#profile, module })
+        const [{ runtime }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
+        next = await successorOf(former, { runtime, profile: this.#profile, module, signal, holdBack })
         // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
         next.startIndex = this.#disks.index + 1
         const parts = next.checkpoint(this.#options.epoch)
@@ -189,6 +195,7 @@ export class KeptWorkload implements DurableWorkload {
         throw error
       } finally {
         this.#isUpgrading = false
+        this.#requests.letThrough()
       }
     })
     await this.#disks.safe()
@@ -254,6 +261,7 @@ export class KeptWorkload implements DurableWorkload {
     const close = async (): Promise<void> => {
       this.#ending.abort(reason)
       this.#replaced.notify()
+      this.#revivals.cancel()
       this.#disks.detach(reason)
       if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#warn(error))
       this.#disks.stop(reason)
@@ -312,13 +320,20 @@ export class KeptWorkload implements DurableWorkload {
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
-      const record = failureRecord(end.error.message, this.#requests.inWorker.slice(0, this.#profile.limits.maxClients))
+      this.#revivals.addNote(end.error.details['note'])
+      const record = failureRecord(end.error.message, this.#requests.inWorker.slice(-this.#profile.limits.maxClients))
       void this.#tasks.run(() => this.#reload(instance, record))
     })
     // If the worker dies, `ended` reports it.
-    if (this.#isStarted) instance.workload.start().catch(() => undefined)
+    if (this.#isStarted) this.#run(instance).catch(() => undefined)
     this.#review()
     this.#replaced.notify()
+  }
+
+  #run(instance: Instance): Promise<void> {
+    const starting = instance.workload.start()
+    if (!this.#ending.signal.aborted) this.#revivals.watch(instance, this.#disks.index)
+    return starting
   }
 
   /**

@@ -1,12 +1,17 @@
+import { Deferred } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import type { WasmRequestOptions } from '../wasm/driver/worker-thread.js'
+import { NODE_REQUEST_BYTE } from '../wasm/module/class-module.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import type { RequestName } from '../wasm/worker/slice-input.js'
+
+type Progress = Pick<WasmRequestOptions, 'onHeld'>
 
 interface OpenRequestsOptions {
   /** Aborts when the workload stops on this node. */
   readonly ending: AbortSignal
   /** Resolves with the program's answer, which may not be safe yet. */
-  ask(request: WorkloadRequest): Promise<Uint8Array>
+  ask(request: WorkloadRequest, options: Progress | undefined): Promise<Uint8Array>
   safe(): Promise<void>
   /** The error with which new requests are refused while the log cannot grow. */
   full(): unknown
@@ -20,6 +25,7 @@ export class OpenRequests {
   readonly #options: OpenRequestsOptions
   readonly #inWorker = new Map<string, number>()
   readonly #unanswered = new Set<string>()
+  #heldBack: Deferred | undefined
   answers = 0
 
   constructor(options: OpenRequestsOptions) {
@@ -31,8 +37,18 @@ export class OpenRequests {
     return [...this.#inWorker]
   }
 
+  /** Lets new requests wait, except those of the node, which bring the results that calls under way are waiting for. */
+  holdBack(): void {
+    this.#heldBack ??= new Deferred()
+  }
+
+  letThrough(): void {
+    this.#heldBack?.resolve()
+    this.#heldBack = undefined
+  }
+
   /** Remembered answers and final refusals pass the gate too, since they show what the program has done. */
-  async answer(request: WorkloadRequest): Promise<Uint8Array> {
+  async answer(request: WorkloadRequest, options?: Progress): Promise<Uint8Array> {
     const { client, sequence } = request
     this.#options.ending.throwIfAborted()
     if (LONE_SURROGATE.test(client)) throw new RangeError('client must be well-formed Unicode')
@@ -42,7 +58,8 @@ export class OpenRequests {
     if (full !== undefined && !this.#unanswered.has(key)) throw full
     this.#unanswered.add(key)
     try {
-      const answer = await this.#carryOut(request)
+      if (this.#heldBack !== undefined && request.payload[0] !== NODE_REQUEST_BYTE) await this.#heldBack.promise
+      const answer = await this.#carryOut(request, options)
       await this.#options.safe()
       this.answers++
       return answer
@@ -51,11 +68,11 @@ export class OpenRequests {
     }
   }
 
-  async #carryOut(request: WorkloadRequest): Promise<Uint8Array> {
+  async #carryOut(request: WorkloadRequest, options: Progress | undefined): Promise<Uint8Array> {
     const { client, sequence } = request
     if (!this.#inWorker.has(client)) this.#inWorker.set(client, sequence)
     try {
-      return await this.#options.ask(request)
+      return await this.#options.ask(request, options)
     } catch (error) {
       if (isDwcpError(error) && !error.retryable) await this.#options.safe()
       throw error

@@ -25,6 +25,11 @@ export interface WasmDriverOptions {
   readonly tickMs?: number
   /** How long a stop waits for a slice that does not end, in ms, before `ERR_WORKLOAD_UNRESPONSIVE`. @defaultValue 10_000 */
   readonly stopTimeoutMs?: number
+  /**
+   * How long each of `leave` and `enter` may take in an upgrade, in ms. Before them, the calls that are under way get `stopTimeoutMs` to
+   * end. @defaultValue 60_000
+   */
+  readonly upgradeTimeoutMs?: number
   /** How dirty pages are found: by the kernel (Linux 6.7 or later), or by comparing with a copy. @defaultValue whichever works */
   readonly dirtyTracking?: 'userfaultfd' | 'compare'
   /**

@@ -9,7 +9,7 @@ import { decodeHostState } from '../worker/host-state.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { ParkedWorkload, Parking } from './parking.js'
-import { ABI_VERSION, type KnownState, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
+import { ABI_VERSIONS, type KnownState, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
 import type { WorkerThread } from './worker-thread.js'
 
 export interface WasmTargetOptions {
@@ -68,7 +68,8 @@ export class WasmTarget implements WorkloadTarget {
     if (manifest.version !== STATE_VERSION)
       throw unsupported(`its state format is version ${manifest.version}; this node knows ${STATE_VERSION}`)
     for (const [name, value] of Object.entries(manifest.requires)) {
-      if (name !== 'abi' || value !== ABI_VERSION) throw unsupported(`it requires ${name} ${value}; this node offers abi ${ABI_VERSION}`)
+      if (name !== 'abi' || !ABI_VERSIONS.includes(value))
+        throw unsupported(`it requires ${name} ${value}; this node offers abi ${ABI_VERSIONS.join(' and ')}`)
     }
     const [region, second] = manifest.regions
     if (region === undefined || second !== undefined) throw unsupported(`${manifest.regions.length} regions; a WebAssembly memory is one`)

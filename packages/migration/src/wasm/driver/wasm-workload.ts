@@ -3,17 +3,19 @@ import { checkInteger } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, Logger, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
+import { moduleTraits } from '../module/class-module.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
 import { PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
 import { exportState, type OnCheckpoint } from './export-state.js'
 import type { ParkedWorkload, Parking } from './parking.js'
-import type { WorkerThread, WorkloadEnd } from './worker-thread.js'
+import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thread.js'
 
 /** The version of the state format: module, pages of 4 KiB, host state. */
 export const STATE_VERSION = 1
-export const ABI_VERSION = '1'
+/** A module requires the second one only if it has later imports. */
+export const ABI_VERSIONS: readonly string[] = ['1', '2']
 
 /**
  * A WebAssembly program on this node.
@@ -21,6 +23,8 @@ export const ABI_VERSION = '1'
  * @public
  */
 export interface WasmWorkload extends Workload, AsyncDisposable {
+  /** The module that it runs. It must not be changed. */
+  readonly module?: Uint8Array
   /** Runs the first slice of a workload that `run` made. One that arrived is started by its target. Idempotent. */
   start(grant?: Grant): Promise<void>
   /**
@@ -32,7 +36,7 @@ export interface WasmWorkload extends Workload, AsyncDisposable {
    * @throws `ERR_WORKLOAD_STOPPED` (retryable: here after `resume`, or on the target), `ERR_WORKLOAD_MOVED`, `ERR_WORKLOAD_BUSY`,
    * `ERR_WORKLOAD_LIMIT`, `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_FINISHED`, or why the workload failed.
    */
-  request(request: WorkloadRequest, options?: { readonly signal?: AbortSignal }): Promise<Uint8Array>
+  request(request: WorkloadRequest, options?: WasmRequestOptions): Promise<Uint8Array>
   stats(): Promise<WasmStats>
   /**
    * The digest of all state that follows from the program's inputs, which `replay` arrives at as well. It reads the whole memory
@@ -93,6 +97,10 @@ export class WorkerWasmWorkload implements WasmWorkload {
     })
   }
 
+  get module(): Uint8Array {
+    return this.#options.module
+  }
+
   get arrivedAs(): Digest | undefined {
     return this.#options.arrived?.digest
   }
@@ -105,7 +113,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
       kind: 'wasm',
       version: STATE_VERSION,
       regions: [{ pageBytes: PAGE_BYTES, lengthBytes: memoryBytes, maxLengthBytes: this.#options.maxMemoryBytes }],
-      requires: { abi: ABI_VERSION },
+      requires: { abi: moduleTraits(this.module).hasLaterImports ? '2' : '1' },
     }
   }
 
@@ -117,10 +125,10 @@ export class WorkerWasmWorkload implements WasmWorkload {
     await this.#thread.call('run', undefined)
   }
 
-  async request(request: WorkloadRequest, options: { readonly signal?: AbortSignal } = {}): Promise<Uint8Array> {
+  async request(request: WorkloadRequest, options?: WasmRequestOptions): Promise<Uint8Array> {
     checkRequest(request)
     if (this.#refusal !== undefined) throw this.#refusal
-    return await this.#thread.request(request, options.signal)
+    return await this.#thread.request(request, options)
   }
 
   async *export(control: ExportControl, onCheckpoint?: OnCheckpoint): AsyncGenerator<StateChunk, void, undefined> {

@@ -35,6 +35,17 @@ export interface WorkerThreadOptions {
   readonly stackSizeMb?: number
 }
 
+/**
+ * The options of one request to a program.
+ *
+ * @public
+ */
+export interface WasmRequestOptions {
+  readonly signal?: AbortSignal
+  /** Called if the program has put the request aside, so that its answer may take long. It can be called more than once. */
+  readonly onHeld?: () => void
+}
+
 interface CallOptions {
   readonly signal?: AbortSignal | undefined
   readonly transfer?: readonly ArrayBuffer[]
@@ -43,6 +54,7 @@ interface CallOptions {
 interface OpenCall {
   readonly name: CommandName
   readonly abortListener: Disposable
+  readonly onHeld?: (() => void) | undefined
   resolve(result: unknown): void
   reject(reason: unknown): void
 }
@@ -104,13 +116,14 @@ export class WorkerThread {
   }
 
   /** The command `request`. Those of one turn of the event loop go in one message, and keep their order with all commands. */
-  request(request: WorkloadRequest, signal: AbortSignal | undefined): Promise<Uint8Array> {
+  request(request: WorkloadRequest, { signal, onHeld }: WasmRequestOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
       this.#calls.set(id, {
         name: 'request',
+        onHeld,
         resolve,
         reject,
         abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)),
@@ -176,6 +189,9 @@ export class WorkerThread {
         this.onRecord?.(message.data, message.busyMs)
         // The answers must wait for the disks anyway, so the record sets out first.
         return afterPromises(() => readAnswers(message.answers, this.#answer))
+      case 'held':
+        for (const id of message.ids) this.#calls.get(id)?.onHeld?.()
+        return
       case 'log':
         return this.#options.logger.info({ workload: this.#options.workload }, message.text)
       case 'finished':

@@ -1,14 +1,47 @@
-// What a node knows of the modules that are built from classes (docs/reference/wasm-abi.md).
+// What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
 import { checkBytes, checkString } from '@dwcp/base'
+import { FIRST_FUNCTIONS } from './host-functions.js'
 import { SECTION } from './module-layout.js'
 import { ModuleReader } from './module-reader.js'
 
+/**
+ * What {@link moduleTraits} finds.
+ *
+ * @public
+ */
+export interface ModuleTraits {
+  /** Whether it has an import that the first versions of DWCP do not offer. */
+  readonly hasLaterImports: boolean
+  /** The hash of the user's code, if the module was built from a class. */
+  readonly source: string | undefined
+}
+
 const HEAD_BYTES = 8
 const CLASS_SECTION = 'dwcp.program'
-/** The first byte of the requests that only its node may send to a class: `!`. */
+/**
+ * The first byte of the requests that only its node may send to a class: `!`.
+ *
+ * @public
+ */
 export const NODE_REQUEST_BYTE = 0x21
-/** The client under whose name a class is told of its trap. */
-export const NOTICE_CLIENT = '!trapped'
+/** The names under which a class is told of its traps begin with this. */
+export const NOTICE_CLIENT = '!trapped-'
+
+/**
+ * Reads the imports and the section `dwcp.program` of a module. Bytes that are no module have no traits.
+ *
+ * @public
+ */
+export function moduleTraits(module: Uint8Array): ModuleTraits {
+  checkBytes('module', module)
+  try {
+    const section = new TextDecoder().decode(customSection(module, CLASS_SECTION))
+    return { hasLaterImports: hasLaterImports(module), source: /"source":\s*"([\da-f]{64})"/.exec(section)?.[1] }
+  } catch {
+    // Loading the module says what is wrong with it.
+    return { hasLaterImports: false, source: undefined }
+  }
+}
 
 /**
  * The content of a module's first custom section with this name, as a view of `module`.
@@ -19,20 +52,27 @@ export const NOTICE_CLIENT = '!trapped'
 export function customSection(module: Uint8Array, name: string): Uint8Array | undefined {
   checkBytes('module', module)
   checkString('name', name)
-  const reader = new ModuleReader(module)
-  for (reader.take(HEAD_BYTES); !reader.isAtEnd; ) {
-    const id = reader.u8()
-    const content = reader.section(reader.index())
-    if (id === SECTION.custom && content.name() === name) return content.rest()
-  }
+  for (const content of sectionsOf(module, SECTION.custom)) if (content.name() === name) return content.rest()
   return undefined
-}
-
-/** The hash of the user's code, if the module was built from a class. */
-export function classSource(module: Uint8Array): string | undefined {
-  const section = customSection(module, CLASS_SECTION)
-  return section && /"source":\s*"([\da-f]{64})"/.exec(new TextDecoder().decode(section))?.[1]
 }
 
 /** The request that gives a revived class the note with which it has failed. */
 export const trapNotice = (note: string): Uint8Array => Buffer.from(`!["trapped"]\0${note}`)
+
+function hasLaterImports(module: Uint8Array): boolean {
+  const [imports] = sectionsOf(module, SECTION.import)
+  for (let left = imports?.count() ?? 0; imports && left > 0; left--) {
+    const [, name] = [imports.name(), imports.name(), imports.u8(), imports.index()]
+    if (!FIRST_FUNCTIONS.has(name)) return true
+  }
+  return false
+}
+
+function* sectionsOf(module: Uint8Array, wanted: number): Generator<ModuleReader> {
+  const reader = new ModuleReader(module)
+  for (reader.take(HEAD_BYTES); !reader.isAtEnd; ) {
+    const id = reader.u8()
+    const content = reader.section(reader.index())
+    if (id === wanted) yield content
+  }
+}

@@ -1,6 +1,6 @@
 import { unsupported } from '../errors.js'
-import { classSource } from './class-module.js'
-import { ANY_PARAMETERS, DWCP_FUNCTIONS, FIRST_FUNCTIONS, WASI_FUNCTIONS, WASI_MODULE } from './host-functions.js'
+import { type ModuleTraits, moduleTraits } from './class-module.js'
+import { ANY_PARAMETERS, DWCP_FUNCTIONS, WASI_FUNCTIONS, WASI_MODULE } from './host-functions.js'
 import { type ModuleLayout, readModule } from './module-layout.js'
 
 /** The names of exports that the patch adds begin with this. A module must not use it. */
@@ -17,7 +17,7 @@ const OFFERED: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
 const CARRIED: ReadonlySet<string> = new Set(['i32', 'i64', 'f32', 'f64'])
 
 /** A module that follows the ABI, and whose whole state can be moved. */
-export interface CheckedModule {
+export interface CheckedModule extends ModuleTraits {
   readonly layout: ModuleLayout
   readonly initialPages: number
   /** The module's own maximum or the host's limit, whichever is less. */
@@ -25,9 +25,6 @@ export interface CheckedModule {
   /** Indices of the globals that are part of the state, ascending. */
   readonly mutableGlobals: readonly number[]
   readonly hasInit: boolean
-  /** Whether it has an import that the first versions of DWCP do not offer. */
-  readonly hasLaterImports: boolean
-  readonly isClass: boolean
 }
 
 /**
@@ -53,13 +50,12 @@ export function checkModule(bytes: Uint8Array, maxMemoryBytes: number): CheckedM
     if (!CARRIED.has(global.type)) throw unsupported(`its mutable global ${index} is a ${global.type}, which cannot be read from outside`)
     mutableGlobals.push(index)
   }
-  const hasLaterImports = layout.imports.some(({ name }) => !FIRST_FUNCTIONS.has(name))
-  if (hasLaterImports) {
+  const traits = moduleTraits(bytes)
+  if (traits.hasLaterImports) {
     checkFunction(layout, '_initialize', '->', false)
     checkFunction(layout, 'busy', '->i32', false)
   }
-  const traits = { hasInit: layout.exports.has('init'), hasLaterImports, isClass: classSource(bytes) !== undefined }
-  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, ...traits }
+  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, hasInit: layout.exports.has('init'), ...traits }
 }
 
 function checkImports(layout: ModuleLayout): void {

@@ -84,6 +84,7 @@ export class ClientRequests {
   /** How many of them have an answer. */
   #answeredClients = 0
   readonly #held = new Map<number, WorkloadRequest>()
+  readonly #heldClients = new Set<string>()
   #nextTicket: number | undefined
   #open: WorkloadRequest | undefined
   #waitingBytes = 0
@@ -97,7 +98,7 @@ export class ClientRequests {
     this.#arrivals.push(...state.arrivals)
     this.#open = state.open
     this.#nextTicket = state.held?.nextTicket
-    for (const [ticket, request] of state.held?.requests ?? []) this.#held.set(ticket, request)
+    for (const [ticket, request] of state.held?.requests ?? []) this.#putAside(ticket, request)
     for (const request of this.#unanswered()) this.#beginWaiting(request)
   }
 
@@ -159,6 +160,10 @@ export class ClientRequests {
     return this.#waiting.get(client) === sequence
   }
 
+  holdsRequestOf(client: string): boolean {
+    return this.#heldClients.has(client)
+  }
+
   /** The request that the program has received, and neither answered nor held. */
   get open(): WorkloadRequest | undefined {
     return this.#open
@@ -187,7 +192,7 @@ export class ClientRequests {
     })
     const admitted = this.#arrivals.splice(0, over < 0 ? this.#arrivals.length : Math.max(1, over))
     // A class must learn of its trap before it runs into it again.
-    for (const request of admitted) this.#queue[request.client === NOTICE_CLIENT ? 'unshift' : 'push'](request)
+    for (const request of admitted) this.#queue[request.client.startsWith(NOTICE_CLIENT) ? 'unshift' : 'push'](request)
     return admitted
   }
 
@@ -223,7 +228,7 @@ export class ClientRequests {
     let ticket = this.#nextTicket ?? 0
     while (this.#held.has(ticket)) ticket = (ticket + 1) % TICKETS
     this.#nextTicket = (ticket + 1) % TICKETS
-    this.#held.set(ticket, { ...open, payload: NOTHING })
+    this.#putAside(ticket, { ...open, payload: NOTHING })
     this.#waitingBytes -= open.payload.length
     this.#open = undefined
     return ticket
@@ -232,14 +237,21 @@ export class ClientRequests {
   /** Answers a held request. @returns undefined if none has this ticket. */
   answer(ticket: number, payload: Uint8Array): Answer | undefined {
     const held = this.#held.get(ticket)
+    if (held === undefined) return undefined
     this.#held.delete(ticket)
-    return held && this.#settle(held, payload)
+    this.#heldClients.delete(held.client)
+    return this.#settle(held, payload)
   }
 
   /** Answers all held requests with zero bytes, since the program that knew their tickets is gone. */
   dropHeld(): void {
     for (const ticket of this.#held.keys()) this.answer(ticket, NOTHING)
     this.#nextTicket = undefined
+  }
+
+  #putAside(ticket: number, request: WorkloadRequest): void {
+    this.#held.set(ticket, request)
+    this.#heldClients.add(request.client)
   }
 
   #settle(request: WorkloadRequest, payload: Uint8Array): Answer {

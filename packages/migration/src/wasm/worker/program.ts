@@ -23,6 +23,7 @@ const MAX_BLOCKED_SLICES = 10
 export interface ProgramEvents {
   onAnswer(answer: Answer): void
   onLog(text: string): void
+  onHeld?(client: string): void
 }
 
 export interface ProgramOptions {
@@ -88,7 +89,7 @@ export class Program {
     this.#random = SeededRandom.seeded(options.seed)
     const imports = new Set(module.layout.imports.map(({ name }) => name))
     this.hasTimeOfDay = imports.has('clock_time_get')
-    this.isClass = module.isClass
+    this.isClass = module.source !== undefined
     if (imports.has('random_get'))
       this.#secret = new SecretRandom({ key: options.key ?? new Uint8Array(randomBytes(SECRET_KEY_BYTES)), position: 0 })
     const wasi = wasiImports({
@@ -272,7 +273,7 @@ export class Program {
       },
       receive: (pointer: number, capacityBytes: number) => this.#receive(pointer >>> 0, capacityBytes >>> 0),
       reply: (pointer: number, lengthBytes: number) => this.#reply(this.#replyAt(pointer >>> 0, lengthBytes >>> 0)),
-      hold: () => (this.#entering === undefined ? this.#clientRequests.hold() : -1),
+      hold: () => this.#hold(),
       answer: (ticket: number, pointer: number, lengthBytes: number) => {
         const bytes = this.#replyAt(pointer >>> 0, lengthBytes >>> 0)
         if (this.#entering === undefined) this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
@@ -295,6 +296,13 @@ export class Program {
     const { maxReplyBytes } = this.#options.limits
     if (lengthBytes > maxReplyBytes) throw new RangeError(`a reply of ${lengthBytes} bytes; ${maxReplyBytes} are allowed (maxReplyBytes)`)
     return this.#view(pointer, lengthBytes)
+  }
+
+  #hold(): number {
+    const { open } = this.#clientRequests
+    const ticket = this.#entering === undefined ? this.#clientRequests.hold() : -1
+    if (open !== undefined && ticket >= 0) this.#options.events.onHeld?.(open.client)
+    return ticket
   }
 
   #noteOpen(): void {

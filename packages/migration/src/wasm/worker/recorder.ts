@@ -130,7 +130,7 @@ export class Recorder {
       const message = isClass
         ? `the call was not carried out, since the program keeps failing; it goes on within a minute, or revive or upgrade it. Last time, ${this.#failure}`
         : `${this.#failure}; revive or upgrade the workload`
-      throw wasmError('ERR_WORKLOAD_TRAPPED', message)
+      throw wasmError('ERR_WORKLOAD_TRAPPED', message, { waitsForRevival: true })
     }
     if (isRefused) {
       throw wasmError('ERR_WORKLOAD_TRAPPED', 'the program failed in a slice that was shown this request; it is not shown again')

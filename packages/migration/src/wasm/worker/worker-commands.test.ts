@@ -35,6 +35,7 @@ function make(records: Uint8Array[] = []): {
     answered: (id, payload) => answer([slices.length > 0 ? id : ANSWERED_BEFORE_INPUT, payload]),
     recorded: ({ slice }) => slices.push(slice),
     sliced: ({ data }) => void records.push(data),
+    held: nothing,
     logged: nothing,
     finished: nothing,
     trapped: nothing,

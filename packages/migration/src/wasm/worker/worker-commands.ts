@@ -16,12 +16,17 @@ import { type Handlers, LATER, type WorkerSetup } from './worker-protocol.js'
 export interface WorkerEvents {
   /** @param isLast - Whether the program has received all requests that its slice can see. */
   answered(id: number, payload: Uint8Array, isLast: boolean): void
+  /** The program holds the requests of these calls, perhaps for long. */
+  held(ids: readonly number[]): void
   recorded(input: SliceInput): void
   sliced(slices: RecordedSlices): void
   logged(text: string): void
   finished(): void
   trapped(error: unknown): void
 }
+
+/** Most held requests are answered sooner than this, and nobody needs to hear of them. */
+const HELD_REPORT_MS = 10
 
 /** One program with its run loop and its dirty pages. Its handlers carry out the commands of the main thread. */
 export class WorkerWorkload {
@@ -36,7 +41,9 @@ export class WorkerWorkload {
   #recorder: Recorder | undefined
   #checkpoint: Iterator<Pick<CheckpointBatch, 'pages' | 'end'>, undefined> | undefined
   /** The answers of the slice in progress, if they must not leave before its input. */
-  readonly #held: Answer[] = []
+  readonly #unsent: Answer[] = []
+  /** The clients whose held requests the main thread has not heard of. */
+  readonly #newlyHeld = new Set<string>()
   #isReplaying = false
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
@@ -62,9 +69,10 @@ export class WorkerWorkload {
         events: {
           onAnswer: (answer) => {
             if (this.#recorder !== undefined) this.#recorder.answer(answer, this.#takeCalls(answer))
-            else if (setup.recording) this.#held.push(answer)
+            else if (setup.recording) this.#unsent.push(answer)
             else this.#answer(answer)
           },
+          onHeld: (client) => this.#noteHeld(client),
           onLog: (text) => {
             if (!this.#isReplaying) this.#events.logged(text)
           },
@@ -150,7 +158,8 @@ export class WorkerWorkload {
       const calls = this.#openCalls.get(request.client)
       if (calls === undefined) this.#openCalls.set(request.client, [id])
       else calls.push(id)
-      this.#require(this.#loop).onRequest()
+      if (clientRequests.holdsRequestOf(request.client)) this.#noteHeld(request.client)
+      else this.#require(this.#loop).onRequest()
       return LATER
     },
     record: (failures) => {
@@ -193,8 +202,14 @@ export class WorkerWorkload {
     },
     hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
     revive: () => this.#require(this.#recorder).revive(),
+    stopUnlessBusy: () => {
+      // A program that has trapped must not be called again.
+      this.#require(this.#recorder).state()
+      const busy = this.#require(this.#program).busy()
+      if (busy === 0) this.#require(this.#loop).stop()
+      return busy
+    },
     leave: () => {
-      this.#require(this.#loop).stop()
       const { refused } = this.#require(this.#recorder).retire()
       return { refused, parts: this.#require(this.#program).leave(), host: this.#hostState() }
     },
@@ -216,7 +231,7 @@ export class WorkerWorkload {
   readonly #onInput = (input: SliceInput): void => {
     if (!this.#setup?.recording) return
     this.#events.recorded(input)
-    this.#releaseHeld()
+    this.#sendUnsent()
   }
 
   #hostState(): HostState {
@@ -235,8 +250,20 @@ export class WorkerWorkload {
     for (const id of this.#takeCalls(answer)) this.#events.answered(id, answer.payload, isLast)
   }
 
-  #releaseHeld(): void {
-    for (const answer of this.#held.splice(0)) this.#answer(answer)
+  #sendUnsent(): void {
+    for (const answer of this.#unsent.splice(0)) this.#answer(answer)
+  }
+
+  #noteHeld(client: string): void {
+    if (this.#newlyHeld.size === 0) setTimeout(this.#reportHeld, HELD_REPORT_MS)
+    this.#newlyHeld.add(client)
+  }
+
+  readonly #reportHeld = (): void => {
+    const clients = [...this.#newlyHeld].filter((client) => this.#program?.clientRequests.holdsRequestOf(client))
+    this.#newlyHeld.clear()
+    const ids = clients.flatMap((client) => this.#openCalls.get(client) ?? [])
+    if (ids.length > 0) this.#events.held(ids)
   }
 
   #collect(): Uint32Array {
@@ -264,7 +291,7 @@ export class WorkerWorkload {
       },
       onFinished: () => this.#events.finished(),
       onTrapped: (error) => {
-        this.#releaseHeld()
+        this.#sendUnsent()
         this.#recorder?.fail(error)
         this.#events.trapped(error)
       },

@@ -17,6 +17,7 @@ export interface WasmLimits extends MailboxLimits {
   readonly sliceMs: number
   readonly tickMs: number
   readonly stopTimeoutMs: number
+  readonly upgradeTimeoutMs: number
 }
 
 const DEFAULTS: WasmLimits = {
@@ -28,6 +29,7 @@ const DEFAULTS: WasmLimits = {
   sliceMs: 2,
   tickMs: 10,
   stopTimeoutMs: 10_000,
+  upgradeTimeoutMs: 60_000,
 }
 
 /** Throws RangeError for a number that is not positive. */
@@ -47,5 +49,6 @@ export function wasmLimits(options: Partial<WasmLimits>): WasmLimits {
     sliceMs: pick('sliceMs'),
     tickMs: pick('tickMs'),
     stopTimeoutMs: pick('stopTimeoutMs'),
+    upgradeTimeoutMs: pick('upgradeTimeoutMs'),
   }
 }

@@ -83,6 +83,8 @@ export interface Commands {
   }
   readonly hold: { readonly takes: boolean; readonly gives: void }
   readonly revive: { readonly takes: undefined; readonly gives: void }
+  /** Gives how much work the program has under way, and stops it if there is none. */
+  readonly stopUnlessBusy: { readonly takes: undefined; readonly gives: number }
   readonly leave: { readonly takes: undefined; readonly gives: LeftState }
   readonly enter: { readonly takes: LeftState; readonly gives: void }
 }
@@ -115,6 +117,7 @@ export type WorkerMessage =
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
   | { readonly kind: 'slices'; readonly data: Uint8Array; readonly answers: Uint8Array; readonly busyMs: number }
+  | { readonly kind: 'held'; readonly ids: readonly number[] }
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -39,6 +39,7 @@ async function serve(port: MessagePort): Promise<void> {
       // The slice may go on for long with work of its own.
       if (answers.length >= BATCH_BYTES || (isLast && !isAtHatch)) postAnswers()
     },
+    held: (ids) => post({ kind: 'held', ids }),
     recorded: (input) => post({ kind: 'record', input: { ...input, requests: input.requests.map(withOwnPayload) } }),
     sliced: ({ data, busyMs, replies }) => {
       const batch = new ByteWriter()

@@ -1,0 +1,114 @@
+import { randomBytes } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { codeOf, disposable, sleep } from '@dwcp/base'
+import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
+
+/** A class, for as long as this node runs it. */
+export interface OwnedProgram {
+  readonly id: WorkloadId
+  /** Aborts when the workload has moved, ended or become something else than a class. */
+  readonly signal: AbortSignal
+  /**
+   * Sends a request in the name of the node. Any number may be open. It waits while the program is stopped or has failed.
+   *
+   * @throws `signal.reason`, or `ERR_WORKLOAD_TRAPPED` if the program has failed at this request.
+   */
+  request(payload: Uint8Array): Promise<Uint8Array>
+}
+
+type WithModule = Pick<HostedWorkload, 'module'>
+
+const RETRY_MS = 50
+const NO_TRAITS: ModuleTraits = { hasLaterImports: false, source: undefined }
+const knownTraits = new WeakMap<Uint8Array, ModuleTraits>()
+
+export function traitsOf({ module }: WithModule): ModuleTraits {
+  if (module === undefined) return NO_TRAITS
+  const traits = knownTraits.get(module) ?? moduleTraits(module)
+  knownTraits.set(module, traits)
+  return traits
+}
+
+/** A class cannot tell who asks. @throws `ERR_CORE_DENIED` for a request that only its node may send. */
+export function checkClientRequest(workload: WithModule, payload: Uint8Array): void {
+  if (payload[0] === NODE_REQUEST_BYTE && traitsOf(workload).source !== undefined)
+    throw new DwcpError('ERR_CORE_DENIED', 'only its node may send a class a request that begins with "!"')
+}
+
+/** Tells of the classes that this node runs, so that their effects can be carried out. */
+export class OwnedPrograms {
+  readonly #clock: Clock
+  readonly #programs = new Map<WorkloadId, NodeCaller>()
+  readonly #listeners = new Set<(program: OwnedProgram) => void>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Calls `listener` for each class that runs here, now and later. */
+  attend(listener: (program: OwnedProgram) => void): Disposable {
+    this.#listeners.add(listener)
+    for (const program of this.#programs.values()) listener(program)
+    return disposable(() => void this.#listeners.delete(listener))
+  }
+
+  /** Call this when a workload begins to run here, is upgraded or is gone. */
+  update(id: WorkloadId, workload: HostedWorkload | undefined): void {
+    const former = this.#programs.get(id)
+    const current = workload && traitsOf(workload).source !== undefined ? workload : undefined
+    if (former?.workload === current) return
+    this.#programs.delete(id)
+    former?.end()
+    if (current === undefined) return
+    const program = new NodeCaller(current, this.#clock)
+    this.#programs.set(id, program)
+    for (const listener of this.#listeners) listener(program)
+  }
+}
+
+class NodeCaller implements OwnedProgram {
+  readonly id: WorkloadId
+  readonly signal: AbortSignal
+  readonly workload: HostedWorkload
+  readonly #clock: Clock
+  readonly #ending = new AbortController()
+  /** No client can guess it, and so get the answers. */
+  readonly #name = `!node-${randomBytes(12).toString('base64url')}`
+  readonly #freeLanes: number[] = []
+  #lanes = 0
+  #sequence = 0
+
+  constructor(workload: HostedWorkload, clock: Clock) {
+    this.id = workload.id
+    this.signal = this.#ending.signal
+    this.workload = workload
+    this.#clock = clock
+    setMaxListeners(0, this.signal)
+  }
+
+  end(): void {
+    this.#ending.abort(new DwcpError('ERR_WORKLOAD_MOVED', `${this.id} is no longer a class that this node runs`))
+  }
+
+  readonly request = async (payload: Uint8Array): Promise<Uint8Array> => {
+    const { signal, workload } = this
+    const lane = this.#freeLanes.pop() ?? ++this.#lanes
+    const client = laneName(this.#name, lane)
+    // Repeats until it has a final result, or the workload is gone.
+    for (let sequence = ++this.#sequence; ; ) {
+      if (traitsOf(workload).source === undefined) this.end()
+      signal.throwIfAborted()
+      try {
+        const answer = await workload.request?.({ client, sequence, payload }, { signal })
+        this.#freeLanes.push(lane)
+        return answer ?? new Uint8Array(0)
+      } catch (error) {
+        // A later request has overtaken this one while it was not taken.
+        if (codeOf(error) === 'ERR_WORKLOAD_STALE_REQUEST') sequence = ++this.#sequence
+        else if (isDwcpError(error) && (error.retryable || error.details['waitsForRevival'])) await sleep(this.#clock, RETRY_MS, signal)
+        else throw error
+      }
+    }
+  }
+}

@@ -1,3 +1,4 @@
+import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { useEffect, useState } from 'preact/hooks'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 
@@ -9,9 +10,8 @@ interface Dashboard {
 /** The command repeats the state more often than this, even while it waits for its node. */
 const SILENCE_MS = 15_000
 
-export function post(path: string, body: object, signal: AbortSignal | null = null): Promise<Response> {
-  return fetch(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body), signal })
-}
+/** The command passes these calls on to its node. The session's cookie stands in for a token. */
+export const api: ApiClient = createApiClient(location.origin + location.pathname.replace(/[^/]*$/, ''))
 
 /** Logs in if the address has a token, and follows the state for as long as the page is open. */
 export function useDashboard(): Dashboard {
@@ -39,7 +39,7 @@ export function useDashboard(): Dashboard {
     const token = location.hash.slice(1)
     history.replaceState(null, '', location.pathname)
     if (token === '') listen()
-    else post('login', { token }).then(listen, listen)
+    else fetch('login', { method: 'POST', body: JSON.stringify({ token }) }).then(listen, listen)
   }, [])
   return dashboard
 }

@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { FleetView } from '../src/fleet/fleet-view.js'
 import { formatBytes } from '../src/units.js'
-import { post } from './connection.js'
+import { api } from './connection.js'
 import { progressText, Report } from './migrations.js'
 import { conditionOf } from './node-details.js'
 
@@ -33,8 +33,7 @@ export function MoveDialog({ workload, fleet, onClose }: MoveProps): VNode {
   }, [])
   const move = async (): Promise<void> => {
     setAttempt({ isRunning: true })
-    const response = await post('migrate', { workload: workload.id, to, exceedDowntime }, cancel.signal)
-    setAttempt(response.ok ? { report: await response.json() } : { failure: await response.text() })
+    setAttempt({ report: await api.call('fleet-migrate', { workload: workload.id, to, exceedDowntime }, { signal: cancel.signal }) })
   }
   const proceed = (): void => {
     if (report) dialog.current?.close()

@@ -1,6 +1,7 @@
 import { basename, extname, resolve } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import type { loadWorkload as load } from '@dwcp/core/samples'
+import { isApi } from './control/control-socket.js'
 import { usageError } from './errors.js'
 
 /** The programs that come with `@dwcp/core`. */
@@ -14,8 +15,11 @@ const MAX_MODULE_BYTES = 64 << 20
 /** The name of a program's workload, unless its user gives one. */
 export const defaultName = (source: string): string => basename(source, extname(source))
 
-/** Names a program for a running node, which may have another working directory. */
-export const absoluteSource = (source: string): string => (BUNDLED.some((name) => name === source) ? source : resolve(source))
+/** The arguments that give a program to the node in `directory`. That node may have another working directory, or be far away. */
+export async function programArguments(source: string, directory: string): Promise<{ program: string } | { module: string }> {
+  if (BUNDLED.some((name) => name === source)) return { program: source }
+  return isApi(directory) ? { module: Buffer.from((await loadProgram(source)).module).toString('base64') } : { program: resolve(source) }
+}
 
 /** Loads a program by its bundled name or from a file, and gives the default name of its workload. */
 export async function loadProgram(source: string): Promise<{ readonly module: Uint8Array; readonly name: string }> {

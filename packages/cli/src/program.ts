@@ -6,6 +6,7 @@ import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
 import { addFleetCommand } from './fleet/fleet-command.js'
 import { addForecastCommand } from './forecast/forecast-command.js'
+import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addNodeCommands } from './node/commands.js'
@@ -55,6 +56,7 @@ export function createProgram(version: string): Command {
   addPlaceCommand(program)
   addIdentityCommand(program)
   addTrustCommand(program)
+  addTokenCommand(program)
   addDashboardCommand(program)
   addDoctorCommand(program)
   return program

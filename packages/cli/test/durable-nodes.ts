@@ -12,6 +12,7 @@ interface StartedNode {
   readonly child: ChildProcess
   readonly address: string
   readonly prints: (text: string | RegExp) => Promise<void>
+  readonly printed: () => string
   /** Resolves to the exit code and the signal. */
   readonly stop: (signal: NodeJS.Signals) => Promise<unknown[]>
   /** Runs a command on this node. */
@@ -44,7 +45,14 @@ export async function startIn(home: string, ...words: readonly string[]): Promis
   const prints = (text: string | RegExp): Promise<void> => expect.poll(() => printed, WAIT).toMatch(text)
   await prints('state in')
   const [, address = '', directory = ''] = /listens on (\S+), state in (.+)/.exec(printed) ?? []
-  return { child, address, prints, stop, dwcp: (...command: readonly string[]) => run(...command, '--dir', directory) }
+  return {
+    child,
+    address,
+    prints,
+    printed: () => printed,
+    stop,
+    dwcp: (...command: readonly string[]) => run(...command, '--dir', directory),
+  }
 }
 
 /** Returns a function that raises a number in the workload `kv`, and names the node that has answered. */

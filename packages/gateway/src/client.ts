@@ -1,1 +1,8 @@
-export type { GatewayErrorCode } from './errors.js'
+export {
+  type ApiCallOptions,
+  type ApiClient,
+  type ApiClientOptions,
+  type ApiWorkloadOptions,
+  createApiClient,
+} from './client/api-client.js'
+export type { ApiOperations } from './client/api-operations.js'

@@ -1,1 +1,7 @@
+export type { OidcOptions } from './api/oidc.js'
+export { answerOperation, type OperationRoute } from './api/operation-route.js'
+export { type ApiOptions, serveApi } from './api/serve-api.js'
+export { addTokenOperations } from './api/tokens.js'
 export type { GatewayErrorCode } from './errors.js'
+export type { Gateway, GatewayOptions } from './http/server.js'
+export { type ProgramGatewayOptions, serveProgram } from './programs/serve-program.js'

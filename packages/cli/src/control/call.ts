@@ -6,13 +6,13 @@ import { cliError, versionMismatch } from '../errors.js'
 export interface CallOptions {
   /** Aborting it asks the other side to cancel. The call then settles as the operation does. */
   readonly signal?: AbortSignal
-  readonly onEvent?: (event: Readonly<Record<string, unknown>>) => void
+  readonly onEvent?: (event: Readonly<Record<string, unknown>>) => unknown
 }
 
 /** The caller's end of a connection that {@link serveControl} answers. */
 export interface ControlCaller {
-  /** The stream that answers are read from. The connection stays open as long as any process runs that has inherited the stream. */
-  readonly input: Readable
+  /** The stream that answers are read from. The connection stays open as long as any process runs that has inherited the stream. The API has none. */
+  readonly input?: Readable | undefined
   /**
    * Calls an operation and resolves to its result, decoded from JSON.
    *

@@ -6,8 +6,12 @@ import { controlPath, isSystemError } from '@dwcp/base'
 import { cliError } from '../errors.js'
 import { type ControlCaller, createCaller } from './call.js'
 
+/** Commands take the URL of `--api` wherever they take a node's directory, which is always absolute. */
+export const isApi = (directory: string): boolean => /^https?:\/\//i.test(directory)
+
 /** @throws `ERR_CLI_NO_NODE` if no node listens there. */
 export async function callNode(directory: string): Promise<ControlCaller> {
+  if (isApi(directory)) return (await import('../gateway/api-caller.js')).callApi(directory)
   const socket = connect(controlPath(directory))
   try {
     await once(socket, 'connect')

@@ -1,5 +1,5 @@
 import type { ControlArguments } from '@dwcp/base'
-import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
@@ -49,10 +49,12 @@ export class FleetFeed {
     }
   }
 
-  async migrate(order: ControlArguments, signal: AbortSignal): Promise<FleetMigrationReport> {
+  /** Calls an operation of the node, and notes the migration if it is one. */
+  async call(name: string, args: ControlArguments, signal: AbortSignal | undefined): Promise<unknown> {
     const caller = await callNode(this.#directory)
     using _caller = disposable(() => caller.close())
-    const answer = await unlessAborted(signal, caller.call('fleet-migrate', order, { signal }))
+    const answer = await unlessAborted(signal, caller.call(name, args, withoutUndefined({ signal })))
+    if (name !== 'fleet-migrate') return answer
     const report = answerWith<FleetMigrationReport>(answer, 'from', 'to', 'epoch')
     const { workload, from, to, epoch } = report
     this.#set(withMigration(this.#state, { workload, from, to, epoch, endedAtMs: Date.now(), hasMoved: true, report }))

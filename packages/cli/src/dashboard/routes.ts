@@ -3,11 +3,14 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { isRecord, messageOf } from '@dwcp/base'
+import { answerOperation } from '@dwcp/gateway'
 import { packageFolder } from '../package-folder.js'
 import type { Access } from './access.js'
 import type { FleetFeed } from './fleet-feed.js'
 
 const MAX_BODY_BYTES = 4096
+/** The operations of the API that a login allows: those that the page needs, and no more. */
+const OPERATIONS = ['fleet-migrate', 'spec.list', 'audit.list', 'flags', 'flags.rollout-status']
 const FILE_TYPES = { 'index.html': 'text/html', 'main.js': 'text/javascript', 'main.css': 'text/css', 'icon.svg': 'image/svg+xml' }
 const HEADERS = {
   'content-security-policy':
@@ -39,13 +42,18 @@ export async function createRoutes(access: Access, feed: FleetFeed): Promise<Req
     }
     if (!access.isLoggedIn(request)) return send(response, 401, 'Log in with the link that dwcp dashboard has printed last.')
     if (target === 'GET events') return streamStates(feed, response)
+    const name = OPERATIONS.find((each) => target === `POST v1/${each}`)
+    if (name !== undefined) {
+      for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value)
+      return answerOperation(request, response, { call: (args, { signal }) => feed.call(name, args, signal), maxBodyBytes: MAX_BODY_BYTES })
+    }
     if (target !== 'POST migrate') return send(response, 404, 'The dashboard has nothing at this address.')
     const { workload, to, exceedDowntime } = await readBody(request)
     if (typeof workload !== 'string' || typeof to !== 'string')
       return send(response, 400, `Send "workload" and "to" in at most ${MAX_BODY_BYTES} bytes of JSON.`)
     const cancel = new AbortController()
     response.once('close', () => cancel.abort())
-    const report = await feed.migrate({ workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)
+    const report = await feed.call('fleet-migrate', { workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)
     send(response, 200, JSON.stringify(report), 'application/json')
   }
 

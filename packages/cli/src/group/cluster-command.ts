@@ -1,9 +1,11 @@
 import { resolve } from 'node:path'
 import type { ControlArguments } from '@dwcp/base'
 import type { Command } from 'commander'
+import { isApi } from '../control/control-socket.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
+import { carryBackup } from './carry-backup.js'
 import { addChangeCommands } from './change-commands.js'
 import { addEvidenceCommand } from './evidence-command.js'
 import { addInitCommand } from './init-command.js'
@@ -53,7 +55,9 @@ export function addClusterCommand(program: Command): void {
 async function runOperation(op: string, args: ControlArguments, flags: MemberFlags, done: string): Promise<void> {
   using interruption = listenForInterruption()
   const { signal } = interruption
-  await withMember(flags, (member) => ask(member, op, args, { signal, timeout: flags.timeout }))
+  const options = { signal, timeout: flags.timeout }
+  const isFar = 'file' in args && flags.dir.some(isApi)
+  await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
   const output = outputFor(flags.json)
   output.line(done)
   output.record({ ...args, done: true })

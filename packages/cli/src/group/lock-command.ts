@@ -21,7 +21,8 @@ interface LockRequest {
 
 /**
  * Runs a command while holding a lock. The command inherits the connection to the node, and the node keeps the lock until every process has
- * closed that connection. So the lock is held as long as the command runs, even if this process is killed.
+ * closed that connection. So the lock is held as long as the command runs, even if this process is killed. Over the API, the lock
+ * ends with this process.
  *
  * @returns its exit status
  * @throws `ERR_KV_LEASE_LOST`, once the command has ended; `ERR_CLI_INTERRUPTED` while it waits for the lock.
@@ -32,11 +33,11 @@ export async function runLocked(caller: ControlCaller, lock: LockRequest, [file 
   try {
     const between = Array.from({ length: CONNECTION_DESCRIPTOR - 3 }, () => 'ignore' as const)
     const child = spawn(file, words, {
-      stdio: ['inherit', 'inherit', 'inherit', ...between, caller.input],
+      stdio: ['inherit', 'inherit', 'inherit', ...between, caller.input ?? 'ignore'],
       env: { ...process.env, DWCP_LOCK_TOKEN: String(token) },
     })
     // Node.js stops reading from a stream that a child process inherits, so reading is started again.
-    caller.input.read(0)
+    caller.input?.read(0)
     using _signals = passSignals(child)
     let lost: unknown
     let ending: Promise<void> | undefined
@@ -50,7 +51,7 @@ export async function runLocked(caller: ControlCaller, lock: LockRequest, [file 
     await ending
     if (lost !== undefined) throw lost
     // The killed command may have left a child process that still runs. Closing the connection only here lets that process keep the lock.
-    if (child.signalCode !== null) caller.input.destroy()
+    if (child.signalCode !== null) caller.input?.destroy()
     return child.exitCode ?? SIGNAL_EXIT_BASE + constants.signals[child.signalCode ?? 'SIGTERM']
   } catch (error) {
     if (error instanceof Error && 'syscall' in error) throw usageError(`${file} cannot be run: ${error.message}`, error)

@@ -3,7 +3,7 @@ import type { Problem } from '@dwcp/core'
 import type { GroupStatus } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { answerWith, type CallOptions, type ControlCaller } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
@@ -117,11 +117,11 @@ export async function ask(
   { caller, status }: ReachedMember,
   op: string,
   args: ControlArguments,
-  { signal, timeout }: { readonly signal: AbortSignal; readonly timeout: number },
+  { signal, timeout, ...events }: CallOptions & { readonly signal: AbortSignal; readonly timeout: number },
 ): Promise<unknown> {
   const late = AbortSignal.timeout(timeout)
   try {
-    return await caller.call(op, args, { signal: AbortSignal.any([signal, late]) })
+    return await caller.call(op, args, { ...events, signal: AbortSignal.any([signal, late]) })
   } catch (error) {
     if (signal.aborted) throw signal.reason
     if (!late.aborted) throw error

@@ -7,6 +7,7 @@ import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
+import { addGatewayFlags, type GatewayFlags, readGateways } from '../gateway/gateway-flags.js'
 import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/protocol-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
@@ -28,6 +29,7 @@ const MAX_SEED = Number.MAX_SAFE_INTEGER
 interface NodeFlags
   extends SecurityFlags,
     ProtocolFlags,
+    GatewayFlags,
     Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets'> {
   readonly nodeId?: string
   readonly listen?: string
@@ -73,7 +75,7 @@ export function addNodeCommands(program: Command): void {
 }
 
 function nodeFlags(command: Command): Command {
-  return addProtocolFlags(addSecurityFlags(command))
+  return addGatewayFlags(addProtocolFlags(addSecurityFlags(command)))
     .option(
       '--node-id <name>',
       'the permanent name of this node (default: host name and process id; with --durable, host name and workload; with --machines, host name and "machines")',
@@ -164,6 +166,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     }),
     mode: MODES.find((mode) => mode === flags.mode) ?? 'auto',
     security,
+    ...(await readGateways(flags, program && (program.id ?? defaultName(program.source)))),
     output,
     logLevel: flags.logLevel,
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),

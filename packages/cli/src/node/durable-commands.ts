@@ -1,8 +1,9 @@
+import { disposable } from '@dwcp/base'
 import type { WorkloadStatus } from '@dwcp/core'
 import type { Command } from 'commander'
 import { answerWith } from '../control/call.js'
 import { outputFor } from '../output.js'
-import { absoluteSource } from '../program-source.js'
+import { programArguments } from '../program-source.js'
 import { addDirectoryFlag } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
 
@@ -27,18 +28,20 @@ export function addDurableCommands(program: Command): void {
     .argument('<file.wasm>', 'the new program')
     .option('--json', 'print one JSON object')
     .action((workload: string, source: string, flags: Flags) =>
-      callOwner('upgrade', { workload, program: absoluteSource(source) }, flags, `${workload} runs ${source} now`),
+      callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),
     )
 }
 
 async function callOwner(
   operation: string,
-  args: { readonly workload: string; readonly program?: string },
+  { workload, source }: { readonly workload: string; readonly source?: string },
   { dir, json }: Flags,
   success: string,
 ): Promise<void> {
-  const { caller, directory } = await findOrderTaker(operation, args.workload, dir)
-  const status = answerWith<WorkloadStatus>(await caller.call(operation, args).finally(() => caller.close()), 'id', 'state')
+  const { caller, directory } = await findOrderTaker(operation, workload, dir)
+  using _closed = disposable(() => caller.close())
+  const args = { workload, ...(source !== undefined && (await programArguments(source, directory))) }
+  const status = answerWith<WorkloadStatus>(await caller.call(operation, args), 'id', 'state')
   const output = outputFor(json)
   output.line(success)
   output.record({ ...status, directory })

@@ -4,6 +4,7 @@ import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions } from '@d
 import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
+import type { Gateways } from '../gateway/gateway-flags.js'
 import { watchGroup } from '../group/group-watch.js'
 import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
@@ -12,9 +13,9 @@ import type { Security } from '../security-flags.js'
 import { showDrain } from './drain-command.js'
 import { logChanges } from './log-changes.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
-import { loadServices } from './node-services.js'
+import { loadServices, serveHttp } from './node-services.js'
 
-export interface ForegroundOptions {
+export interface ForegroundOptions extends Gateways {
   readonly id: string
   readonly directory: string
   /** The address to listen on. By default the node chooses the host, and takes `preferredPort`, or any free port if that one is taken. */
@@ -57,7 +58,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
   const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
-  const startServices = await loadServices(options, log.logger)
+  const startServices = await loadServices(options, log)
   await using node = await untilRoom(() => startListening(options, log.logger), { signal, onFull })
   await using _services = await startServices(node)
   const following = logChanges(node, log, signal)
@@ -86,6 +87,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     })
     if (started?.isNew === false && started.owner !== node.id) log.logger.info({}, `${started.id} exists already, on ${started.owner}`)
   }
+  await using _http = await serveHttp(node, options, log)
   if (!signal.aborted) await once(signal, 'abort')
   await following
   if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))

@@ -3,6 +3,7 @@ import type { FleetMigrationReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { answerWith } from '../control/call.js'
+import { isApi } from '../control/control-socket.js'
 import { cliError, usageError } from '../errors.js'
 import { isFleetView, reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
@@ -45,6 +46,7 @@ export function addMigrateCommand(program: Command): void {
       using interruption = listenForInterruption()
       const output = outputFor(flags.json)
       if (domain !== undefined && connect !== undefined) {
+        if (flags.dir.some(isApi)) throw usageError('--libvirt runs virsh beside the node, so it cannot go with --api')
         const { migrateDomain } = await import('./migrate-domain.js')
         return await migrateDomain({ ...flags, domain, connect, virshOptions: words }, output, interruption.signal)
       }
@@ -57,7 +59,9 @@ export function addMigrateCommand(program: Command): void {
 
 async function migrate(workload: string, flags: MigrateFlags, output: Output, signal: AbortSignal): Promise<void> {
   const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
-  const { caller, directory, owner } = await findOrderTaker('migrate', workload, flags.dir)
+  const { caller, directory, ...taker } = await findOrderTaker('migrate', workload, flags.dir)
+  // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.
+  const owner = taker.owner ?? (isApi(directory) && !flags.to.includes(':') ? 'its node' : undefined)
   using display = await createProgressDisplay(output)
   const onProgress = showMove(workload, { display, output })
   using watching = new LinkedAbort(signal)

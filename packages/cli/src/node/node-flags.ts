@@ -2,13 +2,30 @@ import { resolve } from 'node:path'
 import type { NodeRights } from '@dwcp/core'
 import type { Command } from 'commander'
 import { parseAddress } from '../address.js'
+import { isApi } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { checkNodeId } from '../state-directory.js'
 
-/** Adds `--dir`, which selects the nodes to talk to and may be repeated. */
+/** Adds `--dir` and `--api`, which select the nodes to talk to and may be repeated. The action finds both in `dir`. */
 export function addDirectoryFlag(command: Command): Command {
   const collect = (text: string, before: readonly string[]): readonly string[] => [...before, resolve(text)]
-  return command.option('--dir <directory>', 'the directory of the node; can be repeated (default: all nodes of this user)', collect, [])
+  return command
+    .option('--dir <directory>', 'the directory of the node; can be repeated (default: all nodes of this user)', collect, [])
+    .option(
+      '--api <url>',
+      'the HTTP API of the node instead, with the token in DWCP_TOKEN; can be repeated',
+      (text, before: readonly string[] = []) => [...before, parseApiUrl(text)],
+    )
+    .hook('preAction', () => {
+      const { dir, api = [] } = command.opts<{ dir: readonly string[]; api?: readonly string[] }>()
+      command.setOptionValue('dir', [...dir, ...api])
+    })
+}
+
+/** @throws `ERR_CLI_USAGE` */
+export function parseApiUrl(text: string): string {
+  if (isApi(text)) return text
+  throw usageError(`--api ${text}: write a URL, such as http://127.0.0.1:7480 or https://east.example:7480`)
 }
 
 export type Peers = Readonly<Record<string, string>>

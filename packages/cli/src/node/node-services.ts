@@ -1,5 +1,7 @@
 import type { DwcpNode, NodeGroupOptions } from '@dwcp/core'
-import type { Logger } from '@dwcp/interface'
+import { usageError } from '../errors.js'
+import type { Gateways } from '../gateway/gateway-flags.js'
+import type { NodeLog } from './node-log.js'
 
 /** What runs beside a node, above `@dwcp/core`. */
 type Service = Disposable | AsyncDisposable | undefined
@@ -9,10 +11,12 @@ type Service = Disposable | AsyncDisposable | undefined
  * whatever adds operations must do that before the first `await`.
  */
 export async function loadServices(
-  _options: { readonly group?: NodeGroupOptions },
-  _logger: Logger,
+  { api, group }: Gateways & { readonly group?: NodeGroupOptions },
+  { logger, tell }: NodeLog,
 ): Promise<(node: DwcpNode) => Promise<AsyncDisposable>> {
-  return async (_node) => {
+  const gateway = (api ?? group) && (await import('@dwcp/gateway'))
+  const telemetry = api && (await import('@dwcp/telemetry'))
+  return async (node) => {
     const started: Service[] = []
     const close = async (): Promise<void> => {
       for (const service of started.splice(0).toReversed()) {
@@ -20,10 +24,32 @@ export async function loadServices(
       }
     }
     try {
+      if (group) started.push(gateway?.addTokenOperations(node))
+      if (api && gateway && telemetry) {
+        const monitor = telemetry.openMonitor(node)
+        started.push(monitor)
+        const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsage)
+        started.push(served)
+        const note = group || api.oidc ? '' : '; it takes no orders, since tokens need --group'
+        tell('api', 'info', `the API is at ${served.url}${note}`, { event: 'api', url: served.url })
+      }
       return { [Symbol.asyncDispose]: close }
     } catch (error) {
       await close()
       throw error
     }
   }
+}
+
+/** Opens the port of `--http`. This comes after the start of the workload, so that the first request finds it. */
+export async function serveHttp(node: DwcpNode, { http }: Gateways, { logger, tell }: NodeLog): Promise<AsyncDisposable | undefined> {
+  if (http === undefined) return undefined
+  const { workload, ...options } = http
+  const served = await (await import('@dwcp/gateway')).serveProgram(node, workload, { ...options, logger })
+  tell('http', 'info', `${workload} is served at ${served.url}`, { event: 'http', workload, url: served.url })
+  return served
+}
+
+function asUsage(error: unknown): never {
+  throw error instanceof RangeError ? usageError(error.message, error) : error
 }

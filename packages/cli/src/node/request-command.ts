@@ -1,4 +1,5 @@
 import { writeAddress } from '@dwcp/base'
+import type { WorkloadClient } from '@dwcp/core'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { cliError, usageError } from '../errors.js'
@@ -8,10 +9,12 @@ import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-
 import { reachNodes } from '../state-directory.js'
 import { asText } from '../text-of-bytes.js'
 import { formatDuration, parseDuration } from '../units.js'
+import { parseApiUrl } from './node-flags.js'
 import { statusOf } from './running-node.js'
 
 interface RequestFlags extends SecurityFlags {
   readonly nodes?: string
+  readonly api?: string
   readonly hex?: string
   readonly timeout: number
   readonly json?: boolean
@@ -30,6 +33,11 @@ export function addRequestCommand(program: Command): void {
     .argument('[text]', 'the request, as UTF-8 (default: no bytes)')
     .option('--hex <bytes>', 'the request in hexadecimal instead, such as 00')
     .option('--nodes <list>', 'comma-separated host:port of the nodes that may run it (default: all nodes of this user)')
+    .addOption(
+      new Option('--api <url>', 'send it through the HTTP API of a node, with the token in DWCP_TOKEN')
+        .argParser(parseApiUrl)
+        .conflicts('nodes'),
+    )
     .option('--timeout <duration>', 'how long to wait for the answer', (text) => parseDuration(text, '--timeout'), DEFAULT_TIMEOUT_MS)
     .option('--json', 'print one JSON object')
     .addOption(new Option('--raw', 'write the bytes of the answer as they are, without a line end').conflicts('json'))
@@ -38,10 +46,7 @@ export function addRequestCommand(program: Command): void {
       const { signal } = interruption
       const output = outputFor(flags.json)
       const payload = readPayload(text, flags.hex)
-      const nodes = flags.nodes?.split(',') ?? (await ownAddresses())
-      for (const node of nodes) parseAddress(node, '--nodes')
-      const { connectClient } = await import('@dwcp/core')
-      await using client = await connectClient({ nodes, ...(await readSecurity(flags)) })
+      await using client = await openClient(flags)
       const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
       const bytes = Buffer.from(answer.payload)
       if (flags.raw) return void process.stdout.write(bytes)
@@ -56,6 +61,14 @@ export function addRequestCommand(program: Command): void {
         text: asText(bytes) ?? null,
       })
     })
+}
+
+async function openClient(flags: RequestFlags): Promise<Pick<WorkloadClient, 'request'> & AsyncDisposable> {
+  if (flags.api !== undefined) return (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
+  const nodes = flags.nodes?.split(',') ?? (await ownAddresses())
+  for (const node of nodes) parseAddress(node, '--nodes')
+  const { connectClient } = await import('@dwcp/core')
+  return connectClient({ nodes, ...(await readSecurity(flags)) })
 }
 
 function readPayload(text: string | undefined, hex: string | undefined): Uint8Array {

@@ -1,11 +1,12 @@
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Command, Option } from 'commander'
 import { answerWith } from '../control/call.js'
+import { isApi } from '../control/control-socket.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { outputFor } from '../output.js'
-import { absoluteSource } from '../program-source.js'
+import { defaultName, programArguments } from '../program-source.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { addDirectoryFlag } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
@@ -21,7 +22,7 @@ export function addStartCommand(program: Command): void {
   addDurableFlags(addDirectoryFlag(program.command('start')))
     .summary('start a WebAssembly program or a virtual machine on a running node')
     .description(
-      'Starts a WebAssembly program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a file that the node can read, or one of hash-chain, kv, simulation.',
+      'Starts a WebAssembly program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a file, or one of hash-chain, kv, simulation.',
     )
     .argument('[file.wasm]', 'the program')
     .option('--machine <name>', 'start the machine of this definition, such as db for db.json in the --machines of its node')
@@ -47,12 +48,17 @@ export function addStartCommand(program: Command): void {
         try {
           // A node of a former version would ignore the demand, and reports no problems.
           if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
-          const args = { program: source && absoluteSource(source), machine, id, on, demand, nodeLabels, domain, ...durable }
+          const given =
+            source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
+          const args = { ...given, on, demand, nodeLabels, domain, ...durable }
           const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
           const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
           const output = outputFor(json)
           if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
-          else output.line(`${status.id} runs on ${on === undefined ? `the node in ${directory}` : status.owner}`)
+          else
+            output.line(
+              `${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
+            )
           if (status.placement) output.line(`  ${status.placement.reason}`)
           const node = durable && (await statusOf({ caller }))
           if (node?.id.endsWith(`-${node.pid}`))

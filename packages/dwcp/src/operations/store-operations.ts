@@ -5,7 +5,7 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { holdLock } from './hold-lock.js'
 import { type OperationContext, type Operations, operation, operationError } from './operation.js'
-import { Amount, Base64, Count, Described, Flag, NoResult, Text } from './schemas.js'
+import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LOCK_TTL_MS = 10_000
 
@@ -123,6 +123,31 @@ export const STORE_OPERATIONS: Operations = {
     async handle({ file, force = false }, context) {
       const refuse = (message: string): Error => new DwcpError('ERR_CORE_FILE', message)
       await writeWholeFile(file, (await storeOf(context)).backup({ signal: context.signal }), { force, refuse })
+      return null
+    },
+  }),
+
+  'kv.export': operation({
+    summary: 'Sends a backup of the store as events `{ bytes }` in base64.',
+    right: 'administer',
+    role: 'admin',
+    args: NoArguments,
+    result: NoResult,
+    async handle(_args, context) {
+      for await (const part of (await storeOf(context)).backup({ signal: context.signal }))
+        await context.send({ bytes: Buffer.from(part).toString('base64') })
+      return null
+    },
+  }),
+
+  'kv.import': operation({
+    summary: 'Replaces the store by a backup.',
+    right: 'administer',
+    role: 'admin',
+    args: v.object({ bytes: Base64 }),
+    result: NoResult,
+    async handle({ bytes }, context) {
+      await (await storeOf(context)).restore([Buffer.from(bytes, 'base64')], { signal: context.signal })
       return null
     },
   }),

@@ -1,0 +1,86 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { ApiOptions, ProgramGatewayOptions } from '@dwcp/gateway'
+import type { Address } from '@dwcp/interface'
+import type { Command } from 'commander'
+import { parseAddress } from '../address.js'
+import { usageError } from '../errors.js'
+import { readText } from '../security/text-files.js'
+
+export interface GatewayFlags {
+  readonly http?: Address
+  readonly serve?: string
+  readonly feed?: readonly string[]
+  readonly api?: Address
+  readonly apiRate?: number
+  readonly oidcIssuer?: string
+  readonly oidcAudience?: string
+  readonly oidcRolesClaim?: string
+  readonly httpsCert?: string
+  readonly httpsKey?: string
+  readonly httpHost?: readonly string[]
+}
+
+/** The ports that a node serves over HTTP. */
+export interface Gateways {
+  readonly http?: ProgramGatewayOptions & { readonly workload: string }
+  readonly api?: ApiOptions
+}
+
+/** Each flag means something only beside one of these. */
+const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof GatewayFlags)[]>>> = {
+  serve: ['http'],
+  feed: ['http'],
+  apiRate: ['api'],
+  oidcIssuer: ['api'],
+  oidcAudience: ['oidcIssuer'],
+  oidcRolesClaim: ['oidcIssuer'],
+  httpsKey: ['httpsCert'],
+  httpsCert: ['http', 'api'],
+  httpHost: ['http', 'api'],
+}
+
+export function addGatewayFlags(command: Command): Command {
+  const names = (text: string, before: readonly string[] = []): readonly string[] => [...before, ...text.split(',')]
+  return command
+    .option('--http <[host:]port>', 'serve the fetch method of a class here; a port alone is on 127.0.0.1', (text) =>
+      parsePort(text, '--http'),
+    )
+    .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
+    .option('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
+    .option('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', (text) => parsePort(text, '--api'))
+    .option('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', parseRate)
+    .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
+    .option('--oidc-audience <name>', 'the audience that those tokens must have')
+    .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
+    .option('--https-cert <file>', 'the certificate (PEM) of --http and --api; --api needs one beyond loopback')
+    .option('--https-key <file>', 'the private key (PEM) of that certificate')
+    .option('--http-host <name>', 'a name under which a proxy passes requests on to --http or --api on loopback; can be repeated', names)
+}
+
+/** @param ownWorkload - The workload that the command starts. @throws `ERR_CLI_USAGE` */
+export async function readGateways(flags: GatewayFlags, ownWorkload: string | undefined): Promise<Gateways> {
+  const flagOf = (name: string): string => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+  for (const [name, needed] of Object.entries(NEEDS))
+    if (name in flags && !needed.some((other) => other in flags))
+      throw usageError(`${flagOf(name)} needs ${needed.map(flagOf).join(' or ')}`)
+  const { http, serve: workload = ownWorkload, api, httpsCert, httpsKey, oidcIssuer: issuer, oidcAudience: audience } = flags
+  if (http && workload === undefined) throw usageError('--http needs --serve with the name of a workload')
+  if (httpsCert !== undefined && httpsKey === undefined) throw usageError('--https-cert needs --https-key')
+  if (issuer !== undefined && audience === undefined) throw usageError('--oidc-issuer needs --oidc-audience')
+  const tls =
+    httpsCert && httpsKey ? { cert: await readText(httpsCert, '--https-cert'), key: await readText(httpsKey, '--https-key') } : undefined
+  const oidc =
+    issuer === undefined ? undefined : { issuer, audience: audience ?? '', ...withoutUndefined({ rolesClaim: flags.oidcRolesClaim }) }
+  const both = { tls, hosts: flags.httpHost }
+  return withoutUndefined({
+    http: http && { listen: http, workload: workload ?? '', ...withoutUndefined({ ...both, feeds: flags.feed }) },
+    api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
+  })
+}
+
+const parsePort = (text: string, flag: string): Address => parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text, flag)
+
+function parseRate(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
+  throw usageError(`--api-rate ${text}: write a number above 0, such as 500`)
+}

@@ -1,0 +1,59 @@
+import { randomBytes } from 'node:crypto'
+import type { Role } from '@dwcp/core'
+import { type Command, Option } from 'commander'
+import { answerWith } from '../control/call.js'
+import { addMemberFlags, type MemberFlags, withQuestions } from '../group/members.js'
+import { printNotice } from '../output.js'
+import { formatTable } from '../table.js'
+import { parseDuration } from '../units.js'
+
+interface Token {
+  readonly name: string
+  readonly role: Role
+  readonly createdAt: string
+  readonly createdBy?: string
+  readonly expiresAt?: string
+}
+
+const ROLES: readonly Role[] = ['viewer', 'caller', 'deployer', 'admin']
+
+export function addTokenCommand(program: Command): void {
+  const token = program
+    .command('token')
+    .summary('make, list and revoke the tokens of the HTTP API')
+    .description('Manages the tokens with which callers use the HTTP API. A token is valid at each member of the group.')
+  addMemberFlags(token.command('create'))
+    .description('Makes a token and prints it. It cannot be shown again.')
+    .addOption(new Option('--role <role>', 'what it may do; each role includes those before it').choices(ROLES).makeOptionMandatory())
+    .option('--name <name>', 'its name in the audit log (default: the role and random digits)')
+    .option('--ttl <duration>', 'how long it is valid (default: until it is revoked)', (text) => parseDuration(text, '--ttl'))
+    .action(({ role, name, ttl: ttlMs, ...flags }: MemberFlags & { readonly role: Role; readonly name?: string; readonly ttl?: number }) =>
+      withQuestions(flags, async (question, output) => {
+        const args = { name: name ?? `${role}-${randomBytes(4).toString('hex')}`, role, ttlMs }
+        const made = answerWith<Token & { readonly token: string }>(await question('token.create', args), 'token')
+        output.value(made.token)
+        output.record(made)
+        if (output.live) printNotice(`The token ${made.name} is shown only now. Commands with --api read it from DWCP_TOKEN.`)
+      }),
+    )
+  addMemberFlags(token.command('list'))
+    .description('Lists the tokens, without their secrets.')
+    .action((flags: MemberFlags) =>
+      withQuestions(flags, async (question, output) => {
+        const { tokens } = answerWith<{ readonly tokens: readonly Token[] }>(await question('token.list', {}), 'tokens')
+        const rows = tokens.map((one) => [one.name, one.role, one.createdAt, one.createdBy ?? 'local', one.expiresAt ?? 'never'])
+        for (const line of formatTable(['NAME', 'ROLE', 'CREATED', 'BY', 'EXPIRES'], rows)) output.line(line)
+        output.record({ tokens })
+      }),
+    )
+  addMemberFlags(token.command('revoke'))
+    .description('Makes a token invalid. Its open streams end within ten seconds.')
+    .argument('<name>')
+    .action((name: string, flags: MemberFlags) =>
+      withQuestions(flags, async (question, output) => {
+        await question('token.revoke', { name })
+        output.line(`${name} is revoked`)
+        output.record({ name })
+      }),
+    )
+}

@@ -1,0 +1,99 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { checkFields, checkObject, checkString, nearestWord, numberIn, objectOf, withMethods } from '@dwcp/base'
+import { type DwcpNode, ROLES } from '@dwcp/core'
+import { systemClock } from '@dwcp/interface'
+import { gatewayError } from '../errors.js'
+import { send } from '../http/answers.js'
+import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
+import { type Gateway, type GatewayOptions, openServer, type Routes, type ServerParts } from '../http/server.js'
+import type { ApiCaller } from './api-caller.js'
+import type { OidcOptions } from './oidc.js'
+import { answerOperation } from './operation-route.js'
+import { RateLimit } from './rate-limit.js'
+import { isOwnToken, TokenCheck } from './tokens.js'
+import { WorkloadRoutes } from './workload-routes.js'
+
+/** The options of the HTTP API. */
+export interface ApiOptions extends GatewayOptions {
+  /** Accepts the tokens of an OpenID Connect provider too. @defaultValue none */
+  readonly oidc?: OidcOptions
+  /** How many requests each token or user may send to this gateway. @defaultValue 10000 */
+  readonly requestsPerSecond?: number
+  /** The `pages` of a monitor of `@dwcp/telemetry`. @defaultValue none */
+  readonly pages?: Readonly<Record<'/metrics' | '/healthz' | '/readyz', () => Promise<{ status: number; type: string; body: string }>>>
+}
+
+const REQUESTS_PER_SECOND = 10_000
+/** A token that this member does not know costs a question to the group. */
+const UNKNOWN_TOKENS_PER_SECOND = 20
+/** A module of 64 MiB fits in base64. */
+const MAX_UPLOAD_BYTES = 96 * 2 ** 20
+
+/**
+ * Serves the operations of a node and calls to the workloads of its fleet over HTTP (docs/guides/api.md). Callers show a token that
+ * {@link addTokenOperations} has made, or one of `oidc`. Beyond loopback it needs `tls`.
+ *
+ * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
+ */
+export async function serveApi(node: DwcpNode, options: ApiOptions = {}): Promise<Gateway> {
+  checkObject('node', node, 'run')
+  checkFields(
+    'options',
+    options,
+    {},
+    {
+      oidc: objectOf({ issuer: checkString, audience: checkString }, { rolesClaim: checkString }),
+      requestsPerSecond: numberIn({ min: 1 }),
+      pages: withMethods('/metrics', '/healthz', '/readyz'),
+    },
+  )
+  const checkOidc = options.oidc && (await import('./oidc.js')).oidcCheck(options.oidc, options.clock ?? systemClock)
+  return openServer({ ...options, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
+}
+
+function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: (token: string) => Promise<ApiCaller>): Routes {
+  const { clock, closing, isPrivate, pages, requestsPerSecond = REQUESTS_PER_SECOND } = parts
+  const tokens = new TokenCheck(node, clock)
+  const workloads = new WorkloadRoutes(node, parts)
+  const rate = new RateLimit(requestsPerSecond, 'requests', clock)
+  const misses = new RateLimit(UNKNOWN_TOKENS_PER_SECOND, 'unknown tokens', clock)
+
+  function authenticate({ headers, socket }: IncomingMessage): Promise<ApiCaller> {
+    const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
+    if (token === undefined) throw gatewayError('ERR_GATEWAY_TOKEN', 'send "Authorization: Bearer <token>"; dwcp token create makes one')
+    return checkOidc && !isOwnToken(token) ? checkOidc(token) : tokens.callerOf(token, () => misses.take(socket.remoteAddress ?? ''))
+  }
+
+  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { method, url = '' } = request
+    const [path = '', query] = url.split('?', 2)
+    const isRead = method === 'GET' || method === 'HEAD'
+    if (isRead && path === '/openapi.json')
+      return send(response, 200, JSON.stringify((await import('./openapi.js')).openApiOf(node.operations.list())))
+    if (isRead && pages && (path === '/metrics' || path === '/healthz' || path === '/readyz')) {
+      if (path === '/metrics' && !isPrivate) rate.take((await authenticate(request)).user)
+      const { status, body, type } = await pages[path]()
+      return send(response, status, body, type)
+    }
+    const caller = await authenticate(request)
+    rate.take(caller.user)
+    const check = async (): Promise<unknown> => authenticate(request)
+    if (path.startsWith('/v1/workloads/')) return workloads.answer(request, response, { path, query, caller, check })
+    const names = node.operations.list().map(({ name }) => name)
+    const name = path.slice('/v1/'.length)
+    if (method !== 'POST' || !path.startsWith('/v1/') || !names.includes(name)) {
+      const hint = `the nearest is POST /v1/${nearestWord(name, names)}, and /openapi.json lists all`
+      throw gatewayError('ERR_GATEWAY_NOT_FOUND', `this node has no route ${method} ${path.slice(0, 80)}: ${hint}`)
+    }
+    const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? MAX_UPLOAD_BYTES : MAX_CALL_BYTES
+    return answerOperation(request, response, {
+      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, trace: traceOf(request) }),
+      maxBodyBytes,
+      signal: closing,
+      check,
+      clock,
+    })
+  }
+
+  return { answer }
+}

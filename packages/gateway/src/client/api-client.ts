@@ -1,0 +1,133 @@
+// This file runs in browsers too, so it uses only what they have.
+import { DwcpError } from '@dwcp/interface'
+import { gatewayError } from '../errors.js'
+import type { ApiOperations } from './api-operations.js'
+
+/** How a client reaches the API. */
+export interface ApiClientOptions {
+  /** The token, or a function that gives the current one. */
+  readonly token?: string | (() => string | Promise<string>) | undefined
+}
+
+/** The options of a call to an operation. */
+export interface ApiCallOptions {
+  /** Cancels the operation. */
+  readonly signal?: AbortSignal | undefined
+  /** Gets the operation's events. The next one is read when the promise that it returns has settled. */
+  readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
+}
+
+/** The options of a call to a workload. */
+export interface ApiWorkloadOptions {
+  readonly signal?: AbortSignal | undefined
+  /** A call that is repeated with this key is carried out once, at whichever node. */
+  readonly idempotencyKey?: string | undefined
+  /** The name of one of a program's many objects. */
+  readonly object?: string | undefined
+}
+
+/** A client of the HTTP API. Each method throws the node's error with its code, `ERR_GATEWAY_UNREACHABLE`, or `signal.reason`. */
+export interface ApiClient {
+  /** Calls an operation. Those that an application has added have no types here. */
+  call<Name extends keyof ApiOperations | (string & {})>(
+    name: Name,
+    args: Name extends keyof ApiOperations ? ApiOperations[Name]['args'] : object,
+    options?: ApiCallOptions,
+  ): Promise<Name extends keyof ApiOperations ? ApiOperations[Name]['result'] : unknown>
+  /** Sends bytes to a workload, and gives its answer. */
+  request(workload: string, payload: Uint8Array, options?: Omit<ApiWorkloadOptions, 'object'>): Promise<Uint8Array>
+  /** Calls a method of a class. Arguments and result are JSON. */
+  invoke(workload: string, method: string, args?: readonly unknown[], options?: ApiWorkloadOptions): Promise<unknown>
+}
+
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/
+const JSON_BODY = { 'content-type': 'application/json' }
+
+/** Creates a client of the API at `url`. @throws RangeError if the token would leave this machine without TLS. */
+export function createApiClient(url: string, options: ApiClientOptions = {}): ApiClient {
+  if (typeof url !== 'string' || typeof options !== 'object' || options === null)
+    throw new TypeError('give a URL as text, and an object of options')
+  const { token } = options
+  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) throw new RangeError(`${url} is no URL such as http://127.0.0.1:7480`)
+  const { origin, pathname, protocol, hostname } = new URL(url)
+  if (token !== undefined && protocol === 'http:' && !LOOPBACK.test(hostname))
+    throw new RangeError(`${origin} would get the token without TLS: use https`)
+
+  async function post<T>(
+    path: string,
+    init: Omit<RequestInit, 'headers'> & { readonly headers: Record<string, string> },
+    read: (response: Response) => Promise<T>,
+  ): Promise<T> {
+    const secret = typeof token === 'function' ? await token() : token
+    // The error of fetch would repeat it.
+    if (secret !== undefined && !/^[!-~]+$/.test(secret))
+      throw gatewayError('ERR_GATEWAY_TOKEN', 'the token has characters that no token has')
+    const headers = { ...init.headers, ...(secret !== undefined && { authorization: `Bearer ${secret}` }) }
+    try {
+      const response = await fetch(`${origin}${pathname.replace(/\/?$/, '/')}v1/${path}`, {
+        ...init,
+        method: 'POST',
+        headers,
+        redirect: 'error',
+      })
+      if (response.ok) return await read(response)
+      if (response.headers.get('content-type') === 'application/json') throw errorOf(await response.text())
+      throw new Error(`it has answered with the status ${response.status}`)
+    } catch (cause) {
+      if (cause instanceof DwcpError) throw cause
+      init.signal?.throwIfAborted()
+      const why = cause instanceof Error ? (cause.cause instanceof Error && cause.cause.message) || cause.message : String(cause)
+      throw gatewayError('ERR_GATEWAY_UNREACHABLE', `the API at ${origin} has given no answer: ${why}`, cause)
+    }
+  }
+  const toWorkload = (workload: string, rest: string): string => `workloads/${encodeURIComponent(workload)}/${rest}`
+  const keyOf = ({ idempotencyKey }: ApiWorkloadOptions): Record<string, string> =>
+    idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }
+
+  return {
+    call(name, args, { signal = null, onEvent } = {}) {
+      // The beats of a stream keep a long operation from timing out.
+      const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, accept: 'text/event-stream' }, signal }
+      return post(encodeURIComponent(name), init, async (response) => {
+        for await (const { event, data } of eventsOf(response)) {
+          if (event === 'result') return JSON.parse(data)
+          if (event === 'error') throw errorOf(data)
+          await onEvent?.(JSON.parse(data))
+        }
+        throw new Error('the connection has ended before the result')
+      })
+    },
+    request(workload, payload, given = {}) {
+      const init = { body: Uint8Array.from(payload), headers: keyOf(given), signal: given.signal ?? null }
+      return post(toWorkload(workload, 'requests'), init, async (response) => new Uint8Array(await response.arrayBuffer()))
+    },
+    invoke(workload, method, args = [], given = {}) {
+      const query = given.object === undefined ? '' : `?object=${encodeURIComponent(given.object)}`
+      const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, ...keyOf(given) }, signal: given.signal ?? null }
+      return post(toWorkload(workload, `calls/${encodeURIComponent(method)}${query}`), init, (response) => response.json())
+    },
+  }
+}
+
+function errorOf(text: string): Error {
+  const { code, message, retryable, ...details } = JSON.parse(text).error
+  return typeof code === 'string' ? new DwcpError(code, message, { retryable, details }) : new Error('its answer is not one of this API')
+}
+
+/** Reads events as the gateway writes them, each with one line of data. */
+async function* eventsOf({ body }: Response): AsyncIterable<{ readonly event: string | undefined; readonly data: string }> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
+  let rest = ''
+  try {
+    for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) {
+      const events = (rest + part.value).split('\n\n')
+      rest = events.pop() ?? ''
+      for (const text of events) {
+        const [, event, data] = /^(?:event: (\w+)\n)?data: (.*)$/s.exec(text) ?? []
+        if (data !== undefined) yield { event, data }
+      }
+    }
+  } finally {
+    await reader?.cancel().catch(() => undefined)
+  }
+}

@@ -1,0 +1,87 @@
+// This file is generated from /openapi.json by scripts/api-client.test.ts.
+import type * as core from '@dwcp/core'
+
+/** The arguments and the result of each operation of the API. */
+// biome-ignore format: it is generated
+export interface ApiOperations {
+  /** Describes the node, its workloads, its links, its flags, and what is wrong with it or its group. */
+  'status': { args: Record<string, unknown>; result: { id: string; pid: number; address: core.Address; workloads: ReadonlyArray<{ id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus }>; links: ReadonlyArray<core.LinkStatus>; flags: core.FlagsStatus; certificateEndsMs?: number; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  /** Starts `program`, which is bundled or a file of this node, or `module`. */
+  'run': { args: { program?: string; module?: string; seed?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Starts a durable workload, unless it exists. */
+  'run-durable': { args: { program?: string; module?: string; seed?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; replicas?: number; whenFewer?: "wait" | "go on" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Starts a virtual machine from a definition that its node has. */
+  'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Moves a workload of this node to a name, an address or `auto`. Events tell the progress. */
+  'migrate': { args: { workload: string; to: string; downtimeMs?: number; maxRounds?: number; exceedDowntime?: boolean }; result: core.NodeMigrationReport }
+  /** Gives a node a baseline of a workload of this node. Events tell the progress. */
+  'prefetch': { args: { workload: string; to: string }; result: core.PrefetchReport }
+  /** Moves all workloads and copies away. Events tell the progress. */
+  'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
+  /** Moves a workload to a node of the fleet, or to `auto`. */
+  'fleet-migrate': { args: { workload: string; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; placement?: { node: string; reason: string; refused: Record<string, string> } } }
+  /** Lets a durable workload go on after its program has failed. */
+  'revive': { args: { workload: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. */
+  'upgrade': { args: { workload: string; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Ends a workload and deletes its state. */
+  'end': { args: { workload: string; reason?: string }; result: null }
+  /** Describes the fleet as this node sees it, and what is wrong with it. */
+  'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  /** Sends the result of `fleet` as an event, at once and after each change. */
+  'fleet-watch': { args: Record<string, unknown>; result: null }
+  /** Gives the flags of the fleet, and what each node does. With `withCounts`, it asks each node for its requests and migrations. */
+  'flags': { args: { withCounts?: boolean }; result: { flags: Record<string, unknown>; orders: ReadonlyArray<core.FlagOrder>; nodes: ReadonlyArray<{ id: string; state: "obeys" | "silent" | "older"; v1?: ReadonlyArray<string> }> } }
+  /** Sets flags on all nodes, and waits up to 3 s for the echo of each. With `null`, a node’s own file decides again. */
+  'flags.set': { args: { flags: { enableV3Transport?: boolean | null; enableV3Compression?: boolean | null; enableV3Prediction?: boolean | null; enableV3StateSync?: boolean | null; enableV3Consensus?: boolean | null; enableV3Placement?: boolean | null; v3RolloutPercentage?: number | null; forceV1Mode?: boolean | null }; reason?: string }; result: { flags: Record<string, unknown>; orders: ReadonlyArray<core.FlagOrder>; nodes: ReadonlyArray<{ id: string; state: "obeys" | "silent" | "older"; v1?: ReadonlyArray<string> }> } }
+  /** Makes all components of all nodes behave as in v1. */
+  'flags.kill': { args: { reason?: string }; result: { flags: Record<string, unknown>; orders: ReadonlyArray<core.FlagOrder>; nodes: ReadonlyArray<{ id: string; state: "obeys" | "silent" | "older"; v1?: ReadonlyArray<string> }> } }
+  /** Undoes `flags.kill`. */
+  'flags.restore': { args: { reason?: string }; result: { flags: Record<string, unknown>; orders: ReadonlyArray<core.FlagOrder>; nodes: ReadonlyArray<{ id: string; state: "obeys" | "silent" | "older"; v1?: ReadonlyArray<string> }> } }
+  /** Describes the group as this member sees it, with all fields of `GroupStatus`. */
+  'group.status': { args: Record<string, unknown>; result: { id: string; leader?: string; term: number; members: Record<string, unknown>; contact: string; hasMajority: boolean; answering: ReadonlyArray<string>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  /** Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost. */
+  'group.reconfigure': { args: { add?: ReadonlyArray<string>; learn?: ReadonlyArray<string>; remove?: ReadonlyArray<string>; force?: boolean; toSign?: boolean; signature?: string }; result: { order?: string } }
+  /** Changes the protocol. It is signed like `group.reconfigure`. */
+  'group.switch': { args: { protocol: "raft" | "pbft"; toSign?: boolean; signature?: string }; result: { order?: string; warning?: string } }
+  /** Declares a node dead. `force` gives up the only copies that it has, and its machines. */
+  'group.bury': { args: { node: string; force?: boolean }; result: null }
+  /** Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one. */
+  'kv.range': { args: { key?: string; prefix?: string; after?: string; revision?: number }; result: { revision: number; isMore: boolean; entries: ReadonlyArray<Record<string, unknown>> } }
+  /** Writes a key. */
+  'kv.put': { args: { key: string; value?: string }; result: { revision: number } }
+  /** Deletes a `key`, or the keys with a `prefix`. */
+  'kv.delete': { args: { key?: string; prefix?: string }; result: { deleted: number } }
+  /** Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision. */
+  'kv.changes': { args: { key?: string; prefix?: string; from?: number }; result: { revision: number; changes: ReadonlyArray<Record<string, unknown>> } }
+  /** Changes the given limits of the store, and says how full it is. */
+  'kv.settings': { args: { storeBytesMax?: number; revisionsKept?: number }; result: { revision: number; keptRevision?: number; storeBytes?: number; storeBytesMax?: number; revisionsKept?: number } }
+  /** Forgets the history before a revision. */
+  'kv.compact': { args: { revision: number }; result: { revision: number; keptRevision?: number; storeBytes?: number; storeBytesMax?: number; revisionsKept?: number } }
+  /** Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held. */
+  'kv.lock': { args: { name: string; ttlMs?: number }; result: null }
+  /** Sends a backup of the store as events `{ bytes }` in base64. */
+  'kv.export': { args: Record<string, unknown>; result: null }
+  /** Replaces the store by a backup. */
+  'kv.import': { args: { bytes: string }; result: null }
+  /** Writes a key of a map, or deletes it if there is no `value`. */
+  'state.write': { args: { map: string; key: string; value?: unknown; strong?: boolean }; result: { consistency: "eventual" | "strong"; copies?: number } }
+  /** Reads a key of a map. Bytes in a value become `{ hex }`. */
+  'state.get': { args: { map: string; key: string; strong?: boolean }; result: { key: string; value?: unknown } }
+  /** Lists the maps, with all fields of `StateStatus`. */
+  'state.maps': { args: Record<string, unknown>; result: { storedBytes: number; maps: ReadonlyArray<{ name: string; keys: number; consistency: "eventual" | "strong" }> } }
+  /** Sends each key of a map as an event. */
+  'state.list': { args: { map: string; strong?: boolean }; result: { keys: number } }
+  /** Sends each change of a map as an event, until it is cancelled. */
+  'state.watch': { args: { map: string }; result: null }
+  /** Lists the concurrent writes of a key. */
+  'state.conflicts': { args: { map: string; key: string }; result: { conflicts: ReadonlyArray<unknown> } }
+  /** Says which consistency a map has, or changes it. */
+  'state.consistency': { args: { map: string; to?: "eventual" | "strong" }; result: { consistency: "eventual" | "strong" } }
+  /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
+  'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string } }
+  /** Lists the tokens, without their secrets. */
+  'token.list': { args: Record<string, unknown>; result: { tokens: ReadonlyArray<{ name: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string }> } }
+  /** Makes a token invalid on all nodes of the group. */
+  'token.revoke': { args: { name: string }; result: null }
+}

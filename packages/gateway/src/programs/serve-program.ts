@@ -1,0 +1,81 @@
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
+import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
+import type { ProgramClient } from '@dwcp/core'
+import { gatewayError } from '../errors.js'
+import { type Failure, failureOf } from '../http/answers.js'
+import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
+import { type Gateway, type GatewayOptions, openServer } from '../http/server.js'
+import { Feeds } from './feeds.js'
+
+/** The options of a program's own port. */
+export interface ProgramGatewayOptions extends GatewayOptions {
+  /** The feeds that everyone who reaches the port may read, at `/feeds/<name>`. @defaultValue none */
+  readonly feeds?: readonly string[]
+}
+
+/** These describe one connection, and do not pass a proxy (RFC 9110, 7.6.1). */
+const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding', 'upgrade'])
+const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
+
+/**
+ * Serves the method `fetch` of a class and the named feeds over HTTP, wherever the workload runs. Nothing else of it can be reached.
+ * `client` is a node or a client.
+ *
+ * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
+ */
+export async function serveProgram(
+  client: Pick<ProgramClient, 'programs'>,
+  workload: string,
+  options: ProgramGatewayOptions = {},
+): Promise<Gateway> {
+  checkObject('client', client)
+  checkObject('client.programs', client.programs, 'fetch')
+  checkString('workload', workload)
+  checkFields('options', options, {}, { feeds: listOf(checkString) })
+  const { programs } = client
+  const target = { workload }
+  const feedsByPath = new Map(options.feeds?.map((feed) => [`/feeds/${encodeURIComponent(feed)}`, feed]))
+  const scheme = options.tls ? 'https' : 'http'
+  return openServer(options, (parts) => {
+    const feeds = new Feeds(programs, parts)
+
+    async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+      const { method = 'GET', url = '', rawHeaders } = request
+      const { host = 'localhost' } = request.headers
+      if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
+      const feed = method === 'GET' ? feedsByPath.get(url.split('?', 1)[0] ?? '') : undefined
+      if (feed !== undefined) return feeds.stream(request, response, { target, feed })
+      const headers: [string, string][] = []
+      for (let at = 0; at < rawHeaders.length; at += 2) {
+        const name = rawHeaders[at]?.toLowerCase() ?? ''
+        if (!HOP_BY_HOP.has(name)) headers.push([name, rawHeaders[at + 1] ?? ''])
+      }
+      const body = await readBody(request, MAX_CALL_BYTES)
+      const sent = { method, url: `${scheme}://${host}${url}`, headers, body }
+      const given = await programs.fetch(target, sent, { traceparent: traceOf(request) })
+      const head: string[] = []
+      for (const [name, value] of given.headers) if (!HOP_BY_HOP.has(name) && name !== 'content-length') head.push(name, value)
+      if (given.status !== 204 && given.status !== 304 && (method !== 'HEAD' || given.body.length > 0))
+        head.push('content-length', String(given.body.length))
+      try {
+        response.writeHead(given.status, given.statusText || STATUS_CODES[given.status], head).end(given.body)
+      } catch (cause) {
+        response.statusMessage = ''
+        throw new Error('the program has given a response that HTTP cannot carry', { cause })
+      }
+    }
+
+    /** A visitor learns nothing of the program's source or of the fleet. The log has it. */
+    function describe(thrown: unknown): Failure {
+      const failure = failureOf(thrown)
+      const { code, message, stack = message } = failure.error
+      if (/^ERR_(GATEWAY_.*|PROGRAM_FEED_GAP)$/.test(code)) return failure
+      const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST)$/.test(code)
+      const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
+      if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
+      return { status, error: { code, message: STATUS_CODES[status] ?? '' } }
+    }
+
+    return { answer, describe }
+  })
+}

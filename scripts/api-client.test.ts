@@ -1,0 +1,50 @@
+// Tests that the types of the API's client are those of /openapi.json. `npm test -- scripts/api-client -u` writes them again.
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { JsonSchema } from '@valibot/to-json-schema'
+import { expect, onTestFinished, test } from 'vitest'
+import { startNode } from '../packages/dwcp/src/index.ts'
+import { addTokenOperations, serveApi } from '../packages/gateway/src/index.ts'
+import { root } from './workspace.mjs'
+
+type Body = { readonly content: { readonly 'application/json': { readonly schema: JsonSchema } } }
+type Route = { readonly operationId: string; readonly summary: string; readonly requestBody: Body; readonly responses: { 200: Body } }
+
+const CORE = readFileSync(join(root, 'packages/dwcp/src/index.ts'), 'utf8')
+
+function typeOf(schema: JsonSchema | boolean | undefined): string {
+  if (typeof schema !== 'object') return 'unknown'
+  const { additionalProperties, anyOf = schema.oneOf, description = '', items, properties = {}, required = [], type = 'unknown' } = schema
+  const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const])
+  if (values) return values.map((one) => JSON.stringify(one)).join(' | ')
+  if (anyOf) return anyOf.map(typeOf).join(' | ')
+  if (type === 'array') return `ReadonlyArray<${typeOf(Array.isArray(items) ? undefined : items)}>`
+  if (type !== 'object') return [type].flat().join(' | ').replace('integer', 'number')
+  // A schema without fields may name the type of the SDK that has them.
+  if (/^[A-Z]\w+$/.test(description) && new RegExp(`[ ,]${description}[ ,]`).test(CORE)) return `core.${description}`
+  const fields = Object.entries(properties).map(([name, field]) => `${name}${required.includes(name) ? '' : '?'}: ${typeOf(field)}`)
+  return fields.length === 0 ? `Record<string, ${typeOf(additionalProperties)}>` : `{ ${fields.join('; ')} }`
+}
+
+test('the client has the types of each operation that /openapi.json lists', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-api-'))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  await using node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
+  using _tokens = addTokenOperations(node)
+  await using api = await serveApi(node)
+  const { paths } = (await (await fetch(`${api.url}/openapi.json`)).json()) as { paths: Record<string, { post: Route }> }
+  const entries = Object.entries(paths).flatMap(([path, { post }]) => {
+    if (path.includes('{')) return []
+    const [args, result] = [post.requestBody, post.responses[200]].map(({ content }) => typeOf(content['application/json'].schema))
+    return `  /** ${post.summary} */\n  '${post.operationId}': { args: ${args}; result: ${result} }\n`
+  })
+  await expect(`// This file is generated from /openapi.json by scripts/api-client.test.ts.
+import type * as core from '@dwcp/core'
+
+/** The arguments and the result of each operation of the API. */
+// biome-ignore format: it is generated
+export interface ApiOperations {
+${entries.join('')}}
+`).toMatchFileSnapshot(join(root, 'packages/gateway/src/client/api-operations.ts'))
+})

@@ -50,8 +50,8 @@ function start(): void {
   objectNamed('')
 }
 
-function stop(reason: number): void {
-  const [message, stack] = [REASONS[reason] ?? '', framesOf(new Error())]
+function stop(reason: number, error: unknown = new Error()): void {
+  const [message, stack] = [REASONS[reason] ?? '', framesOf(error)]
   const note: Note = { ...turn.cause, message, stack }
   host(FAIL, `${message}\n${stack}`.trimEnd() + (turn.cause === undefined ? '' : `\0${JSON.stringify(note)}`))
 }

@@ -1,7 +1,7 @@
 // Turns places in the bundle into places in the user's source, so that no caller and no log needs a source map.
 import { shared } from './host.js'
 
-const FRAME = /^\s*at (.*) \(program\.js:(\d+):(\d+)\)$/gm
+const FRAME = /^\s*at (.*) \((?:program\.js:(\d+):(\d+)|missing)\)$/gm
 /** Line and column in the bundle, file, and line and column in it. */
 const WORDS = 5
 
@@ -9,6 +9,8 @@ const WORDS = 5
 export function framesOf(error: unknown): string {
   const stack = error instanceof Error ? String(error.stack) : ''
   const frames = [...stack.matchAll(FRAME)].flatMap(([, name, line, column]) => {
+    // The engine knows no line for a function that has called nothing yet.
+    if (line === undefined) return `    at ${name}`
     const place = placeOf(Number(line) - 1, Number(column) - 1)
     if (place === undefined) return []
     return name === '<anonymous>' ? `    at ${place}` : `    at ${name} (${place})`

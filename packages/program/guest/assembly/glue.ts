@@ -28,6 +28,7 @@
 @external('env', 'qjs_get_array_buffer') declare function bytesOf(value: usize, lengthAt: usize): usize
 @external('env', 'qjs_get_class_id') declare function classOf(value: usize): i32
 @external('env', 'qjs_is_exception') declare function isException(value: usize): i32
+@external('env', 'qjs_is_uncatchable_error') declare function isUncatchable(value: usize): i32
 @external('env', 'qjs_get_exception') declare function takeException(): usize
 @external('env', 'qjs_is_job_pending') declare function hasJob(): i32
 @external('env', 'qjs_execute_pending_job') declare function runJob(): i32
@@ -94,7 +95,14 @@ function tell(event: i32, first: usize = 0, second: usize = 0, third: usize = 0)
   if (third) drop(third)
   if (!hasThrown) return
   if (event == Event.Thrown || event == Event.Stop) unreachable()
-  tell(Event.Thrown, takeException())
+  report()
+}
+
+/** The engine lets nothing catch the error for a string that is too long, so changes may be half done. */
+function report(): void {
+  const error = takeException()
+  if (isUncatchable(error)) stop(Reason.Memory, error)
+  tell(Event.Thrown, error)
 }
 
 /** One turn of the event loop: an event, and all jobs of promises that follow from it. */
@@ -104,7 +112,7 @@ function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0)
   while (hasJob()) {
     // The engine's own count ends an endless chain of jobs, at a place that has a line.
     store<f64>(STEPS, load<f64>(STEPS) - STEPS_OF_JOB)
-    if (runJob() < 0) tell(Event.Thrown, takeException())
+    if (runJob() < 0) report()
   }
   if (!load<i32>(HAS_REJECTIONS)) return
   store<i32>(HAS_REJECTIONS, 0)
@@ -112,7 +120,7 @@ function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0)
 }
 
 /** Lets the runtime look at the stack and trap. The engine may be in the middle of a change, so its collector must not run. */
-function stop(reason: i32): void {
+function stop(reason: i32, error: usize = 0): void {
   const reserve = load<usize>(RESERVE)
   if (!reserve) unreachable()
   store<usize>(RESERVE, 0)
@@ -120,7 +128,7 @@ function stop(reason: i32): void {
   free(reserve)
   collectAt(-1)
   limitStack(0)
-  tell(Event.Stop, newNumber(reason))
+  tell(Event.Stop, newNumber(reason), error)
 }
 
 /** Takes the place of `memory.grow` in the engine, where a lack of memory would be an exception that leaves changes half done. */

@@ -14,7 +14,7 @@ interface Host {
 /** What the builder, the runtime and the optional parts share. It is the global `$dwcp` until the user's code has been evaluated. */
 export interface Shared {
   readonly host: Host
-  /** See src/build/line-table.ts. */
+  /** See src/builder/line-table.ts. */
   lines?: ArrayBuffer
   /** The names of the source files, one on each line. */
   files?: string

@@ -1,4 +1,4 @@
-export { type BuildOptions, buildProgram, isProgramSource } from './build/build-program.js'
+export { type BuildOptions, buildProgram, isProgramSource } from './builder/build-program.js'
 export { Feed, type FeedOptions } from './feed.js'
 export type { ProgramErrorCode } from './messages/failure.js'
 export { ProgramError } from './messages/program-error.js'

@@ -1,0 +1,72 @@
+import { readFile, stat } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { checkInteger, checkObject, checkSignal, checkString, packageFolder } from '@dwcp/base'
+import { ProgramError } from '../messages/program-error.js'
+import { bundle } from './bundle.js'
+import { withLineTable } from './line-table.js'
+import { snapshot } from './snapshot.js'
+import { writeModule } from './write-module.js'
+
+/** The options of {@link buildProgram}. The limits become part of the module. @public */
+export interface BuildOptions {
+  /** The most memory that the program may have, from 16 MiB to 2 GiB. A call that needs more fails. @defaultValue 256 MiB */
+  readonly maxHeapBytes?: number | undefined
+  /**
+   * How many calls and rounds of loops the program may run without waiting. Beyond that it counts as an endless loop.
+   *
+   * @defaultValue 50 million, which take a few seconds
+   */
+  readonly maxSteps?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The Web APIs that a program gets only if its code has one of their words. Each may use those before it. */
+const OPTIONAL = {
+  events: /\b(Abort(Controller|Signal)|EventTarget|(new|extends) (Custom)?Event)\b|\.signal\b/,
+  streams: /\b(Readable|Writable|Transform|Text(En|De)coder)Stream\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(/,
+  blobs: /\b(Blob|[Ff]ormData|(new|instanceof) File)\b|\.blob\(/,
+}
+
+/** Whether a file's name is that of source code, which {@link buildProgram} takes, and not that of a module. @public */
+export function isProgramSource(file: string): boolean {
+  checkString('file', file)
+  return /\.([cm]?[jt]s|[jt]sx)$/i.test(file)
+}
+
+/**
+ * Builds a file whose default export is a class into a WebAssembly module, which a node runs as any other. The file's imports are bundled,
+ * its top level runs now, and its constructor runs on the node. The same files give the same bytes. Types are not checked.
+ *
+ * @public
+ * @throws `ERR_PROGRAM_BUILD`, whose message has the file, the line and what to do instead.
+ * @example
+ * ```ts
+ * import { buildProgram } from '@dwcp/program'
+ * const module = await buildProgram('room.ts')
+ * ```
+ */
+export async function buildProgram(file: string | URL, options: BuildOptions = {}): Promise<Uint8Array> {
+  if (!(file instanceof URL)) checkString('file', file)
+  checkObject('options', options)
+  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal } = options
+  checkInteger('maxHeapBytes', maxHeapBytes, { min: 16 << 20, max: 2 ** 31 })
+  checkInteger('maxSteps', maxSteps, { min: 100_000 })
+  checkSignal(signal)
+  signal?.throwIfAborted()
+  const path = file instanceof URL ? fileURLToPath(file) : resolve(file)
+  if (!(await stat(path).catch(() => undefined))?.isFile()) throw new ProgramError('ERR_PROGRAM_BUILD', `there is no file ${path}`)
+  if (!isProgramSource(path)) throw new ProgramError('ERR_PROGRAM_BUILD', `${basename(path)} is no source; its name must end in .ts or .js`)
+  const { code, map, source } = await bundle(path)
+  const parts = Object.entries(OPTIONAL).flatMap(([name, words]) => (words.test(code) ? [name] : []))
+  const scripts = await Promise.all(['runtime', ...parts].map(async (name) => String(await guestFile(`${name}.js`))))
+  const engine = await guestFile('engine.wasm')
+  signal?.throwIfAborted()
+  return writeModule(engine, await snapshot(engine, { scripts, ...withLineTable(code, map), maxHeapBytes, maxSteps }), source)
+}
+
+function guestFile(name: string): Promise<Buffer> {
+  const folder = packageFolder(import.meta.url, '@dwcp/program')
+  if (folder === undefined) throw new Error('the files of @dwcp/program are not where they were installed; leave it out of your bundle')
+  return readFile(join(folder, 'dist', 'guest', name))
+}

@@ -1,0 +1,125 @@
+// Evaluates scripts in the engine and gives its memory. Nothing of this machine goes in, so the same scripts give the same bytes.
+import { seededRandom } from '@dwcp/base'
+import { ProgramError } from '../messages/program-error.js'
+import type { LineTable } from './line-table.js'
+
+/** What is evaluated, and the limits that the program keeps. */
+export interface SnapshotOptions {
+  /** The runtime and the optional parts. */
+  readonly scripts: readonly string[]
+  readonly code: string
+  readonly table: LineTable
+  readonly maxHeapBytes: number
+  readonly maxSteps: number
+}
+
+type Exports = Record<string, (...values: number[]) => number> & { readonly memory: { readonly buffer: ArrayBuffer } }
+
+/** Node's types do not declare it. */
+declare const WebAssembly: {
+  instantiate(bytes: Uint8Array, imports: object): Promise<{ readonly instance: { readonly exports: Exports } }>
+}
+
+/** It must end before V8's own stack does, which can differ between nodes. */
+const STACK_BYTES = 256 << 10
+/** The glue's variables lie below this, and the stack above, up to the engine's data. */
+const [SCRATCH_START, SCRATCH_END] = [4096, 1 << 20]
+const WITH_STACK_TRACES = 8
+const WITHOUT_SOURCE_TEXT = 16
+
+/** @throws `ERR_PROGRAM_BUILD` if the top level of the user's code throws. */
+export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Promise<Buffer> {
+  const random = seededRandom(1)
+  let shared = 0
+  let isWatching = false
+  /** What the top level sees here would be the same in every workload, for ever. */
+  const watched = (what: string, value: number): number => {
+    if (!isWatching) return value
+    isWatching = false
+    const refusal = ask('refusalOf', call('qjs_new_string', place(what), what.length))
+    isWatching = true
+    if (refusal !== '') throw refused(refusal)
+    return value
+  }
+  const { instance } = await WebAssembly.instantiate(engine, {
+    dwcp: {
+      ...Object.fromEntries(['now', 'receive', 'reply', 'hold', 'answer', 'log', 'wake'].map((name) => [name, () => 0])),
+      random: () => watched('Math.random', random()),
+      fail: (at: number, length: number) => {
+        throw refused(memory().toString('utf8', at, at + length))
+      },
+    },
+    wasi_snapshot_preview1: {
+      clock_time_get: (_id: number, _precision: bigint, at: number) => {
+        memory().fill(0, at, at + 8)
+        return watched('the clock', 0)
+      },
+      random_get: () => watched('crypto', 0),
+    },
+  })
+  const { exports } = instance
+  const memory = (): Buffer => Buffer.from(exports.memory.buffer)
+  const call = (name: string, ...values: number[]): number => exports[name]?.(...values) ?? 0
+
+  /** Copies bytes into the engine, with a zero after them. */
+  function place(content: string | Uint8Array): number {
+    const bytes = typeof content === 'string' ? Buffer.from(content) : content
+    const at = call('malloc', bytes.length + 1)
+    memory()
+      .fill(0, at, at + bytes.length + 1)
+      .set(bytes, at)
+    return at
+  }
+
+  /** What is freed would else stay in the module. */
+  function erase(at: number, length: number): void {
+    memory().fill(0, at, at + length)
+    call('free', at)
+  }
+
+  function ask(name: string, value: number): string {
+    const values = place(new Uint8Array(Uint32Array.of(value).buffer))
+    const at = call('qjs_get_string', call('qjs_call', call('qjs_get_prop_string', shared, place(name)), shared, 1, values))
+    return memory().toString('utf8', at, memory().indexOf(0, at))
+  }
+
+  function evaluate(script: string, name: string): void {
+    const [source, sourceBytes, lengthAt] = [place(script), Buffer.byteLength(script), place('1234')]
+    const bytecode = call('qjs_compile', source, sourceBytes, place(name), WITH_STACK_TRACES, WITHOUT_SOURCE_TEXT, lengthAt)
+    erase(source, sourceBytes)
+    const length = memory().readUInt32LE(lengthAt)
+    const hasThrown = bytecode === 0 || call('qjs_is_exception', call('qjs_eval_bytecode', bytecode, length)) !== 0
+    if (hasThrown) throw refused(ask('errorText', call('qjs_get_exception')))
+    erase(bytecode, length)
+  }
+
+  const set = (object: number, name: string, value: number): number => call('qjs_set_prop_string', object, place(name), value)
+  call('_initialize')
+  call('qjs_init')
+  for (const name of Object.keys(exports).filter((one) => one.startsWith('setup:'))) {
+    if (call(name, call('qjs_get_context_ptr'), call('qjs_get_runtime_ptr')) !== 0) throw new Error(`${name} has failed`)
+  }
+  call('qjs_set_max_stack_size', STACK_BYTES)
+  shared = call('qjs_new_object')
+  const [lines, files] = [new Uint8Array(options.table.lines.buffer), options.table.files.join('\n')]
+  const linesAt = place(lines)
+  set(call('qjs_get_global'), '$dwcp', shared)
+  set(shared, 'host', call('qjs_new_host_function', place('host'), 4, 0))
+  set(shared, 'lines', call('qjs_new_array_buffer', linesAt, lines.length))
+  set(shared, 'files', call('qjs_new_string', place(files), Buffer.byteLength(files)))
+  erase(linesAt, lines.length)
+  for (const script of options.scripts) evaluate(script, 'runtime.js')
+  call('prepare', call('qjs_get_prop_string', shared, place('entry')), Math.floor(options.maxHeapBytes / 65_536), options.maxSteps)
+  call('qjs_set_interrupt_handler', 1)
+  call('qjs_set_promise_rejection_handler', 1)
+  isWatching = true
+  evaluate(options.code, 'program.js')
+  call('qjs_run_gc')
+  return memory().fill(0, SCRATCH_START, SCRATCH_END)
+}
+
+/** Puts the place first, as a compiler does. */
+function refused(text: string): ProgramError {
+  const place = /^ +at (?:.* \()?((?!node_modules\/)[^(\n]+:\d+:\d+)\)?$/m.exec(text)?.[1]
+  return new ProgramError('ERR_PROGRAM_BUILD', `${place === undefined ? '' : `${place}: `}${text.replace(/^Error: /, '')}`)
+}

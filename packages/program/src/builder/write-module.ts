@@ -1,0 +1,64 @@
+import { ByteReader, ByteWriter } from '@dwcp/base'
+
+const [CUSTOM, MEMORY, EXPORTS, DATA] = [0, 5, 7, 11]
+const PROGRAM_EXPORTS = new Set(['memory', 'init', 'step', 'busy', 'leave', 'enter'])
+/** Fewer zeros than this do not pay for the head of another segment. */
+const GAP_WORDS = 16
+
+/** The engine with this memory as its data, with only the exports of a program, and with the section that marks a class. */
+export function writeModule(engine: Uint8Array, memory: Buffer, source: string): Uint8Array {
+  const module = new ByteWriter().raw(engine.subarray(0, 8))
+  const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
+  const sections = readerOf(engine.subarray(8))
+  while (!sections.isAtEnd) {
+    const id = sections.varint()
+    const content = sections.take(sections.varint())
+    if (id === MEMORY)
+      section(
+        id,
+        new ByteWriter()
+          .varint(1)
+          .varint(0)
+          .varint(memory.length / 65_536)
+          .finish(),
+      )
+    else section(id, id === EXPORTS ? programExports(content) : id === DATA ? segments(memory) : content)
+  }
+  const name = Buffer.from('dwcp.program')
+  section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), name, Buffer.from(JSON.stringify({ format: 1, source }))]))
+  return module.finish()
+}
+
+function readerOf(bytes: Uint8Array): ByteReader {
+  return new ByteReader(bytes, (reason) => new Error(`the engine is damaged (${reason}); install @dwcp/program again`))
+}
+
+function programExports(content: Uint8Array): Uint8Array {
+  const all = readerOf(content)
+  const kept = new ByteWriter().varint(PROGRAM_EXPORTS.size)
+  for (let left = all.varint(); left > 0; left--) {
+    const [name, kind, index] = [all.take(all.varint()), all.varint(), all.varint()]
+    if (PROGRAM_EXPORTS.has(Buffer.from(name).toString())) kept.varint(name.length).raw(name).varint(kind).varint(index)
+  }
+  return kept.finish()
+}
+
+function segments(memory: Buffer): Uint8Array {
+  const words = new Uint32Array(memory.buffer)
+  const all = new ByteWriter()
+  let count = 0
+  for (let start = 0; start < words.length; start++) {
+    if (words[start] === 0) continue
+    let end = start + 1
+    for (let probe = end; probe < words.length && probe - end < GAP_WORDS; probe++) if (words[probe] !== 0) end = probe + 1
+    // The offset is a signed number, here always in five bytes.
+    const offset = [0, 7, 14, 21].map((shift) => (((4 * start) >> shift) & 127) | 128)
+    all
+      .raw(Uint8Array.of(0, 0x41, ...offset, start >> 26, 0x0b))
+      .varint(4 * (end - start))
+      .raw(memory.subarray(4 * start, 4 * end))
+    count++
+    start = end
+  }
+  return new ByteWriter().varint(count).raw(all.finish()).finish()
+}

@@ -2,6 +2,7 @@
 // With DWCP_COVERAGE=1, as CI runs it, the coverage of each package is measured.
 // What is drawn at random follows from the commit (seed.mjs).
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { cpus } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { coverageByPackage, coverageTable, packagesBelowFloor } from './coverage.mjs'
 import { linesRunElsewhere } from './process-coverage.mjs'
@@ -13,6 +14,8 @@ import { offlineEnv, readJson, root, show } from './workspace.mjs'
 const LIMIT_MINUTES = 12
 
 const startMs = performance.now()
+const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
+const idleMsAtStart = idleMs()
 const parameters = process.argv.slice(2)
 const narrowed = parameters.some((one) => !one.startsWith('-') || /^(-t|--(testNamePattern|project|changed|shard|dir)\b)/.test(one))
 const isWhole = !narrowed && process.env['DWCP_NODE'] === undefined
@@ -52,6 +55,7 @@ const report = existsSync(reportFile) ? readJson(reportFile) : { testResults: []
 const { passed, failed, reasons, skipped } = count(report)
 console.log(slowestFiles(report.testResults))
 const minutes = (performance.now() - startMs) / 60_000
+console.log(`the cores were idle for ${((idleMs() - idleMsAtStart) / 1000).toFixed(0)} of ${(minutes * 60).toFixed(0)} s`)
 if (isWhole && minutes > LIMIT_MINUTES)
   console.log(`warning: the tests took ${minutes.toFixed(1)} minutes, and ${LIMIT_MINUTES} are the limit: make the slowest files quicker`)
 console.log(`DWCP_SEED=${seed} draws the same faults, mutants and shares again`)

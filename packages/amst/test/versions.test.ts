@@ -10,7 +10,8 @@ const party = { node: 'other', instance: new Uint8Array(16).fill(7), streams: 1,
 
 async function answerTo(fields: object): Promise<unknown> {
   const server = await listen({ nodeId: 'b', plaintext: true })
-  onTestFinished(() => server.close())
+  // The caller here never ends its session, for which `close` would wait.
+  onTestFinished(() => server.destroy())
   const socket = connectTcp(server.address).on('error', () => undefined)
   onTestFinished(() => void socket.destroy())
   socket.write(encodeHello({ kind: 'open', ...party, previous: new Uint8Array(8), ...fields } as never))

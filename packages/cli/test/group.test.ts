@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { run as runHere } from './command-line.ts'
 
 const MAIN = join(import.meta.dirname, '..', 'dist', 'main.js')
 if (!existsSync(MAIN)) throw new Error('these tests run the built command: pnpm build')
@@ -17,9 +18,12 @@ const addresses: string[] = []
 
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'dwcp-group-'))
+  vi.stubEnv('XDG_STATE_HOME', home)
+  vi.stubEnv('NO_COLOR', '1')
   for (const id of ['a', 'b', 'c']) await startNode(id, 'a,b,c')
 }, 60_000)
 afterAll(async () => {
+  vi.unstubAllEnvs()
   for (const child of children) child.kill('SIGKILL')
   await rm(home, { recursive: true, force: true })
 })
@@ -27,10 +31,7 @@ afterAll(async () => {
 function begin(
   ...words: readonly string[]
 ): ChildProcess & { readonly stdout: NodeJS.ReadableStream; readonly stderr: NodeJS.ReadableStream } {
-  const child = spawn(process.execPath, [MAIN, ...words], {
-    env: { ...process.env, XDG_STATE_HOME: home, NO_COLOR: '1' },
-    stdio: ['pipe', 'pipe', 'pipe'],
-  })
+  const child = spawn(process.execPath, [MAIN, ...words])
   children.push(child)
   return child
 }
@@ -56,7 +57,9 @@ interface Ended {
   readonly stderr: string
 }
 
-async function run(words: readonly string[], input = ''): Promise<Ended> {
+/** A command that is given an input, even an empty one, has a process of its own. The others run in this one, which is quicker. */
+async function run(words: readonly string[], input?: string): Promise<Ended> {
+  if (input === undefined) return runHere(...words)
   const child = begin(...words)
   child.stdin?.end(input)
   const [[status], stdout, stderr] = await Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)])
@@ -73,14 +76,14 @@ async function inLine(lock: string): Promise<number> {
 }
 
 test('keys are written, read on every member, listed and deleted', { timeout: 60_000 }, async () => {
-  expect(await run(['kv', 'put', 'colour', 'red'])).toMatchObject({ status: 0, stderr: '' })
+  expect(await run(['kv', 'put', 'colour', 'red'], '')).toMatchObject({ status: 0, stderr: '' })
   for (const id of ['a', 'b', 'c']) expect(await run(['kv', 'get', 'colour', ...at(id)])).toEqual(done('red\n'))
   await run(['kv', 'put', 'colours/7', '-', ...at('b')], Buffer.from([0, 255]).toString('latin1'))
   expect(await run(['kv', 'get', '--prefix', 'colour'])).toEqual(done('colour\tred\ncolours/7\t00c3bf\n'))
   const { stdout } = await run(['kv', 'get', 'colour', '--json'])
   expect(JSON.parse(stdout)).toMatchObject({ key: 'colour', text: 'red', hex: '726564', version: 1 })
   expect(await run(['kv', 'del', '--prefix', 'colours/'])).toEqual(done('1 deleted\n'))
-  expect(await run(['kv', 'get', 'colours/7'])).toMatchObject({ status: 1, stderr: expect.stringMatching(/^dwcp: ERR_CLI_NO_KEY: /) })
+  expect(await run(['kv', 'get', 'colours/7'], '')).toMatchObject({ status: 1, stderr: expect.stringMatching(/^dwcp: ERR_CLI_NO_KEY: /) })
 })
 
 test('the empty key is one, and a value has up to 1 MiB', { timeout: 60_000 }, async () => {
@@ -89,7 +92,7 @@ test('the empty key is one, and a value has up to 1 MiB', { timeout: 60_000 }, a
   expect(await run(['kv', 'del', ''])).toEqual(done('1 deleted\n'))
   const whole = 'x'.repeat(2 ** 20)
   expect(await run(['kv', 'put', 'whole', '-'], whole)).toMatchObject({ status: 0, stderr: '' })
-  expect((await run(['kv', 'get', 'whole', ...at('c')])).stdout).toBe(`${whole}\n`)
+  expect((await run(['kv', 'get', 'whole', ...at('c')], '')).stdout).toBe(`${whole}\n`)
   expect(await run(['kv', 'put', 'whole', '-'], `${whole}x`)).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('limit of 1 MiB'),
@@ -152,7 +155,7 @@ test('a lock lets one command run at a time, and the next one when it ends', { t
   expect(await Promise.all(ended)).toEqual([7, 0])
   expect(await readFile(log, 'utf8')).toBe('first\nsecond\n')
   expect(Number(await later)).toBeGreaterThan(Number(token))
-  expect(await run(['kv', 'lock', 'report', '--', 'no-such-command'])).toMatchObject({
+  expect(await run(['kv', 'lock', 'report', '--', 'no-such-command'], '')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('no-such'),
   })
@@ -224,7 +227,7 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   }
   await until('listening')
   // The node starts the program only when its group has a majority.
-  expect(await run(['cluster', 'add', 'e'])).toEqual(done('e added\n'))
+  expect(await run(['cluster', 'add', 'e'], '')).toEqual(done('e added\n'))
   expect(await until('workload')).toMatchObject({ id: 'w', state: 'running' })
   expect(await run(['cluster', 'bury', 'e'])).toMatchObject({
     status: 1,
@@ -233,7 +236,7 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   node.kill('SIGKILL')
   const bury = async (): Promise<Ended> => run(['cluster', 'bury', 'e'])
   await expect.poll(bury, { timeout: 40_000 }).toEqual(done('what e ran has ended, and can begin anew elsewhere\n'))
-  const { nodes } = JSON.parse((await run(['ps', '--json', ...at('a')])).stdout)
+  const { nodes } = JSON.parse((await run(['ps', '--json', ...at('a')], '')).stdout)
   expect(nodes[0].workloads).toMatchObject([{ id: 'w', state: 'ended', reason: expect.stringContaining('"e" was declared dead by') }])
   expect(await run(['cluster', 'remove', 'e'])).toEqual(done('e removed\n'))
 })
@@ -264,7 +267,7 @@ test('without a majority a command gives up in time, and says what is missing', 
     child?.kill('SIGKILL')
     if (child) await once(child, 'exit')
   }
-  const late = await run(['kv', 'put', 'colour', 'blue', '--timeout', '3s', ...at('a')])
+  const late = await run(['kv', 'put', 'colour', 'blue', '--timeout', '3s', ...at('a')], '')
   expect(late).toMatchObject({ status: 1, stderr: expect.stringMatching(/^dwcp: ERR_CLI_NO_ANSWER: .*more than half of a, b, c must run/) })
   // The lock cannot be renewed, so the command that holds it is ended.
   if (locked.exitCode === null) await once(locked, 'exit')

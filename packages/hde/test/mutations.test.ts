@@ -41,8 +41,13 @@ afterAll(() => void vi.unstubAllEnvs().resetModules())
 
 describe.each(BACKENDS)('by %s decoders', (backend) => {
   let decoded = 0
+  let reads: Modules
+  beforeAll(async () => {
+    reads = await modulesOn(backend)
+  })
+
   test.each(MAKERS)('mutants of %s are refused or right, soon and within their limits', { timeout: 60_000 + WANTED }, async (_, make) => {
-    const target: Target = await make(makes, await modulesOn(backend))
+    const target: Target = await make(makes, reads)
     const count = WANTED / BACKENDS.length / MAKERS.length
     const tally = await attack(target, count, rolls(SEED), false).catch((cause: unknown) => {
       throw new Error(`DWCP_SEED=${SEED}`, { cause })

@@ -65,11 +65,13 @@ async function move(
 
 const runners = (seen: readonly [Seen, Seen]): number => seen.filter((status) => status?.state === 'running').length
 
-for (const [victim, who] of [
+const VICTIMS = [
   ['a', 'the source'],
   ['b', 'the target'],
   ['c', 'the leader of the group'],
-] as const) {
+] as const
+
+for (const [victim, who] of shareOf('victims', VICTIMS, 1)) {
   test(`nobody runs a workload twice when ${who} is killed, at whichever step of its move`, { timeout: 180_000 }, async () => {
     const fleet = await openGroup()
     await start(fleet)
@@ -88,7 +90,7 @@ for (const [victim, who] of [
   })
 }
 
-for (const [cut, who] of [
+const CUTS = [
   [
     [
       ['a', 'b'],
@@ -104,7 +106,9 @@ for (const [cut, who] of [
     'the target is cut off',
   ],
   [[['a', 'b']], 'source and target are cut off from each other'],
-] as const) {
+] as const
+
+for (const [cut, who] of shareOf('cuts', CUTS, 1)) {
   test(`a workload runs on in one place when ${who} for a while, at whichever step of its move`, { timeout: 240_000 }, async () => {
     const fleet = await openGroup()
     const wires = await fleet.wire(cut)

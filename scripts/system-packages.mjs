@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs']
+const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs', 'languages']
 const LABS = ['test', 'bench']
 const MACHINES = ['vm', ...LABS]
 /** Debian 12 has QEMU 7.2, which works. This suite has one that a migration can hold until the pause. */
@@ -26,6 +26,8 @@ const GUEST_TOOLS = {
 const WASM_TOOLS = {
   clang: '/usr/bin/clang',
   lld: '/usr/bin/wasm-ld',
+  'wasi-libc': '/usr/lib/wasm32-wasi/libc.a',
+  'libclang-rt-dev-wasm32': '/usr/share/doc/libclang-rt-dev-wasm32',
   rustc: '/usr/bin/rustc',
   'libstd-rust-dev-wasm32': '/usr/lib/rustlib/wasm32-unknown-unknown',
 }
@@ -53,11 +55,11 @@ const PACKAGES = [
   { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },
   { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },
   { name: 'e2fsprogs', for: ['bench'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
-  ...['clang', 'lld', 'rustc', 'libstd-rust-dev-wasm32'].map((name) => ({
+  ...Object.entries(WASM_TOOLS).map(([name, path]) => ({
     name,
-    for: ['test'],
-    present: () => existsSync(WASM_TOOLS[name]),
-    without: 'the test of the programs in C and Rust in the manual',
+    for: ['languages'],
+    present: () => existsSync(path),
+    without: 'the test of the examples in C and Rust',
   })),
   {
     name: 'openssh-server',

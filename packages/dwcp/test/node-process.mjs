@@ -1,6 +1,6 @@
 // One node in a process of its own. It does what its parent asks over IPC. It writes each slice that runs here, each change of state
 // and each signal that it sends to a file at once, so that a SIGKILL does not lose them.
-import { openSync, writeSync } from 'node:fs'
+import { openSync, readFileSync, writeSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
 import { loadWorkload, startNode } from '../dist/index.js'
 
@@ -24,6 +24,8 @@ async function reach(atMs) {
   while (performance.now() < atMs) await turn()
 }
 
+const moduleOf = async (program) => (program.endsWith('.wasm') ? readFileSync(program) : loadWorkload(program))
+
 const calls = {
   async start({ id, dataDirectory, port, peers, trace, closeOnTerm, group }) {
     events = openSync(`${trace}.events`, 'a')
@@ -45,7 +47,7 @@ const calls = {
     return node.workloads()
   },
   async run({ workload, program, ...options }) {
-    return node.run(await loadWorkload(program), { id: workload, ...options })
+    return node.run(await moduleOf(program), { id: workload, ...options })
   },
   async migrate({ workload, to, blow }) {
     const startedMs = performance.now()
@@ -74,7 +76,7 @@ const calls = {
   },
   workloads: async () => node.workloads(),
   end: async ({ workload }) => node.end(workload),
-  upgrade: async ({ workload, program }) => void (await node.upgrade(workload, await loadWorkload(program))),
+  upgrade: async ({ workload, program }) => void (await node.upgrade(workload, await moduleOf(program))),
   leader: async () => node.group.status().leader,
   lead: async ({ to }) => node.group.transferLeadership(to),
   endEverythingOfDeadNode: async ({ node: dead }) => node.ownership.endEverythingOfDeadNode(dead),

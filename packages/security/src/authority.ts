@@ -1,5 +1,5 @@
 import type { KeyObject } from 'node:crypto'
-import { checkObject, checkString, wrongType } from '@dwcp/base'
+import { checkInteger, checkObject, checkString, wrongType } from '@dwcp/base'
 import { type Clock, type ClusterId, type KeyId, type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
 import * as v from 'valibot'
 import {
@@ -59,6 +59,8 @@ export interface Authority {
     readonly publicKey: string
     readonly roles?: readonly string[]
     readonly domain?: TrustDomain
+    /** Of two admissions of one key, trust stores keep the one with the higher order. @defaultValue the time of day in ms */
+    readonly order?: number
   }): Promise<string>
   /**
    * Revokes a node (all its keys), one key of it, or one certificate. A key may have been certified by another holder of the authority.
@@ -167,13 +169,14 @@ class DirectoryAuthority implements Authority {
   }
 
   async admission(node: Parameters<Authority['admission']>[0]): Promise<string> {
-    const { nodeId, publicKey, roles = [], domain = 'trusted' } = node
+    const { nodeId, publicKey, roles = [], domain = 'trusted', order = Math.ceil(this.#clock.nowMs()) } = node
+    checkInteger('order', order, { min: 0 })
     const { cluster, generations } = this.#read()
     checkName(nodeId, 'the node')
     checkRights(node)
     if (!v.is(PublicKeyText, publicKey)) throw wrongType('publicKey', 'the 32 bytes of a key in base64url', publicKey)
     checkNameAndKey(this.#read(), { nodeId, keyId: keyIdOf(publicKeyOf(Buffer.from(publicKey, 'base64url'))) }, this.#clock.nowMs())
-    return signStatement({ kind: 'admit', cluster, nodeId, publicKey, roles: [...roles], domain }, privateKeyOf(generations[0]))
+    return signStatement({ kind: 'admit', cluster, nodeId, publicKey, roles: [...roles], domain }, privateKeyOf(generations[0]), order)
   }
 
   async revoke(what: Parameters<Authority['revoke']>[0]): Promise<readonly string[]> {

@@ -1,5 +1,5 @@
 import { checkObject, checkString } from '@dwcp/base'
-import type { ClusterId, KeyId, NodeId, TrustDomain } from '@dwcp/interface'
+import { type ClusterId, type KeyId, type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
 import { createAuthority, hasAuthority, openAuthority } from './authority.js'
 import { lacksAuthorityKey } from './authority-share.js'
 import { readBundle } from './bundle.js'
@@ -12,6 +12,8 @@ import { keyIdOf, rawPublicKey } from './keys.js'
 import { checkRights } from './names.js'
 import type { Member } from './node-trust.js'
 import { hasRecord, inOneStep, type RecordOptions } from './record-file.js'
+import { orderOf } from './signed-text.js'
+import { admissionIn } from './statements.js'
 import { TRUST_RECORD } from './trust-state.js'
 import { createTrustStore, hasTrustStore, openTrustStore } from './trust-store.js'
 
@@ -87,6 +89,9 @@ export async function enroll(directory: string, text: string, options: EnrollOpt
   return inOneStep(directory, given, async (place) => {
     const authority = await openAuthority(directory, place)
     using trust = await openTrustStore(directory, place)
+    const rawKey = rawPublicKey(publicKey).toString('base64url')
+    const former = admissionIn(trust.statements(), rawKey)
+    const before = trust.list().members.find(({ keyId }) => keyId === keyIdOf(publicKey))
     const joined = isJoinRequest(text) ? await trust.admit(text, binding) : undefined
     const { members, revoked } = trust.list()
     // Another holder of the authority may have revoked a former key of this name.
@@ -95,12 +100,11 @@ export async function enroll(directory: string, text: string, options: EnrollOpt
     const existing = members.find(({ keyId }) => keyId === keyIdOf(publicKey))
     // A renewal keeps the member's roles and domain, unless the operator gives others.
     const rights = joined ?? { roles: options.roles ?? existing?.roles ?? roles, domain: options.domain ?? existing?.domain ?? domain }
-    const admission = await authority.admission({
-      nodeId,
-      publicKey: rawPublicKey(publicKey).toString('base64url'),
-      roles: rights.roles,
-      domain: rights.domain,
-    })
+    // A renewal keeps the order too, so that a holder of the authority that has missed a change does not undo it.
+    const isOrdered = joined === undefined && existing !== undefined && (options.roles ?? options.domain) !== undefined
+    const isChange = isOrdered || (before !== undefined && (before.domain !== rights.domain || before.roles.join() !== rights.roles.join()))
+    const order = isChange ? Math.max(orderOf(former ?? '') + 1, Math.ceil((given.clock ?? systemClock).nowMs())) : orderOf(former ?? '')
+    const admission = await authority.admission({ nodeId, publicKey: rawKey, roles: rights.roles, domain: rights.domain, order })
     for (const refused of await trust.accept([admission])) throw refused
     const { certificate, notAfterMs } = await authority.issue(request, lifetimeMs === undefined ? {} : { lifetimeMs })
     const member = trust.list().members.find((one) => one.nodeId === nodeId)

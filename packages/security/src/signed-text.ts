@@ -22,10 +22,14 @@ export interface SignedText<T> {
 const COMPACT_FORM = /^([\w-]{1,1000})\.([\w-]{1,40000})\.([\w-]{86})$/
 const Header = v.strictObject({ alg: v.literal('EdDSA'), typ: v.string(), kid: v.string() })
 
-/** Signs a payload as a JSON Web Signature in compact form, with Ed25519 (RFC 7515, RFC 8037). */
-export function signText<T>(kind: SignedKind<T>, payload: T, key: KeyObject, kid: string): string {
+/**
+ * Signs a payload as a JSON Web Signature in compact form, with Ed25519 (RFC 7515, RFC 8037).
+ *
+ * @param order - Is signed too. Former versions refuse unknown fields, so it follows the JSON as binary digits in white space.
+ */
+export function signText<T>(kind: SignedKind<T>, payload: T, key: KeyObject, kid: string, order = 0): string {
   const head = encode({ alg: 'EdDSA', typ: kind.typ, kid })
-  const signed = `${head}.${encode(payload)}`
+  const signed = `${head}.${encode(payload, order === 0 ? '' : order.toString(2).replaceAll('0', ' ').replaceAll('1', '\t'))}`
   return `${signed}.${sign(null, Buffer.from(signed), key).toString('base64url')}`
 }
 
@@ -61,7 +65,13 @@ export function claimsKind(kind: SignedKind<unknown>, text: string): boolean {
   }
 }
 
-const encode = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('base64url')
+/** The order with which a text was signed. Its signature is not checked. */
+export function orderOf(text: string): number {
+  const json = Buffer.from(text.split('.')[1] ?? '', 'base64url').toString('utf8')
+  return Number.parseInt(`0${json.slice(json.trimEnd().length).replaceAll(' ', '0').replaceAll('\t', '1')}`, 2)
+}
+
+const encode = (value: unknown, tail = ''): string => Buffer.from(JSON.stringify(value) + tail).toString('base64url')
 
 const decode = (text: string): unknown => JSON.parse(Buffer.from(text, 'base64url').toString('utf8'))
 

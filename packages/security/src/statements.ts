@@ -47,7 +47,12 @@ export function checkStatements(statements: readonly string[]): void {
   for (const statement of statements) checkString('a statement', statement)
 }
 
-export const signStatement = (statement: Statement, key: KeyObject): string => signText(STATEMENT, statement, key, keyIdOf(key))
+export const signStatement = (statement: Statement, key: KeyObject, order?: number): string =>
+  signText(STATEMENT, statement, key, keyIdOf(key), order)
+
+/** The admission of a key among the statements of a trust store, which has verified them. */
+export const admissionIn = (statements: readonly string[], publicKey: string): string | undefined =>
+  statements.find((text) => Buffer.from(text.split('.')[1] ?? '', 'base64url').includes(`"publicKey":"${publicKey}"`))
 
 /** @throws `ERR_SECURITY_SIGNATURE`, `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_CLUSTER`. */
 export function readStatement(text: string, { cluster, authorities, nowMs }: ChainRules): Statement {

@@ -8,6 +8,7 @@ import { type SecurityError, securityError } from './errors.js'
 import { keyIdOf, publicKeyOf } from './keys.js'
 import type { Member } from './node-trust.js'
 import type { RecordKind } from './record-file.js'
+import { orderOf } from './signed-text.js'
 import { Domain, KeyIdText, Name, PublicKeyText, Roles, Serial, type Statement } from './statements.js'
 
 const MEMBERS_MAX = 10_000
@@ -106,6 +107,8 @@ function admit(state: TrustState, entry: MemberEntry): TrustState {
     const text = `"${entry.nodeId}" cannot be admitted: "${holder.nodeId}" is a member with ${holder.keyId}: revoke that one first`
     throw securityError('ERR_SECURITY_NAME_TAKEN', text)
   }
+  // Any member can repeat an older admission, which must not give back what a later one has taken away.
+  if (entry.statement !== undefined && orderOf(entry.statement) < orderOf(holder.statement ?? '')) return state
   const merged = { ...entry, admittedAtMs: holder.admittedAtMs }
   if (isDeepStrictEqual(merged, holder)) return state
   return { ...state, members: state.members.map((member) => (member === holder ? merged : member)) }

@@ -1,3 +1,4 @@
+import { systemClock } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import {
   acceptAuthority,
@@ -110,4 +111,29 @@ test('a cluster that was founded and rotated while the clock was ahead by months
   using trustA = await openTrustStore(forA)
   await trustA.accept(await revokeMember(home, 'op'))
   expect(trustA.list().revoked).toMatchObject([{ nodeId: 'op' }])
+})
+
+test('an old admission does not undo a demotion, also when a clock has gone back or a renewal has come between', async () => {
+  const [home, other] = [place(), place()]
+  await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
+  using a = await openIdentity(place(), { nodeId: 'a' })
+  using b = await openIdentity(other, { nodeId: 'b' })
+  await installBundle(other, (await enroll(home, await b.request())).bundle)
+  using trust = await openTrustStore(home)
+  using theirs = await openTrustStore(other)
+  const said: (readonly string[])[] = []
+  const ahead = { ...systemClock, nowMs: () => Date.now() + 3_600_000 }
+  for (const options of [
+    { roles: ['admin'] },
+    { roles: ['admin', 'more'], clock: ahead },
+    { roles: [], domain: 'untrusted' as const },
+    {},
+  ]) {
+    await enroll(home, await a.request(), options)
+    said.push(trust.statements())
+  }
+  for (const store of [trust, theirs]) {
+    for (const statements of said.toReversed()) expect(await store.accept(statements)).toEqual([])
+    expect(store.list().members.find(({ nodeId }) => nodeId === 'a')).toMatchObject({ roles: [], domain: 'untrusted' })
+  }
 })

@@ -22,3 +22,6 @@ export const nameOf = (type: SpaceType, { name, owner }: Space): string | undefi
   owner === undefined && name.startsWith(LETTERS[type]) ? name.slice(1) : undefined
 
 export const isSystemSpace = ({ name, owner }: Space): boolean => owner !== undefined && name.startsWith(LETTERS.system)
+
+/** A switch is a strong write in this map, which no application can name. Its key is the map's name, and is present while that is strong. */
+export const SWITCHES = ''

@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeValue } from '../src/crdt/value.ts'
 import { Replica } from '../src/replica/replica.ts'
+import { spaceOf } from '../src/spaces.ts'
 import { encodeWrite, MapMachine, OUTCOME, type StrongWrite } from '../src/strong/map-machine.ts'
 import { StrongCopies } from '../src/strong/strong-copies.ts'
 import { eventually, LazyLog, newDirectory, STRONG, testFleet } from './state-fleet.ts'
@@ -180,4 +181,41 @@ test('a member whose log lags writes through it once gossip has told it of the s
   b.set('k', 2)
   await states.b.flush()
   expect(await a.get('k', STRONG)).toBe(2)
+})
+
+test('a full machine forgets its oldest deletions, with their copies and the values below them', async () => {
+  const replica = new Replica({ node: 'a', fleet: 'f', now: () => 1 })
+  const copies = new StrongCopies(replica)
+  const machine = new MapMachine(
+    (write) => void (['old', 'live'].includes(write.key) && copies.copy(write.map, write.key, write)),
+    (write) => copies.forget(write.map, write.key, write),
+  )
+  const write = (key: string, lengthBytes: number, version: number) => {
+    const command = encodeWrite({ map: 'm', key, rank: 0, author: 'a', timeMs: 5, value: new Uint8Array(lengthBytes), fields: [] })
+    return machine.apply({ command, version })[0]
+  }
+  replica.set(spaceOf('map', 'm'), 'old', 'eventual')
+  write('live', 1, 2)
+  write('old', 0, 2)
+  expect(machine.wantedVersion).toBe(2)
+  const forgotten: string[] = []
+  const lagging = new MapMachine(
+    () => undefined,
+    ({ key }) => void forgotten.push(key),
+  )
+  await lagging.restore(machine.snapshot())
+  for (let key = 0; write(String(key).padEnd(1000), 0, 2) === OUTCOME.applied; ) key++
+  expect([machine.wantedVersion, write('new', 2000, 2), write('new', 2000, 3)]).toEqual([3, OUTCOME.full, OUTCOME.applied])
+  expect(['old', 'live'].map((key) => machine.maps.get('m')?.has(key))).toEqual([false, true])
+  expect([copies.keys('m'), replica.keys(spaceOf('map', 'm'))]).toEqual([['live'], []])
+  await lagging.restore(machine.snapshot())
+  expect(forgotten).toEqual(['old'])
+})
+
+test('a number finds nothing, since keys are strings', async () => {
+  const { a, states } = await openGroup()
+  const one = 1 as never
+  a.set('1', 'one')
+  const found = [a.get(one), await a.get(one, STRONG), a.has(one), states.a.set('s').has(one), states.a.ownedMap('o').get(one, one)]
+  expect(found).toEqual([undefined, undefined, false, false, undefined])
 })

@@ -242,8 +242,8 @@ export class Replica {
   }
 
   #entry(space: Space, key: string): Entry {
-    // A key that is missing finds nothing.
-    checkString('key', key ?? '')
+    // A key that is missing or a number finds nothing.
+    if (typeof key !== 'number') checkString('key', key ?? '')
     return this.#table.entry(space, key)
   }
 

@@ -73,6 +73,7 @@ export function changeLog(store: Store, space: Space): ChangeLog {
 }
 
 function checkedOwner(owner: NodeId): NodeId {
-  checkString('owner', owner)
+  // A number finds nothing, as with keys.
+  if (typeof owner !== 'number') checkString('owner', owner)
   return owner
 }

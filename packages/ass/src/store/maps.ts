@@ -6,7 +6,7 @@ import type { Rules } from '../crdt/resolve.js'
 import { encodeValue, isFields } from '../crdt/value.js'
 import { stateError } from '../errors.js'
 import type { Replica } from '../replica/replica.js'
-import { nameOf, spaceOf } from '../spaces.js'
+import { nameOf, SWITCHES, spaceOf } from '../spaces.js'
 import { catchUp } from '../strong/catch-up.js'
 import type { GroupMember } from '../strong/group-member.js'
 import type { StrongWrite } from '../strong/map-machine.js'
@@ -28,8 +28,6 @@ export interface MapsOptions {
   readonly Member: typeof GroupMember | undefined
 }
 
-/** A switch is a strong write in this map, which no application can name. Its key is the map's name, and is present while that is strong. */
-const SWITCHES = ''
 const RULES = spaceOf('rules', '')
 /** How long a switch waits until the other nodes know of it. */
 const ANNOUNCE_MS = 500
@@ -156,7 +154,7 @@ export class Maps {
 
   /** Resolves when `getConfirmed` is up to date for the key, or without one for the whole map. */
   async readBarrier(map: string, key: string | undefined, signal: AbortSignal | undefined): Promise<void> {
-    if (key !== undefined) checkString('key', key)
+    if (key !== undefined && typeof key !== 'number') checkString('key', key)
     const member = this.#requireMember('a strong read')
     await this.#store.wait(signal, NO_MAJORITY, (waiting) => member.readBarrier(waiting))
     if (key !== undefined && this.#isDecidedByLog(map, key)) return

@@ -24,7 +24,10 @@ const COPY_DELAY_MS = 2000
 export class GroupMember implements Disposable {
   readonly #group: StateGroup
   readonly #options: GroupMemberOptions
-  readonly #machine = new MapMachine((write) => this.#applied(write))
+  readonly #machine = new MapMachine(
+    (write) => this.#applied(write),
+    (write) => this.#forgotten(write),
+  )
   readonly #log: LogPartition
   readonly #queue: WriteQueue
   /** The last write of each key that this node reads already, although the log does not have it yet. */
@@ -133,6 +136,16 @@ export class GroupMember implements Disposable {
     if (copies.get(map, key).rank !== rank && this.unconfirmed(map, key) === undefined) onChange(map, key, author)
     this.#uncopied.push(write)
     if (this.#copyTimer === undefined) this.#copyLater()
+  }
+
+  #forgotten(write: StrongWrite): void {
+    const { closing, copies, logger } = this.#options
+    const { map, key } = write
+    try {
+      if (!closing.aborted) copies.forget(map, key, write)
+    } catch (error) {
+      logger.warn({ map, key, error }, 'this member cannot remove the copy of a deleted key; the others will try')
+    }
   }
 
   #copyLater(): void {

@@ -42,6 +42,15 @@ export class StrongCopies {
     if (this.get(map, key).rank < rank) this.#replica.set(spaceOf('strong', map), key, [rank, author, timeMs, value])
   }
 
+  /** Removes the copies of a key that the log has forgotten, and the eventual value that its last strong write has replaced. */
+  forget(map: string, key: string, { rank, timeMs }: StrongEntry): void {
+    const [copy, values] = [this.get(map, key), spaceOf('map', map)]
+    // A log that is applied again after a restart finds the key written anew.
+    if (copy.rank > rank || (copy.rank === rank && copy.entry === undefined)) return
+    if (this.#replica.versions(values, key).every((version) => version.timeMs <= timeMs)) this.#replica.delete(values, key)
+    this.#replica.delete(spaceOf('strong', map), key)
+  }
+
   /** Lets the eventual value of a key count again. */
   supersede(map: string, key: string, rank: number): void {
     this.#replica.set(spaceOf('strong', map), key, [rank])

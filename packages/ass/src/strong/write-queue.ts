@@ -98,7 +98,7 @@ export class WriteQueue {
 
   async #propose(command: Uint8Array): Promise<Uint8Array> {
     const { clock, closing } = this.#options
-    const options = { id: randomUUID(), version: COMMAND_VERSION, signal: closing }
+    const options = { id: randomUUID(), version: Math.max(COMMAND_VERSION, this.#log.version), signal: closing }
     // This runs until the state closes: if a command were given up, it could still overtake the next one. The log applies each id once.
     for (;;) {
       try {

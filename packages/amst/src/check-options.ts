@@ -37,7 +37,8 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each(withMethods('enter', 'leave'), 'journal'),
   ...each((name, value) => checkSignal(value, name), 'signal'),
   ...each((name, value) => checkOneOf(name, value, TRAFFIC_CLASSES), 'class'),
-  ...each((name, value) => checkPositive(name, value, { max: TIMER_MS_MAX }), 'timeoutMs', 'idleTimeoutMs', 'dialTimeoutMs'),
+  ...each((name, value) => checkPositive(name, value, { max: TIMER_MS_MAX }), 'timeoutMs', 'dialTimeoutMs'),
+  ...each((name, value) => checkPositive(name, value, { max: Infinity }), 'idleTimeoutMs'),
   ...each((name, value) => checkNumber(name, value, { min: 0, max: TIMER_MS_MAX }), 'closeTimeoutMs'),
   ...each((name, value) => checkNumber(name, value, { min: 0, max: Infinity }), 'redialMs', 'retentionMs'),
   ...each(

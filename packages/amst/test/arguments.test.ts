@@ -67,7 +67,7 @@ test('each function and method refuses a wrong argument at once, by its name', a
       amst,
       'sendV1',
       [at, bytes, { plaintext: true }],
-      { '1 source': ['text'], timeoutMs: TIMEOUTS, idleTimeoutMs: TIMEOUTS, closeTimeoutMs: NUMBERS },
+      { '1 source': ['text'], timeoutMs: TIMEOUTS, idleTimeoutMs: [...NUMBERS, 0], closeTimeoutMs: NUMBERS },
     ],
     [
       session,

@@ -8,12 +8,15 @@ export interface Clock {
   after(delayMs: number, callback: () => void): Disposable
 }
 
+/** Node fires a longer timer at once. This is 24 days. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1
+
 /** The clock of this host. */
 export const systemClock: Clock = {
   nowMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs)
+    const timer = setTimeout(callback, Math.min(delayMs, LONGEST_TIMER_MS))
     timer.unref()
     return { [Symbol.dispose]: () => clearTimeout(timer) }
   },

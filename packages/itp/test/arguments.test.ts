@@ -91,6 +91,8 @@ test('what JavaScript callers give beside the types still works', () => {
     [{ location: { region: 'r', zone: 'z', jurisdiction: 'DE' } }, { jurisdictions: ['DE'] }],
     [{ location }, { traffic: [{ with: location, mostRttMs: 50 }] }],
     [{ capacity: endless, free: endless }],
+    [{}, { demand: { cpuMilli: 1000 } }],
+    [{}, { demand: { memoryBytes: 1e9 } }],
     [{ maintenance: [{ fromMs: new Date(1), toMs: new Date(2) }] }, { gpu: false }],
   ]
   for (const [ofNode, ofTask] of cases) {

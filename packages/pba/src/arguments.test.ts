@@ -49,3 +49,7 @@ test('a demand with a wrong number is ignored', () => {
   for (const wrong of [Number.NaN, Infinity]) advisor.demand(SAMPLE.link, { ...demand, deadlineMs: wrong })
   expect(advisor.floors(SAMPLE.link).size).toBe(0)
 })
+
+test('a forecast without a horizon is for one second', () => {
+  expect(pba.createForecaster().forecast({} as never).horizonMs).toBe(1000)
+})

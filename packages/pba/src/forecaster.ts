@@ -39,6 +39,7 @@ export interface Forecaster {
 }
 
 export const checkMode: (name: string, value: unknown) => void = oneOf(['datacenter', 'internet', 'hybrid'])
+const DEFAULT_HORIZON_MS = 1000
 const HORIZON = { horizonMs: numberIn({ min: 0, max: Infinity }) }
 
 const UNKNOWN_MS = {
@@ -104,8 +105,8 @@ export function createForecaster(options: ForecasterOptions = {}): Forecaster {
     },
 
     forecast(wanted) {
-      checkFields('options', wanted, HORIZON)
-      const { horizonMs } = wanted
+      checkFields('options', wanted, {}, HORIZON)
+      const horizonMs = wanted.horizonMs ?? DEFAULT_HORIZON_MS
       const isKnown = limitMs !== undefined
       const steps = isKnown ? Math.max(1, horizonMs / 1000 / Math.max(forecasts.history.seconds, 0.001)) : 1
       const { p10, p50, p90 } = forecasts.capacity(steps)

@@ -93,6 +93,17 @@ export function checkNode(given: FleetNode): void {
   if (given.capacity.memoryBytes !== Infinity) finiteAmount(`${given.id}.free.memoryBytes`, given.free.memoryBytes)
 }
 
+/** Fills in a demand that leaves out CPU or memory. Anything else is left to {@link checkTask}. */
+export function withDemand(given: FleetTask): FleetTask {
+  const demand: Partial<FleetTask['demand']> | undefined = given?.demand
+  const { cpuMilli, memoryBytes } = demand ?? {}
+  if ((cpuMilli === undefined) === (memoryBytes === undefined)) return given
+  return { ...given, demand: { ...demand, cpuMilli: cpuMilli ?? 0, memoryBytes: memoryBytes ?? 0 } }
+}
+
+/** Applies {@link withDemand} to a list. Anything else is left to {@link checkTasks}. */
+export const withDemands = (tasks: readonly FleetTask[]): readonly FleetTask[] => (Array.isArray(tasks) ? tasks.map(withDemand) : tasks)
+
 /** @throws `TypeError`, `RangeError` */
 export function checkTask(given: FleetTask): void {
   checkFields('task', given, { id: checkId })

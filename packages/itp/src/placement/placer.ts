@@ -12,7 +12,7 @@ import {
 } from '@dwcp/base'
 import { type Clock, DwcpError, type FleetNode, type FleetTask, type NodeId, systemClock } from '@dwcp/interface'
 import { FleetState } from '../fleet/fleet-state.js'
-import { checkId, checkTask, checkTasks } from '../fleet/validate.js'
+import { checkId, checkTask, checkTasks, withDemand, withDemands } from '../fleet/validate.js'
 import { autoPolicy, loadWeights } from '../scoring/load-weights.js'
 import { Geography, type GeographyOptions } from '../scoring/network-distance.js'
 import { POLICIES, type UtilisationPolicy } from '../scoring/utilisation.js'
@@ -105,7 +105,8 @@ const states = new WeakMap<Fleet, FleetState>()
  */
 export function createPlacer(options: PlacerOptions = {}): Placer {
   checkFields('options', options, {}, { objectives: checkWeights, policy: oneOf(['auto', ...POLICIES]), clock: withMethods('nowMs') })
-  const { clock = systemClock, objectives = DEFAULT_OBJECTIVES, policy: asked = 'auto', workload = [] } = options
+  const { clock = systemClock, objectives = DEFAULT_OBJECTIVES, policy: asked = 'auto' } = options
+  const workload = withDemands(options.workload ?? [])
   checkTasks('options.workload', workload)
   const policy = asked === 'auto' ? autoPolicy() : asked
   const geography = new Geography(options)
@@ -121,12 +122,14 @@ export function createPlacer(options: PlacerOptions = {}): Placer {
 
   return {
     fleet: openFleet,
-    place: (task, fleet) => open(fleet).placing.place(task),
-    placeAll: (tasks, fleet) => open(fleet).placing.placeAll(tasks),
+    place: (task, fleet) => open(fleet).placing.place(withDemand(task)),
+    placeAll: (tasks, fleet) => open(fleet).placing.placeAll(withDemands(tasks)),
 
     rebalance(fleet, wanted) {
       const { choice, state } = open(fleet)
-      return new Rebalancing(state, choice, wanted).plan(wanted.waiting ?? [])
+      checkObject('options', wanted)
+      const waiting = withDemands(wanted.waiting ?? [])
+      return new Rebalancing(state, choice, { ...wanted, waiting }).plan(waiting)
     },
 
     observe(placement, outcome) {
@@ -148,7 +151,8 @@ function openFleet(): Fleet {
       checkId('id', id)
       return state.remove(id)
     },
-    assign(task, node, devices = []) {
+    assign(given, node, devices = []) {
+      const task = withDemand(given)
       checkTask(task)
       checkId('node', node)
       listOf(checkInteger)('devices', devices)

@@ -8,10 +8,9 @@ const UNBOUNDED = { min: 0, max: Number.POSITIVE_INFINITY }
 export function resolveLimits(given: Partial<MigrationLimits> = {}): MigrationLimits {
   checkObject('limits', given)
   const limits = { ...MIGRATION_LIMITS, ...withoutUndefined(given) }
-  for (const name of ['prepareTimeoutMs', 'idleTimeoutMs', 'stallTimeoutMs'] as const)
-    checkPositive(`limits.${name}`, limits[name], { max: TIMER_MS_MAX })
+  for (const name of ['prepareTimeoutMs', 'stallTimeoutMs'] as const) checkPositive(`limits.${name}`, limits[name], { max: TIMER_MS_MAX })
   checkNumber('limits.partingTimeoutMs', limits.partingTimeoutMs, { min: 0, max: TIMER_MS_MAX })
-  checkPositive('limits.maxFrameBytes', limits.maxFrameBytes, UNBOUNDED)
+  for (const name of ['idleTimeoutMs', 'maxFrameBytes'] as const) checkPositive(`limits.${name}`, limits[name], UNBOUNDED)
   for (const name of ['maxArrivals', 'queueBytes'] as const) checkNumber(`limits.${name}`, limits[name], UNBOUNDED)
   return limits
 }

@@ -35,6 +35,8 @@ export class Elections {
     this.#timer.reset()
     const state = this.#state
     const isBeginning = state.isBootstrapping
+    // A learner must not go on naming a leader that has died, or has removed it.
+    if (state.role === 'follower' && !this.#mayLead && state.recoveryNumber === undefined) state.leaderId = undefined
     if (state.role === 'leader' || !this.#mayLead || (state.isNewcomer && !isBeginning)) return
     if (isBeginning && !isPreVote) {
       const { bootstrapId } = this.#election

@@ -95,10 +95,12 @@ test.runIf(hasTurn('old copy'))('a workload that waits for a keeper names it to 
   await counter.raise()
 })
 
-test('a member that was removed says so in its log and its status', async () => {
+test.for(['voter', 'learner'])('a %s that was removed says so in its log and its status', async (role) => {
   const { nodes, all } = await openGroup()
   const leader = await vi.waitUntil(() => all.find(({ group }) => group.status().role === 'leader'), { timeout: 30_000 })
   const [removed = leader] = all.filter((node) => node !== leader)
+  if (role === 'learner') await eventually(() => leader.group.reconfigure({ addLearners: [removed.id] }))
+  if (role === 'learner') await eventually(() => expect(removed.group.status().members.learners).toEqual([removed.id]))
   await eventually(() => leader.group.reconfigure({ remove: [removed.id] }))
   const said = () => nodes.warnings.filter((line) => line.includes('was removed from the group'))
   await eventually(() => expect(said()).toEqual([expect.stringMatching(`^${removed.id}: `)]))

@@ -5,6 +5,7 @@ import { isDwcpError } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 import { formatBytes } from '../units.js'
+import type { ServeLog } from './serve-log.js'
 
 /** The flags of `dwcp serve` that also count for v1 senders, and those for them alone. */
 export interface ServeV1Flags {
@@ -30,6 +31,7 @@ const REFUSAL_MS = 10_000
 export async function serveV1(
   { dir, host, maxSize = TRANSFER_BYTES_MAX, readOnly, v1, v1From }: ServeV1Flags,
   output: Output,
+  log: ServeLog,
 ): Promise<V1Server> {
   if (readOnly === true) throw usageError('--v1 and --read-only: v1 senders only store')
   const { listenV1 } = await import('@dwcp/core/transfer')
@@ -38,10 +40,10 @@ export async function serveV1(
   const port = typeof v1 === 'number' ? v1 : V1_PORT
   const limits = { transferBytes: Math.min(maxSize, TRANSFER_BYTES_MAX) }
   const from = withoutUndefined({ from: v1From })
-  const server = await listenV1({ plaintext, host, port, ...from, limits, onRefused: refusalPrinter(output) })
+  const server = await listenV1({ plaintext, host, port, ...from, limits, onRefused: refusalPrinter(log.warn) })
   output.line(`v1 senders are taken on ${output.palette.cyan(writeAddress(server.address))}: no TLS, no checksum`)
   output.record({ event: 'listening-v1', address: server.address })
-  void saveAll(server, dir, output)
+  void saveAll(server, dir, log)
   return server
 }
 
@@ -64,11 +66,11 @@ function hintFor(reason: Error): string {
   return ''
 }
 
-async function saveAll(server: V1Server, dir: string, output: Output): Promise<void> {
+async function saveAll(server: V1Server, dir: string, log: ServeLog): Promise<void> {
   let taken = 0
   for await (const transfer of server) {
     taken += 1
-    void saveTransfer(transfer, join(dir, nameOf(transfer, taken)), output)
+    void saveTransfer(transfer, join(dir, nameOf(transfer, taken)), log)
   }
 }
 
@@ -76,16 +78,16 @@ async function saveAll(server: V1Server, dir: string, output: Output): Promise<v
 const nameOf = ({ from }: V1Transfer, number: number): string =>
   `v1-${new Date().toISOString().replaceAll(/[-:]/g, '')}-${process.pid}-${number}-${from.replaceAll(':', '.')}`
 
-async function saveTransfer(transfer: V1Transfer, path: string, output: Output): Promise<void> {
+async function saveTransfer(transfer: V1Transfer, path: string, log: ServeLog): Promise<void> {
   const { from } = transfer
-  output.record({ event: 'begins', peer: from, direction: 'in', path, protocol: 'v1' })
+  log.info.record({ event: 'begins', peer: from, direction: 'in', path, protocol: 'v1' })
   try {
     const saved = await transfer.saveTo(path)
-    output.line(`from ${from}, v1: ${formatBytes(saved.lengthBytes)} in ${path}, not verified: v1 has no checksum`)
-    output.record({ event: 'done', peer: from, direction: 'in', path, ...saved })
+    log.info.line(`from ${from}, v1: ${formatBytes(saved.lengthBytes)} in ${path}, not verified: v1 has no checksum`)
+    log.info.record({ event: 'done', peer: from, direction: 'in', path, ...saved })
   } catch (error) {
     const record = errorRecord(error)
-    output.line(`from ${from}, v1: ${output.palette.red('broke off')}, ${record.code}: ${record.message}`)
-    output.record({ event: 'broke-off', peer: from, direction: 'in', path, protocol: 'v1', error: record })
+    log.error.line(`from ${from}, v1: ${log.error.palette.red('broke off')}, ${record.code}: ${record.message}`)
+    log.error.record({ event: 'broke-off', peer: from, direction: 'in', path, protocol: 'v1', error: record })
   }
 }

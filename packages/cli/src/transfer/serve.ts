@@ -4,13 +4,14 @@ import { credentialWarnings, disposable, errorRecord, withoutUndefined, writeAdd
 import type { ServedTree, Session } from '@dwcp/core/transfer'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { stamped } from '../node/node-log.js'
+import type { LogLevel } from '../node/node-log.js'
 import { type Output, outputFor } from '../output.js'
 import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
 import { requireUtf8 } from '../typed-bytes.js'
 import { openMembership, reportText } from './copy.js'
+import { createServeLog, type ServeLog } from './serve-log.js'
 import { type ServeV1Flags, serveV1 } from './serve-v1.js'
 import { readIdentity, type StoreFlags, type TransferFlags } from './transfer-flags.js'
 
@@ -23,6 +24,7 @@ const LOOK_AT_DATES_MS = 60_000
 
 export interface ServeFlags extends TransferFlags, StoreFlags, ServeV1Flags {
   readonly invite?: boolean
+  readonly logLevel?: LogLevel
   readonly port: number
   readonly address?: readonly string[]
   readonly maxEntries?: number
@@ -35,6 +37,7 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
   using interruption = listenForInterruption()
   const identity = await readIdentity(flags)
   const output = outputFor(flags.json)
+  const log = createServeLog(output, flags.logLevel ?? 'info')
   const { listen, openTreeDirectory } = await import('@dwcp/core/transfer')
   const limits = withoutUndefined({ entries: maxEntries, bytes: maxSize })
   const status = await stat(requireUtf8(dir)).catch(() => undefined)
@@ -43,11 +46,11 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
   await using membership = await openMembership(flags.identity, {
     onOverdue: (notAfterMs) => {
       const until = new Date(notAfterMs).toISOString()
-      output.line(`${output.palette.yellow(`the certificate ends at ${until}`)}, and no caller could renew it: ${RENEWAL_STEPS}`)
-      output.record({ event: 'certificate-overdue', notAfterMs })
+      log.warn.line(`${output.palette.yellow(`the certificate ends at ${until}`)}, and no caller could renew it: ${RENEWAL_STEPS}`)
+      log.warn.record({ event: 'certificate-overdue', notAfterMs })
     },
   })
-  const invitation = flags.invite === true ? await openInvitation(flags.identity, output) : undefined
+  const invitation = flags.invite === true ? await openInvitation(flags.identity, log.info) : undefined
   await using server = await listen({
     ...identity,
     host,
@@ -71,12 +74,12 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
     pid: process.pid,
     ...invitationRecord(invitation),
   })
-  using _dates = warnOfDates(identity, flags.identity, output)
-  await using v1 = flags.v1 === undefined ? undefined : await serveV1(flags, output)
+  using _dates = warnOfDates(identity, flags.identity, log.warn)
+  await using v1 = flags.v1 === undefined ? undefined : await serveV1(flags, output, log)
   signal.addEventListener('abort', () => void v1?.close(), { once: true })
   for await (const session of server) {
     membership?.join(session)
-    void trees.serve(session, (tree) => void tell(output, session, tree))
+    void trees.serve(session, (tree) => void tell(log, session, tree))
   }
   output.record({ event: 'closing' })
 }
@@ -89,7 +92,7 @@ function warnOfDates(security: Security, membership: string | undefined, output:
       if (said.has(message) || (kind === 'certificate' && membership !== undefined)) continue
       said.add(message)
       output.line(output.palette.yellow(message))
-      output.record(stamped('warn', { event: 'warning', kind, message }))
+      output.record({ event: 'warning', kind, message })
     }
   }
   look()
@@ -97,20 +100,21 @@ function warnOfDates(security: Security, membership: string | undefined, output:
   return disposable(() => clearInterval(timer))
 }
 
-async function tell(output: Output, session: Session, { direction, path, report }: ServedTree): Promise<void> {
+async function tell({ error: broken, info, warn }: ServeLog, session: Session, { direction, path, report }: ServedTree): Promise<void> {
   const peer = session.peer.nodeId
   const title = `${direction === 'in' ? 'from' : 'to'} ${peer}: ${path === '' ? '/' : path}`
   const startedMs = performance.now()
-  output.record({ event: 'begins', peer, direction, path })
+  info.record({ event: 'begins', peer, direction, path })
   try {
     const done = await report
     const totalMs = performance.now() - startedMs
-    for (const { path: one, code } of done.failures) output.line(`${title}: ${output.palette.red('failed')}  ${one}  ${code}`)
+    for (const { path: one, code } of done.failures) warn.line(`${title}: ${warn.palette.red('failed')}  ${one}  ${code}`)
+    const output = done.failures.length > 0 ? warn : info
     output.line(`${title}: ${reportText(done, totalMs)}`)
     output.record({ event: 'done', peer, direction, path, totalMs, ...done })
   } catch (error) {
     const record = errorRecord(error)
-    output.line(`${title}: ${output.palette.red('broke off')}, ${record.code}: ${record.message}`)
-    output.record({ event: 'broke-off', peer, direction, path, error: record })
+    broken.line(`${title}: ${broken.palette.red('broke off')}, ${record.code}: ${record.message}`)
+    broken.record({ event: 'broke-off', peer, direction, path, error: record })
   }
 }

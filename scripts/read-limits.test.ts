@@ -19,14 +19,6 @@ const LIMITED_BY = {
   'the kernel, which makes the file': ['cli/doctor/host-command.ts'],
   'its length, which is checked first': ['cli/dashboard/routes.ts', 'security/record-file.ts'],
   'the size of the machine that the group has agreed on': ['ass/strong/map-machine.ts'],
-  "the node, which wrote the file in its own directory; Node refuses 2 GiB by the file's size": [
-    'acp/wal/segment-files.ts',
-    'amst/storage/journal-file.ts',
-    'migration/ownership/journal.ts',
-    'migration/qemu/machine-files.ts',
-    'migration/qemu/qemu-process.ts',
-    'native-rdma/addon/lock-directory.ts',
-  ],
   'a process of our own, whose answer it is': ['cli/demo/child.ts', 'cli/guest/guest-shell.ts', 'migration/qemu/qmp.ts'],
 }
 

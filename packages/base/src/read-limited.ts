@@ -1,3 +1,4 @@
+import { closeSync, openSync, readSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 
 /** How much may be read, and how more is refused. */
@@ -11,10 +12,23 @@ export interface ReadLimit {
 export async function readFileLimited(path: string, limit: ReadLimit): Promise<Buffer> {
   const file = await open(path)
   try {
-    if ((await file.stat()).size > limit.maxBytes) throw tooLarge(path, limit)
+    const status = await file.stat()
+    if (status.size > limit.maxBytes) throw tooLarge(path, limit)
+    // This reads no more than the file has when it begins, and saves a copy.
+    if (status.isFile() && status.size > 0) return await file.readFile()
     return await readStreamLimited(file.createReadStream({ autoClose: false, highWaterMark: 2 ** 20 }), path, limit)
   } finally {
     await file.close()
+  }
+}
+
+/** Reads the first `maxBytes` of a short text file, given by its path or descriptor. */
+export function readStartSync(source: string | number, maxBytes: number): string {
+  const [file, bytes] = [typeof source === 'string' ? openSync(source, 'r') : source, Buffer.alloc(maxBytes)]
+  try {
+    return bytes.toString('utf8', 0, readSync(file, bytes, 0, maxBytes, 0))
+  } finally {
+    if (file !== source) closeSync(file)
   }
 }
 

@@ -5,7 +5,7 @@ import { openSyncWriter } from '@dwcp/native-rdma/file'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { type Disk, DiskThread } from './disk.js'
 import { FileWal } from './file-wal.js'
-import { type LastBatch, readSegments, segmentName } from './segment-files.js'
+import { type LastBatch, MOST_SEGMENT_BYTES, readSegments, segmentName } from './segment-files.js'
 import { LEAST_SEGMENT_BYTES, SegmentWriter } from './segment-writer.js'
 import { SnapshotFiles, snapshotName } from './snapshot-file.js'
 import type { Wal, WalErrorCode } from './wal.js'
@@ -24,7 +24,6 @@ export interface WalOptions {
 }
 
 const SEGMENT_BYTES = 16 << 20
-const MOST_SEGMENT_BYTES = 1 << 30
 const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
 
 /**

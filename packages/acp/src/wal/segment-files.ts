@@ -1,6 +1,10 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readFileLimited } from '@dwcp/base'
 import { Replay } from './replay.js'
+import { walError } from './wal.js'
+
+export const MOST_SEGMENT_BYTES: number = 1 << 30
+const LIMIT = { maxBytes: MOST_SEGMENT_BYTES, refuse: (message: string): Error => walError('ERR_ACP_DAMAGED', message) }
 
 export const segmentName = (number: number): string => `${String(number).padStart(12, '0')}.wal`
 
@@ -27,7 +31,7 @@ export interface SegmentsRead {
 export async function readSegments(directory: string, numbers: readonly number[]): Promise<SegmentsRead> {
   const replay = new Replay()
   const read = async (number: number | undefined): Promise<Buffer | undefined> =>
-    number === undefined ? undefined : await readFile(join(directory, segmentName(number)))
+    number === undefined ? undefined : await readFileLimited(join(directory, segmentName(number)), LIMIT)
   let former: FormerSegment = { number: 0, endBytes: 0, check: 0 }
   let lastBatch: LastBatch | undefined
   let segment = await read(numbers[0])

@@ -1,6 +1,6 @@
-import { access, type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
+import { access, type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { isSystemError, syncDirectory, writeAll } from '@dwcp/base'
+import { isSystemError, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { decodeBounded } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { decode, encode } from '@msgpack/msgpack'
@@ -25,6 +25,8 @@ export interface JournalRecord {
 
 export const WHOLE = 0xffff_ffff
 const RECORD_BYTES = 24
+/** This holds eleven million blocks. */
+const MAX_JOURNAL_BYTES = 256 << 20
 const DIGEST_BYTES = 16
 const CHECK_BYTES = 4
 const MAGIC = Buffer.from('AMSJ1')
@@ -227,9 +229,10 @@ export class JournalEntry {
 
 export async function readIfThere(path: string): Promise<Buffer> {
   try {
-    return await readFile(path)
+    return await readFileLimited(path, { maxBytes: MAX_JOURNAL_BYTES })
   } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return Buffer.alloc(0)
+    // A transfer without its journal only begins anew.
+    if (isSystemError(error, 'ENOENT') || error instanceof RangeError) return Buffer.alloc(0)
     throw error
   }
 }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
@@ -173,4 +173,11 @@ describe('the journal', () => {
       expect(journal.get('w')?.epoch).toBeGreaterThanOrEqual(acknowledged)
     }
   })
+})
+
+test('a journal past the limit is refused by its size', async () => {
+  await writeFile(file, '')
+  await truncate(file, 2 ** 30 + 1)
+  const message = expect.stringContaining('larger than the limit of 1024 MiB')
+  await expect(openJournal(directory)).rejects.toMatchObject({ code: 'ERR_MIGRATION_JOURNAL_CORRUPT', message })
 })

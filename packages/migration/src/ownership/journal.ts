@@ -1,6 +1,6 @@
-import { type FileHandle, mkdir, open, readFile, rename, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { checkString, isSystemError, messageOf, syncDirectory, writeAll } from '@dwcp/base'
+import { checkString, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { encodeJournal, encodeRecord, MAX_WRITE_BYTES, readRecords } from './journal-format.js'
@@ -26,6 +26,8 @@ export interface Journal extends AsyncDisposable {
 
 /** The file is rewritten when it is longer than this, and longer than four times its length after the last rewrite. */
 const COMPACT_BYTES = 256 * 1024
+/** This holds the records of a million workloads. */
+const MAX_JOURNAL_BYTES = 1 << 30
 const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT']
 
 /**
@@ -53,7 +55,8 @@ interface Waiting {
 }
 
 async function openFile(path: string, lock: AsyncDisposable): Promise<Journal> {
-  const bytes = await readFile(path).catch((error: unknown) => {
+  const refuse = (message: string): Error => new DwcpError('ERR_MIGRATION_JOURNAL_CORRUPT', `${message}: restore it`, { details: { path } })
+  const bytes = await readFileLimited(path, { maxBytes: MAX_JOURNAL_BYTES, refuse }).catch((error: unknown) => {
     if (isSystemError(error, 'ENOENT')) return Buffer.alloc(0)
     throw error
   })

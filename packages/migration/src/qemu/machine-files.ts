@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { codeOf, replaceFile, syncDirectory } from '@dwcp/base'
+import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
+
+const LIMIT = { maxBytes: 16 << 20 }
 
 /**
  * Says that the disks in a directory may not be the machine's newest. Without this mark they are, and nothing overwrites them.
@@ -77,7 +79,7 @@ export class MachineFiles {
   }
 
   async readRecord(): Promise<MachineRecord> {
-    return v.parse(RecordSchema, JSON.parse(await readFile(join(this.directory, 'machine.json'), 'utf8')))
+    return v.parse(RecordSchema, JSON.parse(String(await readFileLimited(join(this.directory, 'machine.json'), LIMIT))))
   }
 
   /** This is not synced: it is of use only while its QEMU lives, which does not outlive the host. */
@@ -87,7 +89,7 @@ export class MachineFiles {
 
   async readMark(): Promise<DiskMark | undefined> {
     try {
-      return v.parse(Mark, JSON.parse(await readFile(this.markFile, 'utf8')))
+      return v.parse(Mark, JSON.parse(String(await readFileLimited(this.markFile, LIMIT))))
     } catch (error) {
       // A damaged mark is read as the one that allows the least.
       return codeOf(error) === 'ENOENT' ? undefined : { disks: 'leaving' }

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSyn
 import { connect, createServer, Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { onAbort, unlessAborted } from '@dwcp/base'
+import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
 import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { QEMU } from './host.js'
@@ -166,7 +166,7 @@ export class QemuProcess {
 /** The process of the QEMU that runs in this directory, if there is one. */
 export function livingPid(files: MachineFiles): number | undefined {
   try {
-    const pid = Number(readFileSync(join(files.directory, 'pid'), 'utf8'))
+    const pid = Number(readStartSync(join(files.directory, 'pid'), 32))
     return isAlive(files, pid) ? pid : undefined
   } catch {
     return undefined

@@ -1,11 +1,14 @@
-import { closeSync, fstatSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { link, readFile, rename, rm } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { checkString, isSystemError } from '@dwcp/base'
+import { checkString, isSystemError, readStartSync } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { loadAddon } from './addon.js'
+
+/** A lock names its owner in about 60 bytes. */
+const OWNER_BYTES_MAX = 1024
 
 const MAX_ATTEMPTS = 8
 /** The pause between two attempts, in which another process may finish removing a dead owner's lock. */
@@ -63,7 +66,7 @@ export async function lockDirectory(directory: string, code: string): Promise<As
 export async function lockOwner(directory: string): Promise<number | undefined> {
   checkString('directory', directory)
   try {
-    const text = await readFile(join(directory, 'lock'), 'utf8')
+    const text = readStartSync(join(directory, 'lock'), OWNER_BYTES_MAX)
     for (const owner of text === '' ? claimsIn(directory).values() : [text]) if (await isAlive(owner)) return Number(owner.split(' ')[0])
   } catch (error) {
     if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
@@ -141,7 +144,7 @@ async function removeIfStale(path: string, aside: string): Promise<string | unde
   try {
     // The owner removes its claim only after it has written the text, so the text is read last.
     const claimed = fstatSync(file).size === 0 ? await claimant(dirname(path)) : undefined
-    const owner = readFileSync(file, 'utf8') || (claimed ?? '')
+    const owner = readStartSync(file, OWNER_BYTES_MAX) || (claimed ?? '')
     if (!tryFlock(file) || (await isAlive(owner))) return owner
     // Only a process that has locked the file removes it, so no two do so at once. Another process may have removed and replaced it before.
     if (isNamed(file, path)) await removeStaleLock(path, file, aside)

@@ -187,16 +187,16 @@ test('a full machine forgets its oldest deletions, with their copies and the val
   const replica = new Replica({ node: 'a', fleet: 'f', now: () => 1 })
   const copies = new StrongCopies(replica)
   const machine = new MapMachine(
-    (write) => void (['old', 'live'].includes(write.key) && copies.copy(write.map, write.key, write)),
-    (write) => copies.forget(write.map, write.key, write),
+    (entry) => void (['old', 'live'].includes(entry.key) && copies.copy(entry.map, entry.key, entry)),
+    (entry) => copies.forget(entry.map, entry.key, entry),
   )
-  const write = (key: string, lengthBytes: number, version: number) => {
+  const apply = (key: string, lengthBytes: number, version: number) => {
     const command = encodeWrite({ map: 'm', key, rank: 0, author: 'a', timeMs: 5, value: new Uint8Array(lengthBytes), fields: [] })
     return machine.apply({ command, version })[0]
   }
   replica.set(spaceOf('map', 'm'), 'old', 'eventual')
-  write('live', 1, 2)
-  write('old', 0, 2)
+  apply('live', 1, 2)
+  apply('old', 0, 2)
   expect(machine.wantedVersion).toBe(2)
   const forgotten: string[] = []
   const lagging = new MapMachine(
@@ -204,8 +204,8 @@ test('a full machine forgets its oldest deletions, with their copies and the val
     ({ key }) => void forgotten.push(key),
   )
   await lagging.restore(machine.snapshot())
-  for (let key = 0; write(String(key).padEnd(1000), 0, 2) === OUTCOME.applied; ) key++
-  expect([machine.wantedVersion, write('new', 2000, 2), write('new', 2000, 3)]).toEqual([3, OUTCOME.full, OUTCOME.applied])
+  for (let key = 0; apply(String(key).padEnd(1000), 0, 2) === OUTCOME.applied; ) key++
+  expect([machine.wantedVersion, apply('new', 2000, 2), apply('new', 2000, 3)]).toEqual([3, OUTCOME.full, OUTCOME.applied])
   expect(['old', 'live'].map((key) => machine.maps.get('m')?.has(key))).toEqual([false, true])
   expect([copies.keys('m'), replica.keys(spaceOf('map', 'm'))]).toEqual([['live'], []])
   await lagging.restore(machine.snapshot())

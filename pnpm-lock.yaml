@@ -132,6 +132,9 @@ importers:
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp
+      '@dwcp/gateway':
+        specifier: workspace:*
+        version: link:../packages/gateway
       '@dwcp/hde':
         specifier: workspace:*
         version: link:../packages/hde
@@ -147,6 +150,9 @@ importers:
       '@dwcp/pba':
         specifier: workspace:*
         version: link:../packages/pba
+      '@dwcp/program':
+        specifier: workspace:*
+        version: link:../packages/program
       '@peculiar/x509':
         specifier: 2.2.0
         version: 2.2.0

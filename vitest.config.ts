@@ -6,7 +6,7 @@ import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 const ALONE = '**/*.alone.test.ts'
 
 /** Siblings are read from source, so that no test needs a built sibling. */
-const ssr = { resolve: { conditions: ['@dwcp/source', 'node', 'import', 'module', 'default'] } }
+const ssr = { resolve: { conditions: ['@dwcp/source', 'node', 'import', 'default'] } }
 
 const shared = {
   testTimeout: 30_000,

@@ -81,6 +81,13 @@ const PACKAGES = [
     without: 'the tests of the key-value store over etcd, and the comparison with it',
     service: 'etcd',
   },
+  {
+    name: 'prometheus',
+    for: ['test'],
+    present: () => onPath('prometheus') && onPath('promtool'),
+    without: 'the test of metrics, alerts and the dashboard with Prometheus',
+    service: 'prometheus',
+  },
   { name: 'golang-go', for: ['bench'], present: () => onPath('go'), without: 'the comparison with hashicorp/raft' },
   ...['raft', 'raft-boltdb'].map((name) => ({
     name: `golang-github-hashicorp-${name}-dev`,

@@ -19,7 +19,7 @@ import { parseDuration } from '../units.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
 import { addPeer, addRestriction } from './node-flags.js'
-import { LOG_LEVELS, type LogLevel } from './node-log.js'
+import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
 const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
@@ -45,6 +45,7 @@ interface NodeFlags
   readonly successorOf?: string
   readonly drainTimeout?: number
   readonly logLevel: LogLevel
+  readonly log?: 'text' | 'json'
   readonly restrict?: NodeRights
 }
 
@@ -134,6 +135,9 @@ function nodeFlags(command: Command): Command {
     )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
     .addOption(new Option('--log-level <level>', 'the lowest level that is printed').choices(LOG_LEVELS).default('info'))
+    .addOption(
+      new Option('--log <format>', 'json is the Elastic Common Schema (default: text)').choices(['text', 'json']).conflicts('json'),
+    )
     .option('--json', 'print one JSON object on each line')
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
@@ -147,7 +151,8 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
   )
   const detached = new AbortController()
   if (flags.attached) process.stdin.once('end', () => detached.abort()).resume()
-  const output = outputFor(flags.json)
+  const jsonLog = flags.log === 'json' ? (await import('@dwcp/telemetry')).createJsonLogger(id, { level: 'debug' }) : undefined
+  const output = jsonLog === undefined ? outputFor(flags.json) : outputTo(jsonLog)
   await runForeground({
     id,
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
@@ -173,7 +178,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     signal: AbortSignal.any([interruption.signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
-    ...withoutUndefined({ flags: flags.flags, drainTimeoutMs: flags.drainTimeout }),
+    ...withoutUndefined({ flags: flags.flags, drainTimeoutMs: flags.drainTimeout, jsonLog }),
     ...withoutUndefined({ group: await groupOf(flags, security), program }),
   })
 }

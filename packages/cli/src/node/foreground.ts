@@ -40,10 +40,14 @@ export interface ForegroundOptions extends Gateways {
   readonly output: Output
   /** @defaultValue 'info' */
   readonly logLevel?: LogLevel
+  /** Takes the lines of the log in the place of `output`. */
+  readonly jsonLog?: Logger
   readonly signal: AbortSignal
 }
 
 const DRAIN_TIMEOUT_MS = 60_000
+/** An SDK of OpenTelemetry, which the user loads with `NODE_OPTIONS`, registers itself under this name. */
+const OPEN_TELEMETRY = Symbol.for('opentelemetry.js.api.1')
 
 /** Runs a node until `signal` aborts. It answers other shells, and prints what happens to workloads and links. */
 export async function runForeground(options: ForegroundOptions): Promise<void> {
@@ -54,13 +58,14 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const loaded = program === undefined ? undefined : await loadProgram(program.source)
   const { warnAboutMissingAddon: tellMissingAddon } = await import('../missing-addon.js')
   tellMissingAddon()
-  const log = createNodeLog(output, options.logLevel ?? 'info')
+  const log = createNodeLog(output, options.logLevel ?? 'info', options.jsonLog)
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
   const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
   const startServices = await loadServices(options, log)
   await using node = await untilRoom(() => startListening(options, log.logger), { signal, onFull })
   await using _services = await startServices(node)
+  using _traces = OPEN_TELEMETRY in globalThis ? await (await import('@dwcp/telemetry')).traceMigrations(node) : undefined
   const following = logChanges(node, log, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
   if (options.invitation) output.line(invitationText(options.invitation))

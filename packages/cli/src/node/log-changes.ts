@@ -33,8 +33,9 @@ async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSig
       const text = `link to ${link.peer}: ${link.up ? link.mode : 'down'}`
       tell(`link ${link.peer}`, link.up ? 'info' : 'warn', text, { event: 'link', ...link })
     } else {
-      const { error } = change.status
-      tell('flags', error === undefined ? 'info' : 'warn', `flags: ${error ?? 'read anew'}`, { event: 'flags', ...change.status })
+      const { error, fleet } = change.status
+      const text = `flags: ${error ?? (fleet === undefined ? 'read anew' : `the fleet has set ${JSON.stringify(fleet)}`)}`
+      tell('flags', error === undefined ? 'info' : 'warn', text, { event: 'flags', ...change.status })
     }
   }
 }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { isRecord, messageOf } from '@dwcp/base'
 import type { Logger } from '@dwcp/interface'
-import type { Output } from '../output.js'
+import { createPalette, type Output } from '../output.js'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -28,8 +28,14 @@ const SUBJECTS = ['workload', 'peer', 'member', 'fleet']
 /** Gives an event the time and the level that each line of a log has. */
 export const stamped = (level: LogLevel, record: object): object => ({ ...record, time: new Date().toISOString(), level })
 
+/** An output whose lines become entries of a log, so that nothing else is among them. */
+export function outputTo(logger: Logger): Output {
+  const line = (text = ''): void => void (text === '' || logger.info({}, text))
+  return { json: false, live: false, palette: createPalette(false), line, value: line, clear: () => undefined, record: () => undefined }
+}
+
 /** Programs take a node's first line for its address, so nothing is printed before `open`. */
-export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
+export function createNodeLog(output: Output, lowest: LogLevel, jsonLog?: Logger): NodeLog {
   const { dim, red, yellow } = output.palette
   const paint = { debug: dim, info: String, warn: yellow, error: red }
   const isShown = (level: LogLevel): boolean => LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(lowest)
@@ -37,6 +43,7 @@ export function createNodeLog(output: Output, lowest: LogLevel): NodeLog {
   const print = (level: LogLevel, text: string, record: object): void => {
     const time = new Date().toISOString()
     const write = (): void => {
+      if (jsonLog !== undefined) return jsonLog[level]({ ...record }, text)
       output.line(`${dim(time)} ${paint[level](`${level.padEnd(5)}  ${text}`)}`)
       output.record({ ...record, time, level })
     }

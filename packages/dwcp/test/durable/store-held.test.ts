@@ -45,7 +45,7 @@ test('a class fails only the call that traps, and goes on by itself three times 
   const workload = await run(store, CLASS)
   const { answer } = await held(workload, 'hold')
   const together = await Promise.all(['count 1', 'boom 1', 'count 2'].map((client) => ask(workload, client).catch(String)))
-  expect(together).toEqual([2, expect.stringMatching(/trapped in slice \d+: boom$/), 3])
+  expect(together).toEqual([2, expect.stringMatching(/: boom$/), 3])
 
   // Without the note, the timer would use up all revivals.
   await ask(workload, 'timer')
@@ -89,7 +89,7 @@ test('an upgrade that fails says why, and held requests stay held', async () => 
   await ask(workload, 'work')
   await expect(workload.upgrade(CLASS)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_BUSY', details: { busy: 1 } })
   await ask(workload, '!result')
-  await expect(workload.upgrade(CLASS)).rejects.toThrow('trapped in leave: boom')
+  await expect(workload.upgrade(CLASS)).rejects.toThrow('the upgrade has failed: boom')
   expect([await ask(workload, 'release'), await answer]).toEqual([1, 1])
 })
 

@@ -62,6 +62,8 @@
 @inline const STEPS_OF_POLL = 10000
 /** A promise's job takes about as long as this many. */
 @inline const STEPS_OF_JOB = 50
+/** The first bytes of the notice of a trap: `!["t`. */
+@inline const NOTICE_HEAD: u32 = 0x74225b21
 @inline const PRIVATE_KEYS = 4
 
 // guest/host.ts has the same numbers.
@@ -180,7 +182,9 @@ export function init(): void {
 export function step(budget: i32): i32 {
   for (let left = budget; left >= 0; left--) {
     const hasServed = serveRequest()
-    if (load<f64>(WAKE) <= now()) turn(Event.Timer)
+    // Another notice may follow, and name the timer that is due.
+    if (hasServed && load<u32>(INBOX) == NOTICE_HEAD) store<u32>(INBOX, 0)
+    else if (load<f64>(WAKE) <= now()) turn(Event.Timer)
     else if (!hasServed) {
       wake(load<f64>(WAKE))
       return 0

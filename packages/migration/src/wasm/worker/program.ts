@@ -16,8 +16,12 @@ import { MAX_LOG_BYTES, wasiImports } from './wasi.js'
 
 /** With what the host adds, the reason of a failure still fits into its record. */
 const MAX_REASON_LENGTH = 850
+const MAX_NOTE_BYTES = 32 << 10
 /** A program that has gone idle this often in front of a request for which it has no room will never make room. */
 const MAX_BLOCKED_SLICES = 10
+
+/** The program has called `fail`. */
+class Failure extends Error {}
 
 /** What a program gives to its host while it runs. */
 export interface ProgramEvents {
@@ -281,9 +285,9 @@ export class Program {
       fail: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
         const end = bytes.indexOf(0)
-        const text = (part: Uint8Array): string => new TextDecoder().decode(part.subarray(0, MAX_LOG_BYTES))
+        const text = (part: Uint8Array): string => new TextDecoder().decode(part.subarray(0, MAX_NOTE_BYTES))
         if (end >= 0) this.#note = text(bytes.subarray(end + 1))
-        throw new Error(text(end < 0 ? bytes : bytes.subarray(0, end)).slice(0, MAX_REASON_LENGTH))
+        throw new Failure(text(end < 0 ? bytes : bytes.subarray(0, end)).slice(0, MAX_REASON_LENGTH))
       },
       log: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
@@ -366,10 +370,16 @@ export class Program {
     try {
       return run()
     } catch (cause) {
-      const reason = messageOf(cause)
+      // The author of a class knows nothing of slices, `leave` and `enter`.
+      const isOwnWords = this.isClass && cause instanceof Failure
+      const beginning = isOwnWords
+        ? where
+          ? 'the upgrade has failed: '
+          : ''
+        : `the program trapped in ${where ?? `slice ${this.slices - 1}`}: `
       throw wasmError(
         'ERR_WORKLOAD_TRAPPED',
-        `the program trapped in ${where ?? `slice ${this.slices - 1}`}: ${reason}`,
+        beginning + messageOf(cause),
         { slice: this.slices - 1, ...(this.#note !== undefined && { note: this.#note }) },
         cause,
       )

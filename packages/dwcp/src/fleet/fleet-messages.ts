@@ -59,7 +59,7 @@ export interface Origin {
 /** What one node asks of another. The table of operations has the schemas. */
 export type FleetRequest = WorkloadRequest | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 
-type WorkloadRequest = Origin & { readonly workload: WorkloadId } & (
+type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' }
     /** Gives the target of a migration the context of its trace. */
@@ -147,6 +147,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           keepers: v.array(Name),
           wanted: Amount,
           reason: v.exactOptional(v.string()),
+          program: v.exactOptional(Name),
         }),
       ),
       kind: v.exactOptional(Name),

@@ -3,8 +3,8 @@ import type { MigrationPhase } from '@dwcp/migration'
 
 /** What a drain moves, how long it may take, and how to follow it. */
 export interface DrainOptions {
-  /** Moves only the durable workloads. @defaultValue all workloads */
-  readonly only?: 'durable'
+  /** Moves only the durable workloads and the copies, or only the copies. @defaultValue all workloads */
+  readonly only?: 'durable' | 'copies'
   /**
    * Lets workloads go to nodes outside the trusted domain, unless they demand it. Otherwise only those do that `auto` has placed or
    * that were run with `domain: 'any'`. @defaultValue false

@@ -47,6 +47,7 @@ export class Drain {
 
   async #moveAll(signal: AbortSignal): Promise<void> {
     const { clock, room } = this.#parts
+    if (this.#options.only === 'copies') return
     // Repeats until all workloads have come that were admitted before the drain began.
     for (;;) {
       const waiting = this.#here().filter((id) => !this.#seen.has(id))

@@ -98,7 +98,8 @@ export const checkRunOptions = (options: RunOptions): void => checkEach(options,
 export function checkDrainOptions(options: DrainOptions): void {
   checkEach(options, { toUntrusted: checkBoolean, timeoutMs: amount, onProgress: checkFunction })
   checkSignal(options.signal)
-  if ((options.only ?? 'durable') !== 'durable') throw new RangeError(`only must be 'durable', or be left out`)
+  if (!['durable', 'copies'].includes(options.only ?? 'durable'))
+    throw new RangeError(`only must be 'durable', or 'copies', or be left out`)
 }
 
 export function checkForecast(...[peer, options]: Parameters<DwcpNode['forecast']>): void {

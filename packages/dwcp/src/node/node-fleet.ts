@@ -142,7 +142,7 @@ function workloadsHere(
         ? undefined
         : { to, phase, round, ackedBytes, ...(pendingBytes !== undefined && { rawBytes, pendingBytes }) }
     const from = workload && sources.get(workload)
-    const durable = table.isDurable(id) ? durableOf(table.status(id)) : undefined
+    const durable = table.isDurable(id) ? durableOf(table.status(id), table.program(id)) : undefined
     const { demand, kind } = room.needsOf(id)
     const outlivesNode = survivors.outlivesNode(id) || undefined
     return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode, durable }) }
@@ -150,10 +150,10 @@ function workloadsHere(
 }
 
 /** Leaves out what changes with each request. */
-function durableOf({ durable, reason }: WorkloadStatus): FleetWorkload['durable'] {
+function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): FleetWorkload['durable'] {
   if (durable === undefined) return undefined
   const { condition, keepers, wanted } = durable
-  return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX) }) }
+  return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), program }) }
 }
 
 function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {

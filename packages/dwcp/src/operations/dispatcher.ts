@@ -14,7 +14,7 @@ import {
 } from '../node/operation-types.js'
 import { Name } from '../workloads/message-parser.js'
 import { openControl } from './control-adapter.js'
-import { forwardOrHandle } from './forwarding.js'
+import { forwardOrHandle, handleAsOwner } from './forwarding.js'
 import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './operation.js'
 import { OPERATIONS, PEER_CALLS } from './table.js'
 
@@ -88,7 +88,9 @@ export class Dispatcher implements NodeOperations {
     const { kind, ...origin } = parseArguments(PeerRequest, request)
     const called = PEER_CALLS.get(kind)
     if (called === undefined) throw operationError(`this node does not know the call "${kind}"`)
-    return this.#run({ ...called, args: request, caller: { ...origin, principal, signal } }, (...call) => called.entry.handle(...call))
+    return this.#run({ ...called, args: request, caller: { ...origin, principal, signal } }, (...call) =>
+      handleAsOwner(called.entry, ...call),
+    )
   }
 
   /** Lets the command `dwcp` call the operations. */

@@ -1,9 +1,19 @@
-import { unlessAborted } from '@dwcp/base'
+import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { type Operation, type OperationContext, operationError } from './operation.js'
+
+const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch) })
+
+/** Carries an operation out here, unless it names another `epoch` than its workload has. @throws `ERR_OWNERSHIP_EPOCH` */
+export async function handleAsOwner(entry: Operation, args: unknown, context: OperationContext): Promise<unknown> {
+  const { epoch, workload = '' } = entry.forwarding === undefined ? {} : v.parse(Subject, args)
+  const now = context.runtime.ownership.known(workload)?.epoch
+  if (epoch === undefined || epoch === now) return entry.handle(args, context)
+  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the order is for epoch ${epoch} of ${workload}, which has moved or begun anew since`)
+}
 
 /** Carries an operation out here, or has the owner of its workload do it. */
 export async function forwardOrHandle(
@@ -15,10 +25,10 @@ export async function forwardOrHandle(
   if (forwarding === undefined) return entry.handle(args, context)
   const { fleet, node, signal } = context
   context.context.closing.throwIfAborted()
-  const { workload } = v.parse(v.object({ workload: v.string() }), args)
+  const { workload, ...guard } = v.parse(Subject, args)
   const owner = context.runtime.table.has(workload) ? node.id : await unlessAborted(signal, findOwner(workload, context))
   let result: unknown
-  if (owner === node.id) result = await entry.handle(args, context)
+  if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {
     const request = await forwarding.request(args, context, owner)
     // The version that began to announce its kinds is the first that takes these orders.
@@ -26,7 +36,7 @@ export async function forwardOrHandle(
       const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it, or give the order there`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
-    result = await fleet.calls.call(owner, { ...request, ...origin }, signal)
+    result = await fleet.calls.call(owner, { ...request, ...withoutUndefined(guard), ...origin }, signal)
     if (!v.is(entry.result, result)) throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
   }
   await fleet.view.until(() => forwarding.isPublished?.(result, { ...context, owner, workload }) ?? true, NEWS_WAIT_MS)

@@ -4,9 +4,11 @@ import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Base64, Flag, NoResult, Status, Text } from './schemas.js'
+import { Amount, Base64, Count, Flag, NoResult, Status, Text } from './schemas.js'
 
-const Upgrade = v.object({ workload: Text, program: v.optional(Text), module: v.optional(Base64) })
+/** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
+const Subject = { workload: Text, epoch: v.optional(Count) }
+const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64) })
 
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
@@ -14,7 +16,7 @@ export const OWNER_OPERATIONS: Operations = {
     summary: 'Moves a workload to a node of the fleet, or to `auto`.',
     right: 'deploy',
     role: 'deployer',
-    args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
+    args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
     result: ReportSchema,
     forwarding: {
       async request({ workload, to, ...options }, _context, owner) {
@@ -35,7 +37,7 @@ export const OWNER_OPERATIONS: Operations = {
     summary: 'Lets a durable workload go on after its program has failed.',
     right: 'deploy',
     role: 'deployer',
-    args: v.object({ workload: Text }),
+    args: v.object(Subject),
     result: Status,
     forwarding: {
       request: async ({ workload }) => ({ kind: 'revive', workload }),
@@ -63,14 +65,18 @@ export const OWNER_OPERATIONS: Operations = {
         }
       },
     },
-    handle: async (args, context) => context.node.upgrade(args.workload, (await loadProgram(args, context)).module),
+    async handle(args, context) {
+      const status = await context.node.upgrade(args.workload, (await loadProgram(args, context)).module)
+      context.fleet.publisher.publish()
+      return status
+    },
   }),
 
   end: operation({
     summary: 'Ends a workload and deletes its state.',
     right: 'deploy',
     role: 'deployer',
-    args: v.object({ workload: Text, reason: v.optional(Text) }),
+    args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {
       request: async ({ workload, reason }) => ({ kind: 'end', workload, ...withoutUndefined({ reason }) }),

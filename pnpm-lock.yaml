@@ -71,6 +71,9 @@ importers:
       valibot:
         specifier: 1.5.0
         version: 1.5.0(typescript@6.0.3)
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
     devDependencies:
       '@arethetypeswrong/cli':
         specifier: 0.18.5
@@ -338,6 +341,9 @@ importers:
 
   packages/cli:
     dependencies:
+      '@dwcp/control':
+        specifier: workspace:^
+        version: link:../control
       '@dwcp/core':
         specifier: workspace:^
         version: link:../dwcp
@@ -406,6 +412,43 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.0)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/control:
+    dependencies:
+      '@dwcp/core':
+        specifier: workspace:^
+        version: link:../dwcp
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+      '@dwcp/program':
+        specifier: workspace:^
+        version: link:../program
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
+      tsup:
+        specifier: 'catalog:'
+        version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)
       typescript:
         specifier: 'catalog:'
         version: 6.0.3

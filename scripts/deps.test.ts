@@ -46,6 +46,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/itp/trace',
   ],
   '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
+  '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program'],
   '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
     INTERFACE,
@@ -60,6 +61,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/samples',
     '@dwcp/core/security',
     '@dwcp/core/transfer',
+    '@dwcp/control',
     '@dwcp/gateway',
     '@dwcp/gateway/client',
     '@dwcp/telemetry',

@@ -1,0 +1,194 @@
+import { setMaxListeners } from 'node:events'
+import { checkFunction, checkInteger, checkObject, checkString, codeOf, completeLogger, disposable, messageOf } from '@dwcp/base'
+import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
+import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
+import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
+import { ControlClient } from './client.js'
+import { type Duty, dutyKey, Election } from './loop/election.js'
+import { Member } from './loop/member.js'
+import type { Parts } from './loop/parts.js'
+import { controlOperations } from './operations/operations.js'
+import { Status } from './operations/read-status.js'
+import { whoIs } from './operations/write-specs.js'
+import { type AuditEntry, AuditLog } from './store/audit-log.js'
+import { Contents } from './store/contents.js'
+import { Store } from './store/store.js'
+
+/** The options of {@link startControl}. Give all members the same. */
+export interface ControlOptions {
+  /** Where the specs, the programs and the audit log are kept, such as an etcd that `openKv` has opened. @defaultValue the group's store */
+  readonly kv?: Kv
+  /** How many records the audit log keeps, 200 at least. @defaultValue 10,000 */
+  readonly recordsKept?: number
+  readonly clock?: Clock
+  readonly logger?: Logger
+}
+
+/** The figures of the control plane on one node. */
+export interface ControlStats {
+  readonly isLeader: boolean
+  readonly isPaused: boolean
+  /** How many declared workloads are in each state. */
+  readonly states: Readonly<Record<string, number>>
+  /** How often this node has decided on each action. */
+  readonly decisions: Readonly<Record<string, number>>
+  /** The records that wait in this node's memory for the store. */
+  readonly unwrittenRecords: number
+}
+
+/** An error that repeats is logged this often. */
+const REPEAT_MS = 60_000
+
+/** The control plane on one node. {@link startControl} makes it. */
+export class Control extends ControlClient implements AsyncDisposable {
+  readonly #parts: Parts
+  readonly #election: Election
+  readonly #closing = new AbortController()
+  readonly #added: readonly Disposable[]
+  readonly #running: Promise<unknown>
+  #reported = { message: '', atMs: 0 }
+
+  /** @internal */
+  constructor(node: DwcpNode, options: ControlOptions) {
+    super((name, args, caller) => node.operations.call(name, args, caller))
+    const { clock = systemClock, kv, recordsKept = 10_000 } = options
+    const open = async (): Promise<Kv> => {
+      const own = await node.kv
+      return own.as((await own.status()).settings?.administrators ?? [])
+    }
+    setMaxListeners(0, this.#closing.signal)
+    const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal)
+    this.#parts = {
+      node,
+      store,
+      contents: new Contents(store),
+      audit: new AuditLog(store, node.id, recordsKept),
+      ownCallers: new WeakSet<OperationCaller>(),
+      logger: completeLogger(options.logger),
+      report: (error) => this.#report(error),
+    }
+    this.#election = new Election(this.#parts)
+    this.#added = [
+      node.operations.add(controlOperations(this.#parts, this.#election)),
+      node.operations.onChange((change) => this.#onChange(change)),
+    ]
+    const closeWithNode = async (): Promise<void> => {
+      for await (const _ of node.changes({ signal: store.closing })) continue
+    }
+    const stop = (): void => this.#stop()
+    closeWithNode().then(stop, stop)
+    this.#running = Promise.allSettled([store.mirror(this.#parts.report), this.#election.run(), new Member(this.#parts).run()])
+  }
+
+  /** The store, with the roles of its administrators. */
+  get store(): Promise<Kv> {
+    return this.#parts.store.kv
+  }
+
+  /** Adds an entry to the audit log. Without a majority it is written later, and this waits a second at most. */
+  async record(entry: AuditEntry): Promise<void> {
+    checkEntry(entry)
+    await this.#parts.audit.record(entry)
+  }
+
+  /** Writes an entry of the audit log and `steps` in one transaction. @returns false if a condition does not hold. */
+  async commit(entry: AuditEntry, steps: readonly TransactionStep[], conditions: readonly Condition[] = []): Promise<boolean> {
+    checkEntry(entry)
+    return (await this.#parts.audit.commit([entry], steps, { conditions })) !== undefined
+  }
+
+  /** The key whose presence in the store calls for a duty. Its value is the duty's own. */
+  dutyKey(name: string): string {
+    checkString('name', name)
+    return dutyKey(name)
+  }
+
+  /** Runs `work` on the leader of the loop while the duty's key exists. If it ends before that, it is called again after a second. */
+  duty(name: string, work: Duty): Disposable {
+    checkString('name', name)
+    checkFunction('work', work)
+    this.#election.duties.set(name, work)
+    return disposable(() => void this.#election.duties.delete(name))
+  }
+
+  stats(): ControlStats {
+    const { audit, contents } = this.#parts
+    const { decisions, leader } = this.#election
+    const states: Record<string, number> = {}
+    for (const { state } of new Status(this.#parts, leader?.history).plan.workloads.values()) states[state] = (states[state] ?? 0) + 1
+    return {
+      isLeader: leader !== undefined,
+      isPaused: contents.isPaused,
+      states,
+      decisions: Object.fromEntries(decisions),
+      unwrittenRecords: audit.unwritten,
+    }
+  }
+
+  /** Stops this node's part in the loop, and takes its operations away. The workloads run on. */
+  async close(): Promise<void> {
+    await this.#parts.audit.settle()
+    this.#stop()
+    await this.#running
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #stop(): void {
+    const { audit, logger, node } = this.#parts
+    if (this.#closing.signal.aborted) return
+    if (audit.unwritten > 0)
+      logger.warn({ records: audit.unwritten }, 'changes are missing in the audit log, since the store could not be written')
+    for (const added of this.#added) added[Symbol.dispose]()
+    this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `the control plane of ${node.id} is closed`))
+  }
+
+  #onChange({ args, caller, error, operation }: OperationChange): Promise<void> | undefined {
+    if (this.#parts.ownCallers.has(caller)) return undefined
+    const subject = ['workload', 'id', 'name', 'machine', 'node'].map((name) => args[name]).find((name) => typeof name === 'string')
+    // The message of an error may repeat a payload.
+    const code = error === undefined ? undefined : codeOf(error)
+    return this.#parts.audit.record({ who: whoIs(caller), what: operation, subject, details: args, error: code })
+  }
+
+  #report(error: unknown): void {
+    const { logger, store } = this.#parts
+    const [message, atMs] = [messageOf(error), store.clock.monotonicMs()]
+    if (store.closing.aborted || (message === this.#reported.message && atMs - this.#reported.atMs < REPEAT_MS)) return
+    this.#reported = { message, atMs }
+    // A node says by itself that its group has no majority.
+    logger[codeOf(error) === 'ERR_CONTROL_NO_STORE' ? 'debug' : 'warn']({ error }, 'the control plane has met an error; trying again')
+  }
+}
+
+/**
+ * Starts the control plane on a member of a group: it adds its operations to the node, records each change in the audit log, and runs the
+ * loop whenever this node is elected. Start it on each member. It stops when it or the node is closed.
+ *
+ * @example
+ * ```ts
+ * import { startControl } from '@dwcp/control'
+ * import { startNode } from '@dwcp/core'
+ * await using node = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-control', plaintext: true, group: { members: ['a'] } })
+ * await using control = startControl(node)
+ * await control.apply([{ kind: 'workload', name: 'cart', program: 'kv' }], { wait: true })
+ * ```
+ * @throws `ERR_CORE_NO_GROUP`
+ */
+export function startControl(node: DwcpNode, options: ControlOptions = {}): Control {
+  checkObject('node', node, 'run')
+  checkObject('options', options)
+  checkObject('the group of the node', node.group)
+  if (options.kv !== undefined) checkObject('kv', options.kv, 'txn')
+  if (options.clock !== undefined) checkObject('clock', options.clock, 'nowMs', 'monotonicMs', 'after')
+  if (options.recordsKept !== undefined) checkInteger('recordsKept', options.recordsKept, { min: 200 })
+  return new Control(node, options)
+}
+
+function checkEntry(entry: AuditEntry): void {
+  checkObject('entry', entry)
+  checkString('who', entry.who)
+  checkString('what', entry.what)
+}

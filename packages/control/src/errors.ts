@@ -1,0 +1,13 @@
+import { DwcpError } from '@dwcp/interface'
+
+/** The error codes of this package. Its README gives the cause and the remedy of each. */
+export type ControlErrorCode =
+  | 'ERR_CONTROL_SPEC'
+  | 'ERR_CONTROL_UNKNOWN'
+  | 'ERR_CONTROL_PROGRAM'
+  | 'ERR_CONTROL_NO_STORE'
+  | 'ERR_CONTROL_FAILED'
+
+export function controlError(code: ControlErrorCode, message: string): DwcpError<ControlErrorCode> {
+  return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE' })
+}

@@ -1,0 +1,22 @@
+export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './client.js'
+export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
+export type { ControlErrorCode } from './errors.js'
+export type { Duty, DutyContext } from './loop/election.js'
+export type { Explanation, SpecStatus } from './operations/read-status.js'
+export type { ApplyReport, SpecChange } from './operations/write-specs.js'
+export { plan } from './plan/plan.js'
+export type {
+  Action,
+  History,
+  Memo,
+  Observed,
+  ObservedNode,
+  ObservedWorkload,
+  Plan,
+  StoredSpec,
+  WorkloadReport,
+  WorkloadState,
+} from './plan/plan-types.js'
+export { readSpecs } from './specs/read-specs.js'
+export type { NodeSpec, Spec, SpecResources, WorkloadSpec } from './specs/spec.js'
+export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'

@@ -1,0 +1,150 @@
+import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { memoAfter } from '../plan/outcome.js'
+import type { Action, History } from '../plan/plan-types.js'
+import { namesOf } from '../specs/spec.js'
+import type { AuditEntry } from '../store/audit-log.js'
+import { specKey } from '../store/contents.js'
+import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
+import { deleteProgram, readProgram, unusedPrograms } from '../store/stored-programs.js'
+import { planNow } from './observe.js'
+import { carryOut } from './orders.js'
+import type { Parts } from './parts.js'
+
+/** Pauses and patience end without an event, so the plan is made at least this often. */
+const TICK_MS = 500
+/** Changes come in bursts, for which one plan is made. */
+const COLLECT_MS = 10
+/** How many orders are under way at most. Each start holds a module in memory. */
+const ORDERS_MAX = 16
+const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move', 'end']
+
+/** The loop, while this node leads it. It records each decision before it acts, on condition that it still leads. */
+export class Leader {
+  readonly #parts: Parts
+  readonly #leads: Condition
+  readonly #signal: AbortSignal
+  readonly #onDecision: (action: string) => void
+  readonly #wake = new Notifier()
+  readonly #busy = new Map<string, Action>()
+  readonly #orders = new Set<Promise<void>>()
+  /** The modules that the orders under way have read. */
+  readonly #modules = new Map<string, Promise<Uint8Array>>()
+  #since: History['since'] = new Map()
+
+  constructor(parts: Parts, leads: Condition, signal: AbortSignal, onDecision: (action: string) => void) {
+    this.#parts = parts
+    this.#leads = leads
+    this.#signal = signal
+    this.#onDecision = onDecision
+  }
+
+  get history(): Omit<History, 'memos'> {
+    return { busy: this.#busy, since: this.#since }
+  }
+
+  /** Runs until the signal aborts, or a round fails. */
+  async run(): Promise<void> {
+    const { contents, node, report, store } = this.#parts
+    const signal = this.#signal
+    const follow = async (changes: AsyncIterable<unknown>): Promise<void> => {
+      for await (const _ of changes) this.#wake.notify()
+    }
+    follow(node.fleet.changes({ signal })).catch(() => undefined)
+    follow(store.changes(signal)).catch(() => undefined)
+    // This member must know all that the former leader has done.
+    await unlessAborted(signal, node.ownership.grants())
+    await store.sync(signal)
+    while (!signal.aborted) {
+      const startMs = store.clock.monotonicMs()
+      const woken = this.#wake.wait()
+      using _tick = store.clock.after(TICK_MS, () => this.#wake.notify())
+      if (contents.isPaused) this.#since = new Map()
+      else
+        await this.#round().catch((error: unknown) => {
+          report(error)
+          return sleepUntilAborted(store.clock, TICK_MS, signal)
+        })
+      await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
+      await unlessAborted(signal, woken).catch(() => undefined)
+    }
+    await Promise.all(this.#orders)
+  }
+
+  async #round(): Promise<void> {
+    const { contents, logger, node, store } = this.#parts
+    const { declared } = contents
+    const { actions, since } = planNow(this.#parts, this.history)
+    this.#since = since
+    // Many starts must not hold up the healing of what runs.
+    const chosen = actions
+      .toSorted((one, other) => Number(one.action === 'start') - Number(other.action === 'start'))
+      .slice(0, ORDERS_MAX - this.#busy.size)
+    if (chosen.length === 0) return this.#tidy()
+    const epochs = chosen.map(({ subject }) => node.ownership.known(subject)?.epoch)
+    const steps = chosen.map(({ memo, node: learner, subject }) =>
+      memo ? putLive(`memos/${subject}`, memo) : putLive('replacement', { voter: subject, learner }),
+    )
+    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return
+    for (const [index, action] of chosen.entries()) {
+      const workload = declared.get(action.subject)
+      logger.info({ workload: action.subject, node: action.node }, `the loop decides on "${action.action}", since ${action.why}`)
+      this.#onDecision(action.action)
+      if (workload === undefined || !ORDERS.includes(action.action)) continue
+      const module = (): Promise<Uint8Array> => this.#module(workload.spec.program ?? '')
+      this.#busy.set(action.subject, action)
+      const order = this.#settle(action, carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal))
+      this.#orders.add(order)
+      void order.then(() => this.#orders.delete(order))
+    }
+  }
+
+  async #settle(action: Action, order: Promise<void>): Promise<void> {
+    const { logger, report, store } = this.#parts
+    const error = await unlessAborted(this.#signal, order).catch((reason: unknown) => reason)
+    const memo = memoAfter(action, error, store.clock.nowMs())
+    if (memo !== undefined && !this.#signal.aborted) {
+      const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
+      if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's order to ${action.action} it has failed`)
+      await this.#commit(failure, [putLive(`memos/${action.subject}`, memo)], []).catch(report)
+    }
+    this.#busy.delete(action.subject)
+    if (this.#busy.size === 0) this.#modules.clear()
+    this.#wake.notify()
+  }
+
+  /** Removes a deleted spec whose workloads have ended, a program that is not used, or what is left of workloads that are not declared. */
+  async #tidy(): Promise<void> {
+    const { contents, node, store } = this.#parts
+    const isOver = (name: string): boolean => !this.#busy.has(name) && (node.ownership.known(name) ?? { ended: '' }).ended !== undefined
+    const specs = contents.specs().filter(({ isDeleted, spec }) => isDeleted && namesOf(spec).every(isOver))
+    const memos = store.under('memos/').filter(([name]) => !contents.declared.has(name))
+    const steps = [...specs.map(({ spec }) => specKey(spec)), ...memos.map(([name]) => `memos/${name}`)].slice(0, 100).map(deleteLive)
+    if (steps.length > 0) return void (await this.#commit([], [...steps, NEW_VERSION], [store.unchanged()]))
+    const [digest] = unusedPrograms(store, contents.programs())
+    if (digest === undefined) return
+    const key = `uploads/${digest}`
+    const isUntouched = { key: LIVE + key, field: 'revision', is: '=', to: store.get(key)?.revision ?? 0 } as const
+    await this.#commit([{ who: 'loop', what: 'collect', subject: digest, why: 'no spec names this program' }], deleteProgram(digest), [
+      store.unchanged(),
+      isUntouched,
+    ])
+  }
+
+  async #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], conditions: readonly Condition[]): Promise<boolean> {
+    const { audit, store } = this.#parts
+    const revision = await audit.commit(entries, steps, { conditions: [this.#leads, ...conditions], signal: this.#signal })
+    if (revision !== undefined) await store.reach(revision, this.#signal)
+    return revision !== undefined
+  }
+
+  #module(digest: string): Promise<Uint8Array> {
+    const module = this.#modules.get(digest) ?? readProgram(this.#parts.store, digest, this.#signal)
+    if (this.#modules.size >= ORDERS_MAX) this.#modules.clear()
+    this.#modules.set(digest, module)
+    module.catch(() => this.#modules.delete(digest))
+    return module
+  }
+}
+
+const entryOf = ({ action, node, subject, why }: Action): AuditEntry => ({ who: 'loop', what: action, subject, why, details: { node } })

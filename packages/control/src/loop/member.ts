@@ -1,0 +1,102 @@
+import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import type { NodeResources } from '@dwcp/core'
+import { deleteLive, putLive } from '../store/store.js'
+import type { Parts } from './parts.js'
+
+const TICK_MS = 2000
+/** A use is written again when it differs by this factor, so that a steady load writes nothing. */
+const CHANGE_RATIO = 1.15
+/** Less CPU time than this is the noise of an idle program. */
+const IDLE_CPU_MILLI = 20
+const DRAIN_MS = 60_000
+const RESOURCES = ['cpuMilli', 'memoryBytes'] as const
+
+interface Sample extends NodeResources {
+  readonly atMs: number
+  readonly busyMs: number
+}
+
+/** Does for the loop what only this node can: it measures its workloads, obeys its own spec, and changes the voters if it leads the group. */
+export class Member {
+  readonly #parts: Parts
+  #samples = new Map<string, Sample>()
+  #isDrained = false
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  async run(): Promise<void> {
+    const { contents, node, report, store } = this.#parts
+    const every = async (work: () => Promise<void>): Promise<void> => {
+      while (!store.closing.aborted) {
+        await sleepUntilAborted(store.clock, TICK_MS, store.closing)
+        if (!contents.isPaused && !store.closing.aborted) await work().catch(report)
+      }
+    }
+    const obey = async (): Promise<void> => {
+      for await (const _ of store.changes(store.closing)) {
+        const { spec } = contents.spec('node', node.id) ?? {}
+        const isDrained = spec?.kind === 'node' && spec.drain === true
+        if (contents.isPaused || isDrained === this.#isDrained) continue
+        this.#isDrained = isDrained
+        node.fleet.setDraining(isDrained)
+      }
+    }
+    await Promise.all([obey(), every(() => this.#measure()), every(() => this.#drainCopies()), every(() => this.#replaceVoter())])
+  }
+
+  async #measure(): Promise<void> {
+    const { contents, node, store } = this.#parts
+    using late = new LinkedAbort(store.closing).abortAfter(store.clock, TICK_MS, () => undefined)
+    const samples = new Map<string, Sample>()
+    const usage = new Map<string, NodeResources>()
+    const here = [...contents.declared.values()].flatMap(({ demand, name }) => {
+      const workload = node.workload(name)
+      return workload === undefined ? [] : [{ demand, name, workload }]
+    })
+    const measured = here.map(async ({ demand, name, workload }) => {
+      const { busyMs, memoryBytes } = await workload.stats()
+      const [atMs, last] = [store.clock.monotonicMs(), this.#samples.get(name)]
+      const latest = last === undefined ? 0 : Math.max(0, (1000 * (busyMs - last.busyMs)) / (atMs - last.atMs))
+      const cpuMilli = Math.round(last?.cpuMilli ? (last.cpuMilli + latest) / 2 : latest)
+      samples.set(name, { atMs, busyMs, cpuMilli, memoryBytes })
+      const use = {
+        cpuMilli: cpuMilli > Math.max(demand.cpuMilli, IDLE_CPU_MILLI) ? cpuMilli : 0,
+        memoryBytes: memoryBytes > demand.memoryBytes ? memoryBytes : 0,
+      }
+      if (use.cpuMilli + use.memoryBytes > 0) usage.set(name, use)
+    })
+    // A workload that has failed or is leaving gives no figures.
+    await unlessAborted(late.signal, Promise.allSettled(measured)).catch(() => undefined)
+    this.#samples = samples
+    const written = contents.usage(node.id)
+    if (written.size === usage.size && [...usage].every(([name, use]) => isNear(use, written.get(name)))) return
+    const step = usage.size === 0 ? deleteLive(`usage/${node.id}`) : putLive(`usage/${node.id}`, Object.fromEntries(usage))
+    await store.use(undefined, (kv, options) => kv.txn([step], options))
+  }
+
+  async #drainCopies(): Promise<void> {
+    const { node, store } = this.#parts
+    if (this.#isDrained) await node.drain({ only: 'copies', timeoutMs: DRAIN_MS, signal: store.closing })
+  }
+
+  /** The voter becomes a learner. It keeps its workloads and copies, which it may come back with. */
+  async #replaceVoter(): Promise<void> {
+    const { audit, contents, node, store } = this.#parts
+    const { replacement } = contents
+    if (replacement === undefined || node.group.status().role !== 'leader') return
+    const { learner, voter } = replacement
+    const { incoming, learners } = node.group.status().members
+    const isUp = (id: string): boolean => node.links(id)[0]?.up === true
+    const error = isUp(voter) ? `${voter} is back` : isUp(learner) ? undefined : `${learner} does not answer`
+    const isDue = incoming.includes(voter) && learners.includes(learner)
+    if (isDue && error === undefined)
+      await store.use(undefined, (_kv, options) => node.group.reconfigure({ add: [learner], addLearners: [voter] }, options))
+    const failure = isDue && error !== undefined ? [{ who: 'loop', what: 'replace', subject: voter, error }] : []
+    await audit.commit(failure, [deleteLive('replacement')])
+  }
+}
+
+const isNear = (one: NodeResources, other: NodeResources | undefined): boolean =>
+  other !== undefined && RESOURCES.every((name) => Math.max(one[name], other[name]) <= CHANGE_RATIO * Math.min(one[name], other[name]))

@@ -1,0 +1,40 @@
+import { withoutUndefined } from '@dwcp/base'
+import type { Declared } from '../plan/declared.js'
+import type { Action } from '../plan/plan-types.js'
+import type { Parts } from './parts.js'
+
+interface Order extends Action {
+  readonly workload: Declared
+  /** The epoch that the decision was about. The owner refuses the order in any other, so that a late one does no harm. */
+  readonly epoch: number | undefined
+  readonly module: () => Promise<Uint8Array>
+}
+
+/** Gives the order that an action stands for. */
+export async function carryOut({ node, ownCallers }: Parts, order: Order, signal: AbortSignal): Promise<void> {
+  const { action, epoch, workload } = order
+  const { demand, isDurable, name, spec } = workload
+  const caller = { signal }
+  ownCallers.add(caller)
+  const call = (operation: string, args?: object): Promise<unknown> =>
+    node.operations.call(operation, { workload: name, epoch, ...args }, caller)
+  if (action === 'start') {
+    const { domain = 'trusted', machine, nodeLabels = {}, replicas, whenFewer } = spec
+    const durable = isDurable && withoutUndefined({ replicas, whenFewer })
+    await node.run(machine === undefined ? await order.module() : { machine }, {
+      id: name,
+      on: order.node,
+      demand,
+      nodeLabels,
+      domain,
+      durable,
+      signal,
+    })
+  } else if (action === 'upgrade') await call('upgrade', { module: Buffer.from(await order.module()).toString('base64') })
+  // A longer pause is better than staying on a node that is too full or about to stop.
+  else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: true })
+  else if (action === 'end') await call('end', { reason: order.why })
+  else await call(action)
+  // The next plan must see the result, which another member may have written to the log.
+  await node.ownership.current(name)
+}

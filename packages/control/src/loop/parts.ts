@@ -1,0 +1,18 @@
+import type { DwcpNode, OperationCaller } from '@dwcp/core'
+import type { Logger } from '@dwcp/interface'
+import type { AuditLog } from '../store/audit-log.js'
+import type { Contents } from '../store/contents.js'
+import type { Store } from '../store/store.js'
+
+/** What the parts of the control plane on one node share. */
+export interface Parts {
+  readonly node: DwcpNode
+  readonly store: Store
+  readonly contents: Contents
+  readonly audit: AuditLog
+  /** The callers that stand for the loop. Its orders are recorded as decisions, and not again as changes by a user. */
+  readonly ownCallers: WeakSet<OperationCaller>
+  readonly logger: Logger
+  /** Logs an error of work in the background, which is tried again. */
+  readonly report: (error: unknown) => void
+}

@@ -1,0 +1,177 @@
+import { sleep } from '@dwcp/base'
+import { type AddedOperation, defineOperation } from '@dwcp/core'
+import * as v from 'valibot'
+import { controlError } from '../errors.js'
+import { ELECTION, type Election } from '../loop/election.js'
+import type { Parts } from '../loop/parts.js'
+import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
+import { RecordSchema } from '../store/audit-log.js'
+import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { putPart } from '../store/stored-programs.js'
+import { Status } from './read-status.js'
+import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
+
+const POLL_MS = 25
+/** The states in which a spec needs nothing more, and those from which only its user can help it. */
+const SETTLED = ['running', 'finished', 'drained', 'alive', 'suspect', 'gone', 'unknown']
+const STUCK = ['failed', 'halted']
+
+const Text = v.pipe(v.string(), v.minLength(1), v.maxLength(256))
+const Maybe = v.optional(v.string())
+const Flag = v.optional(v.boolean())
+const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
+const Named = { kind: v.string(), name: v.string() }
+const State = { state: v.string(), why: v.string(), node: Maybe }
+const SpecSchema = v.pipe(v.looseObject({}), v.description('Spec'))
+
+/** The operations of the control plane. Those that write record themselves, in the transaction of their change. */
+export function controlOperations(parts: Parts, election: Election): Readonly<Record<string, AddedOperation>> {
+  const { audit, contents, store } = parts
+  /** Without a majority it shows what this member knows. */
+  const status = async (signal: AbortSignal): Promise<Status> => {
+    await store.reach(0, signal)
+    return new Status(parts, election.leader?.history)
+  }
+  const reading = { right: 'view', role: 'viewer' } as const
+  const deploying = { right: 'deploy', role: 'deployer', isChange: false } as const
+  return {
+    'program.put': defineOperation({
+      summary: 'Uploads a part of a program, of 512 KiB unless it is the last. Send the parts in order, until the program is stored.',
+      ...deploying,
+      args: v.object({
+        digest: v.pipe(v.string(), v.regex(DIGEST)),
+        part: upTo(0, PROGRAM_BYTES_MAX / PART_BYTES - 1),
+        parts: upTo(1, PROGRAM_BYTES_MAX / PART_BYTES),
+        bytes: v.pipe(v.string(), v.maxLength(4 * Math.ceil(PART_BYTES / 3)), v.description('base64')),
+      }),
+      result: v.object({ isStored: v.boolean() }),
+      async handle({ bytes, ...part }, { signal }) {
+        if (part.part >= part.parts)
+          throw controlError('ERR_CONTROL_PROGRAM', `there is no part ${part.part} of ${part.parts}: count from 0`)
+        return { isStored: await putPart(store, { ...part, bytes: Buffer.from(bytes, 'base64') }, signal) }
+      },
+    }),
+
+    'spec.apply': defineOperation({
+      summary: 'Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures.',
+      ...deploying,
+      args: v.object({ specs: v.array(SpecSchema), dryRun: Flag, retry: Flag }),
+      result: v.object({
+        changes: v.array(v.object({ ...Named, change: v.string(), note: Maybe })),
+        plan: v.array(v.object({ action: v.string(), subject: v.string(), node: Maybe, why: v.string() })),
+      }),
+      handle: (args, call) => writeSpecs(parts, args, call),
+    }),
+
+    'spec.delete': defineOperation({
+      summary: 'Deletes a spec. The loop ends its workloads, and deletes their state.',
+      ...deploying,
+      args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
+      result: v.object({}),
+      handle: (args, call) => deleteSpec(parts, args, call).then(() => ({})),
+    }),
+
+    'spec.list': defineOperation({
+      summary: 'Lists the specs, and says how each does.',
+      ...reading,
+      args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
+      result: v.object({
+        specs: v.array(
+          v.object({
+            ...Named,
+            spec: v.pipe(v.object({}), v.description('Spec')),
+            ...State,
+            workloads: v.optional(v.number()),
+            running: v.optional(v.number()),
+          }),
+        ),
+        leader: Maybe,
+        isPaused: v.boolean(),
+      }),
+      async handle({ kind, name }, { signal }) {
+        const now = await status(signal)
+        const specs = contents
+          .specs()
+          .flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) && spec.name === (name ?? spec.name) ? [now.of(spec)] : []))
+        if (name !== undefined && specs.length === 0) throw unknownSpec(parts, kind, name)
+        const line = { prefix: `election/${encodeURIComponent(ELECTION)}/` }
+        const { entries } = await store.use(signal, (kv, options) => kv.range(line, { ...options, stale: true }))
+        const [first] = entries.toSorted((one, other) => one.createRevision - other.createRevision)
+        return { specs, leader: first && new TextDecoder().decode(first.value), isPaused: contents.isPaused }
+      },
+    }),
+
+    'spec.wait': defineOperation({
+      summary:
+        'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. Events tell each change of their states.',
+      ...reading,
+      args: v.object({ specs: v.array(v.object(Named)) }),
+      result: v.object({}),
+      async handle({ specs }, { send, signal }) {
+        const told = new Map<string, string>()
+        // Ends when the caller cancels, at the latest.
+        for (;;) {
+          const startMs = store.clock.monotonicMs()
+          const now = await status(signal)
+          const all = specs.flatMap(({ kind, name }) => contents.spec(kind, name) ?? []).map(({ spec }) => now.of(spec))
+          const costMs = store.clock.monotonicMs() - startMs
+          for (const { spec: _, ...one } of all) {
+            const [key, text] = [`${one.kind} ${one.name}`, `${one.state} ${one.why}`]
+            if (told.get(key) !== text) await send(one)
+            told.set(key, text)
+          }
+          const stuck = all.find(({ state }) => STUCK.includes(state))
+          if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} has ${stuck.state}: ${stuck.why}`)
+          if (all.every(({ state }) => SETTLED.includes(state))) return {}
+          await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
+          store.closing.throwIfAborted()
+        }
+      },
+    }),
+
+    explain: defineOperation({
+      summary: 'Says why a workload is where it is, why not elsewhere, and what it waits for.',
+      ...reading,
+      args: v.object({ name: Text }),
+      result: v.object({ name: v.string(), ...State, nodes: v.record(v.string(), v.string()), records: v.array(RecordSchema) }),
+      handle: async ({ name }, { signal }) => (await status(signal)).explain(name, signal),
+    }),
+
+    'audit.list': defineOperation({
+      summary: 'Gives the newest records of the audit log, oldest first.',
+      ...reading,
+      args: v.object({ subject: v.optional(Text), limit: v.optional(upTo(1, 10_000), 50) }),
+      result: v.object({ records: v.array(RecordSchema) }),
+      handle: async ({ limit, subject }, { signal }) => ({
+        records: await audit.list(limit, subject === undefined ? undefined : (record) => record.subject === subject, signal),
+      }),
+    }),
+
+    'audit.verify': defineOperation({
+      summary: 'Checks the chain of the audit log, and that it still leads through a `head` that was noted earlier.',
+      ...reading,
+      args: v.object({
+        head: v.optional(
+          v.pipe(v.string(), v.regex(/^(0:|[1-9]\d*:sha256:[0-9a-f]{64})$/, 'give the head that an earlier check has printed')),
+        ),
+      }),
+      result: v.object({ records: v.number(), first: v.number(), head: v.string(), problems: v.array(v.string()) }),
+      handle: ({ head }, { signal }) => audit.verify(head, signal),
+    }),
+
+    'control.pause': defineOperation({
+      summary: 'Stops the loop from deciding anything, or lets it go on.',
+      right: 'administer',
+      role: 'admin',
+      isChange: false,
+      args: v.object({ isPaused: v.boolean() }),
+      result: v.object({}),
+      async handle({ isPaused }, call) {
+        const steps = [isPaused ? putLive('paused', true) : deleteLive('paused'), NEW_VERSION]
+        const revision = await audit.commit([{ who: whoIs(call), what: isPaused ? 'pause' : 'resume' }], steps, call)
+        await store.reach(revision ?? 0, call.signal)
+        return {}
+      },
+    }),
+  }
+}

@@ -1,0 +1,120 @@
+import { planNow } from '../loop/observe.js'
+import type { Parts } from '../loop/parts.js'
+import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
+import { namesOf, type Spec } from '../specs/spec.js'
+import type { AuditRecord } from '../store/audit-log.js'
+import { unknownSpec } from './write-specs.js'
+
+/** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
+export interface SpecStatus {
+  readonly kind: string
+  readonly name: string
+  readonly spec: Spec<string>
+  /** A node is `alive`, `suspect`, `gone`, `draining`, `drained` or `unknown`. */
+  readonly state: string
+  readonly why: string
+  /** The node of its one workload. */
+  readonly node?: string | undefined
+  /** How many workloads it declares, and how many of them run as declared. */
+  readonly workloads?: number | undefined
+  readonly running?: number | undefined
+}
+
+/** Why a workload is where it is, why not elsewhere, and what it waits for. */
+export interface Explanation extends Pick<SpecStatus, 'name' | 'state' | 'why' | 'node'> {
+  /** What each member of the group could do for it. */
+  readonly nodes: Readonly<Record<string, string>>
+  /** The last decisions and changes about it, oldest first. */
+  readonly records: readonly AuditRecord[]
+}
+
+/** From the worst to the best. */
+const STATES: readonly WorkloadState[] = [
+  'failed',
+  'halted',
+  'ending',
+  'waiting',
+  'degraded',
+  'starting',
+  'upgrading',
+  'moving',
+  'running',
+  'finished',
+]
+const RECORDS_SHOWN = 20
+
+/** Says how the specs do at one moment. */
+export class Status {
+  readonly plan: Plan
+  readonly #parts: Parts
+
+  constructor(parts: Parts, history: Omit<History, 'memos'> = { busy: new Map(), since: new Map() }) {
+    this.#parts = parts
+    this.plan = planNow(parts, history)
+  }
+
+  of(spec: Spec<string>): SpecStatus {
+    const { kind, name } = spec
+    if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
+    const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
+    const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
+    const running = reports.filter(({ state }) => state === 'running').length
+    const why =
+      spec.count === undefined
+        ? worst.why
+        : running === reports.length
+          ? 'all run as declared'
+          : worst.why.startsWith(`${worst.name} `) || worst.state === 'halted'
+            ? worst.why
+            : `${worst.name}: ${worst.why}`
+    return {
+      kind,
+      name,
+      spec,
+      state: worst.state,
+      why,
+      node: reports.length === 1 ? worst.node : undefined,
+      workloads: reports.length,
+      running,
+    }
+  }
+
+  /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */
+  async explain(name: string, signal: AbortSignal): Promise<Explanation> {
+    const { audit, contents, node } = this.#parts
+    const declared = contents.declared.get(name)
+    const { spec } = contents.spec('workload', name) ?? contents.spec('node', name) ?? {}
+    const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
+    subjects.delete(undefined)
+    const records = await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal)
+    if (declared !== undefined) return { name, ...this.#ofWorkload(name), nodes: this.plan.nodesFor(name), records }
+    if (spec !== undefined) {
+      const { state, why } = this.of(spec)
+      const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
+      return { name, state, why, nodes: this.plan.nodesFor(unwell ?? ''), records }
+    }
+    const grant = node.ownership.known(name)
+    const owner = grant?.ended === undefined ? grant?.owner : undefined
+    if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name)
+    return { name, state: 'not declared', why: 'no spec names it, so the loop leaves it alone', node: owner, nodes: {}, records }
+  }
+
+  #ofWorkload(name: string): WorkloadReport {
+    const report = this.plan.workloads.get(name) ?? { state: 'ending', why: 'it has ended' }
+    if (!this.#parts.contents.isPaused || report.state === 'running') return report
+    return { ...report, why: `the loop is paused (dwcp control resume); ${report.why}` }
+  }
+
+  #ofNode(name: string, isDrained = false): Pick<SpecStatus, 'state' | 'why'> {
+    const { contents, node } = this.#parts
+    const state = node.fleet.nodes().find(({ id }) => id === name)?.state ?? 'unknown'
+    const grants = node.ownership
+      .allKnown()
+      .filter(({ ended, keepers, owner }) => ended === undefined && (owner === name || keepers?.includes(name)))
+    const owned = grants.filter(({ owner }) => owner === name)
+    const declared = owned.filter(({ workload }) => contents.declared.has(workload)).length
+    const copies = grants.length - owned.length
+    const why = `declared workloads: ${declared}, other workloads: ${owned.length - declared}, copies: ${copies}`
+    return { state: !isDrained ? state : declared + copies === 0 ? 'drained' : 'draining', why }
+  }
+}

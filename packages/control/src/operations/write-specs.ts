@@ -1,0 +1,237 @@
+import { isDeepStrictEqual } from 'node:util'
+import { nearestWord } from '@dwcp/base'
+import type { OperationCall } from '@dwcp/core'
+import { DwcpError } from '@dwcp/interface'
+import { controlError } from '../errors.js'
+import { planNow } from '../loop/observe.js'
+import type { Parts } from '../loop/parts.js'
+import { declaredBy } from '../plan/declared.js'
+import type { Action, StoredSpec } from '../plan/plan-types.js'
+import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
+import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
+import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
+import { specKey } from '../store/contents.js'
+import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { isStored, putPart } from '../store/stored-programs.js'
+
+/** What `apply` has done to a spec, or would do. */
+export interface SpecChange {
+  readonly kind: string
+  readonly name: string
+  readonly change: 'created' | 'changed' | 'unchanged' | 'retried'
+  /** What its user may not expect. */
+  readonly note?: string | undefined
+}
+
+/** The result of `apply`. */
+export interface ApplyReport {
+  readonly changes: readonly SpecChange[]
+  /** What the loop does first for these specs. The action `wait` says why it does nothing yet. */
+  readonly plan: readonly {
+    readonly action: Action['action'] | 'wait'
+    readonly subject: string
+    readonly node?: string | undefined
+    readonly why: string
+  }[]
+}
+
+/** Each spec takes two of the 128 steps of a transaction. */
+const BATCH = 60
+/** These travel with a workload from its start on. */
+const FIXED = ['machine', 'durable', 'replicas', 'whenFewer', 'nodeLabels', 'domain'] as const
+
+export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'user'>): string =>
+  user ?? (principal ? `node:${principal.nodeId}` : 'local')
+
+/** Checks all specs, and then writes those that differ from the stored ones. */
+export async function writeSpecs(
+  parts: Parts,
+  {
+    dryRun = false,
+    retry = false,
+    specs: given,
+  }: { readonly specs: readonly unknown[]; readonly dryRun?: boolean | undefined; readonly retry?: boolean | undefined },
+  call: OperationCall,
+): Promise<ApplyReport> {
+  const { audit, store } = parts
+  const { signal } = call
+  const checked = checkSpecs(given)
+  for (const { kind } of checked) requireRole(kind, call)
+  const specs = await withDigests(parts, checked, dryRun, signal)
+  const written = new Set<string>()
+  let report: ApplyReport | undefined
+  // Repeats until all batches are written. One is tried again if another change has come first.
+  for (;;) {
+    await store.sync(signal)
+    const changes = changesOf(parts, specs, { dryRun, retry })
+    const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
+    if (report === undefined || written.size === 0)
+      report = {
+        changes: changes.map(({ spec: { kind, name }, ...change }) => ({ kind, name, ...change })),
+        plan: preview(parts, specs, due),
+      }
+    if (dryRun || due.length === 0) return report
+    const batch = due.slice(0, BATCH)
+    const entries = batch.map(({ change, spec }) => ({
+      who: whoIs(call),
+      what: 'apply',
+      subject: spec.name,
+      why: `the ${spec.kind} spec was ${change}`,
+      details: { ...spec },
+    }))
+    const steps = batch.map(({ spec }) => putLive(specKey(spec), { spec }))
+    const revision = await audit.commit(entries, [...steps, NEW_VERSION], { conditions: [store.unchanged()], signal })
+    if (revision === undefined) continue
+    for (const { spec } of batch) written.add(specKey(spec))
+    await store.reach(revision, signal)
+    if (due.length === batch.length) return report
+  }
+}
+
+/** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
+export async function deleteSpec(
+  parts: Parts,
+  { kind, name }: { readonly kind: string; readonly name: string },
+  call: OperationCall,
+): Promise<void> {
+  const { audit, contents, store } = parts
+  const { signal } = call
+  requireRole(kind, call)
+  // Repeats until no other change has come first.
+  for (;;) {
+    await store.sync(signal)
+    const { isDeleted, spec } = contents.spec(kind, name) ?? {}
+    if (spec === undefined) throw unknownSpec(parts, kind, name)
+    if (isDeleted) return
+    const step = kind === 'workload' ? putLive(specKey(spec), { spec, isDeleted: true }) : deleteLive(specKey(spec))
+    const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
+    const revision = await audit.commit([entry], [step, NEW_VERSION], { conditions: [store.unchanged()], signal })
+    if (revision !== undefined) return store.reach(revision, signal)
+  }
+}
+
+export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string): Error {
+  const names = contents.specs().flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) ? [spec.name] : []))
+  const parent = contents.declared.get(name)?.spec.name
+  const other = contents.specs().find(({ spec }) => spec.name === name)?.spec.kind
+  const grant = node.ownership.known(name)
+  const hints = [
+    other && `a ${other} spec has that name`,
+    parent && `it is one of the workloads of the spec ${parent}`,
+    grant && grant.ended === undefined && `the workload of that name was started by hand, on ${grant.owner}`,
+    names.length > 0 && `did you mean "${nearestWord(name, names)}"?`,
+  ]
+  return controlError(
+    'ERR_CONTROL_UNKNOWN',
+    `there is no ${kind === undefined ? '' : `${kind} `}spec ${name}: ${hints.find(Boolean) || 'none is declared'}`,
+  )
+}
+
+function requireRole(kind: string, { role }: OperationCall): void {
+  if (kind !== 'workload' && role !== undefined && role !== 'admin')
+    throw new DwcpError('ERR_CORE_DENIED', `a ${kind} spec needs the role admin`)
+}
+
+async function withDigests(
+  { store }: Parts,
+  specs: readonly Spec[],
+  isDry: boolean,
+  signal: AbortSignal,
+): Promise<readonly Spec<string>[]> {
+  const digests = new Map<unknown, string>()
+  for (const [index, spec] of specs.entries()) {
+    const source = spec.kind === 'workload' ? spec.program : undefined
+    if (source === undefined || digests.has(source)) continue
+    if (typeof source === 'string' && isDigest(source)) {
+      digests.set(source, source)
+      continue
+    }
+    const module = typeof source === 'string' ? await loadBundled(source) : source
+    if (module === undefined)
+      throw refusal([`spec ${index + 1}: "program" must be a bundled program, or the digest of an uploaded one; a node reads no file`])
+    if (!isDry) await sendParts(module, (part) => putPart(store, part, signal))
+    digests.set(source, digestOf(module))
+  }
+  // JSON drops what is undefined, so that a spec equals itself after it was stored.
+  return specs.map(
+    (spec): Spec<string> => JSON.parse(JSON.stringify(spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) } : spec)),
+  )
+}
+
+type Change = Omit<SpecChange, 'kind' | 'name'> & { readonly spec: Spec<string> }
+
+/** @throws `ERR_CONTROL_SPEC` if a spec does not fit to what is stored or runs. */
+function changesOf(
+  parts: Parts,
+  specs: readonly Spec<string>[],
+  { dryRun, retry }: { readonly dryRun: boolean; readonly retry: boolean },
+): readonly Change[] {
+  const { contents, node, store } = parts
+  const runs = (name: string): boolean => (node.ownership.known(name) ?? { ended: '' }).ended === undefined
+  const applied = new Set(specs.map(specKey))
+  const others = declaredBy(contents.specs().filter(({ spec }) => !applied.has(specKey(spec))))
+  const mistakes: string[] = []
+  let count = others.size
+  const changes = specs.map((spec): Change => {
+    const { isDeleted, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
+    const change = former === undefined ? 'created' : !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
+    if (spec.kind !== 'workload') {
+      const isKnown = node.fleet.nodes().some(({ id }) => id === spec.name)
+      return { spec, change, ...(!isKnown && { note: `the fleet has no node ${spec.name} now` }) }
+    }
+    const names = new Set(namesOf(spec))
+    const before = former === undefined ? [] : namesOf(former).filter(runs)
+    const taken = [...names].find((name) => others.has(name))
+    const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
+    count += names.size
+    if (isDeleted) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
+    else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
+    else if (fixed !== undefined)
+      mistakes.push(`${spec.name}: "${fixed}" cannot change while the workload runs; dwcp delete ends it, and deletes its state`)
+    else if (spec.program !== undefined && !dryRun && !isStored(store, spec.program))
+      mistakes.push(`${spec.name}: the program ${spec.program} is not stored: upload it first`)
+    const left = before.filter((name) => !names.has(name))
+    const adopted = former === undefined ? [...names].filter(runs) : []
+    if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
+    return {
+      spec,
+      change,
+      ...(adopted.length > 0 && { note: `running already, and taken over with the options of its start: ${some(adopted)}` }),
+    }
+  })
+  if (count > WORKLOADS_MAX) mistakes.push(`at most ${WORKLOADS_MAX} workloads can be declared, and these specs would make ${count}`)
+  if (mistakes.length > 0) throw refusal(mistakes)
+  return changes
+}
+
+function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
+  const [one, other] = [former, next].map((spec) => ({
+    durable: spec.machine === undefined,
+    whenFewer: 'go on',
+    nodeLabels: {},
+    domain: 'trusted',
+    ...spec,
+  }))
+  return [...FIXED, ...(one?.durable ? [] : (['program'] as const))].find((key) => !isDeepStrictEqual(one?.[key], other?.[key]))
+}
+
+function preview(parts: Parts, specs: readonly Spec<string>[], due: readonly Change[]): ApplyReport['plan'] {
+  const changed = new Set(due.map(({ spec }) => specKey(spec)))
+  const all: readonly StoredSpec[] = [
+    ...parts.contents.specs().filter(({ spec }) => !changed.has(specKey(spec))),
+    ...due.map(({ spec }) => ({ spec, revision: -1 })),
+  ]
+  const { actions, workloads } = planNow(parts, { busy: new Map(), since: new Map() }, all)
+  const subjects = new Set(actions.map(({ subject }) => subject))
+  const names = new Set(specs.flatMap((spec) => (spec.kind === 'workload' ? namesOf(spec) : [])))
+  const nodes = new Set(specs.flatMap(({ kind, name }) => (kind === 'node' ? [name] : [])))
+  const waiting = [...workloads].filter(
+    ([name, { node = '', state }]) => (names.has(name) || nodes.has(node)) && !subjects.has(name) && state !== 'running',
+  )
+  return [
+    ...actions.map(({ action, node, subject, why }) => ({ action, subject, node, why })),
+    ...waiting.map(([subject, { why }]) => ({ action: 'wait' as const, subject, why })),
+  ]
+}
+
+const some = (names: readonly string[]): string => names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')

@@ -1,0 +1,30 @@
+import type { NodeResources } from '@dwcp/core'
+import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
+import type { StoredSpec } from './plan-types.js'
+
+/** One workload of a spec, with the defaults filled in. */
+export interface Declared extends Omit<StoredSpec, 'spec'> {
+  readonly name: string
+  readonly spec: WorkloadSpec<string>
+  readonly isDurable: boolean
+  readonly demand: NodeResources
+}
+
+/** These are the defaults of `--on auto`. Without any demand, a node would never fill up. */
+const DEMAND = { cpu: 0.1, memory: '64MiB' }
+
+export const resourcesOf = ({ cpu = 0, memory = '0B' }: SpecResources = {}): NodeResources => ({
+  cpuMilli: Math.round(cpu * 1000),
+  memoryBytes: bytesIn(memory),
+})
+
+export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, Declared> {
+  const declared = new Map<string, Declared>()
+  for (const { spec, ...stored } of specs) {
+    if (spec.kind !== 'workload') continue
+    const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
+    const isDurable = spec.durable ?? spec.machine === undefined
+    for (const name of namesOf(spec)) declared.set(name, { ...stored, name, spec, isDurable, demand })
+  }
+  return declared
+}

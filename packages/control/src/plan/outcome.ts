@@ -1,0 +1,30 @@
+import { codeOf, messageOf } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
+import type { Action, Memo } from './plan-types.js'
+
+const RETRY_MS_MAX = 300_000
+const REASON_LENGTH_MAX = 500
+const REFUSALS_KEPT = 16
+/** After these errors no node will run the program. */
+const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$/
+/** These errors say nothing about the program. */
+const PASSING = /^ERR_(OWNERSHIP_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER))$/
+
+/** What to remember once an action is over. Undefined if that is what its decision has recorded. */
+export function memoAfter({ action, memo, node, subject }: Action, error: unknown, nowMs: number): Memo | undefined {
+  if (memo === undefined) return undefined
+  if (error === undefined) {
+    if (action === 'upgrade') return { ...memo, errors: undefined, upgradedMs: nowMs }
+    return memo.errors && { ...memo, errors: undefined }
+  }
+  const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
+  const code = codeOf(error)
+  if (action === 'start' && HOPELESS.test(code)) return { ...memo, gaveUp: `it cannot start: ${reason}` }
+  if (action === 'upgrade' && !PASSING.test(code) && !(isDwcpError(error) && error.retryable))
+    return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
+  const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
+  const refusals = [...(nowMs < retryMs ? Object.entries(byNode) : []), [node, reason] as const].slice(-REFUSALS_KEPT)
+  const errors = { count: count + 1, byNode: Object.fromEntries(refusals), retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX) }
+  // A move that has not happened needs no rest.
+  return { ...memo, errors, ...(action === 'move' && { movedMs: undefined }) }
+}

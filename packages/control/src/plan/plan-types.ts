@@ -1,0 +1,126 @@
+import type { NodeResources } from '@dwcp/core'
+import type { Spec } from '../specs/spec.js'
+
+/** A spec as the store has it. */
+export interface StoredSpec {
+  readonly spec: Spec<string>
+  /** Changes whenever the spec is written. */
+  readonly revision: number
+  /** Set from the deletion of a spec until its workloads have ended. */
+  readonly isDeleted?: boolean | undefined
+}
+
+/** A member of the group. */
+export interface ObservedNode {
+  readonly id: string
+  readonly state: 'alive' | 'suspect' | 'gone'
+  readonly isVoter: boolean
+  readonly capacity: NodeResources
+  readonly labels: Readonly<Record<string, string>>
+  readonly kinds: readonly string[]
+  readonly isDraining?: boolean
+  readonly isUntrusted?: boolean
+}
+
+/** A workload that the group knows, declared or not. */
+export interface ObservedWorkload {
+  /** Its owner, as the group has agreed. */
+  readonly node: string
+  readonly epoch: number
+  /** Why it has ended. Only this, and never the silence of its node, says that it does not run. */
+  readonly ended?: string | undefined
+  /** Present for a durable workload. */
+  readonly keepers?: readonly string[] | undefined
+  /** What its owner says of it. Absent while the owner says nothing. */
+  readonly report?:
+    | {
+        readonly condition: 'running' | 'recovering' | 'short of copies' | 'held up' | 'failed'
+        readonly reason?: string | undefined
+        readonly program?: string | undefined
+        readonly movingTo?: string | undefined
+        readonly demand: NodeResources
+      }
+    | undefined
+  /** What it was measured to use, if that is more than its demand. */
+  readonly use?: NodeResources | undefined
+}
+
+/** The group, as one of its members sees it. */
+export interface Observed {
+  readonly nodes: readonly ObservedNode[]
+  readonly workloads: ReadonlyMap<string, ObservedWorkload>
+  /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
+  readonly mayChangeVoters: boolean
+}
+
+/** What the loop has done to a workload. It is kept in the store, for the next leader. */
+export interface Memo {
+  /** The revision of the spec that it is about. After a change of the spec, only `movedMs` and `use` still hold. */
+  readonly revision: number
+  /** The epoch that the name had before the loop last started it. */
+  readonly epoch?: number | undefined
+  /** How often it was revived or started again in a row, and when last. */
+  readonly attempts?: number | undefined
+  readonly attemptedMs?: number | undefined
+  readonly upgradedMs?: number | undefined
+  /** When it last moved for room, and what it used then. */
+  readonly movedMs?: number | undefined
+  readonly use?: NodeResources | undefined
+  /** Why the upgrade to the spec's program has halted. */
+  readonly halt?: string | undefined
+  /** Why the loop no longer starts or revives it. */
+  readonly gaveUp?: string | undefined
+  readonly isFinished?: boolean | undefined
+  /** The orders that have failed in a row: how many, why on which node, and when to try there again. */
+  readonly errors?: { readonly count: number; readonly byNode: Readonly<Record<string, string>>; readonly retryMs: number } | undefined
+}
+
+/** A decision of the planner. `halt`, `give up` and `finish` only change the memo. */
+export interface Action {
+  readonly action: 'start' | 'upgrade' | 'revive' | 'move' | 'end' | 'halt' | 'give up' | 'finish' | 'replace'
+  /** The workload, or the voter that is replaced. */
+  readonly subject: string
+  /** Where it happens: the target of a start or a move, the learner that gets the vote, or else the owner. */
+  readonly node: string
+  readonly why: string
+  /** What to remember of the workload from now on. */
+  readonly memo?: Memo
+}
+
+/** What the loop remembers. */
+export interface History {
+  readonly memos: ReadonlyMap<string, Memo>
+  /** The actions that are under way, by their subjects. */
+  readonly busy: ReadonlyMap<string, Action>
+  /** Since when nodes have been gone, draining or too full. Pass on what the last plan has returned. */
+  readonly since: ReadonlyMap<string, number>
+}
+
+/** How a declared workload does. With `running` it is as declared, and has all its copies. */
+export type WorkloadState =
+  | 'running'
+  | 'waiting'
+  | 'starting'
+  | 'upgrading'
+  | 'moving'
+  | 'degraded'
+  | 'halted'
+  | 'failed'
+  | 'finished'
+  | 'ending'
+
+/** The state of a declared workload, and its reason. */
+export interface WorkloadReport {
+  readonly state: WorkloadState
+  readonly why: string
+  readonly node?: string | undefined
+}
+
+/** What to do now, and how each declared workload does. */
+export interface Plan {
+  readonly actions: readonly Action[]
+  readonly workloads: ReadonlyMap<string, WorkloadReport>
+  readonly since: History['since']
+  /** Says for each node why the workload is there, could be there, or cannot be. */
+  nodesFor(workload: string): Readonly<Record<string, string>>
+}

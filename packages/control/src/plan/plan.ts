@@ -1,0 +1,344 @@
+import { checkArray, checkNumber, checkObject } from '@dwcp/base'
+import type { NodeResources } from '@dwcp/core'
+import { millisecondsIn } from '../specs/spec.js'
+import { type Declared, declaredBy } from './declared.js'
+import type { Action, History, Memo, Observed, ObservedWorkload, Plan, StoredSpec, WorkloadReport, WorkloadState } from './plan-types.js'
+import { bestRoom, type Claim, greater, NOTHING, Room } from './rooms.js'
+
+const ATTEMPTS_MAX = 5
+const MOVES_MAX = 2
+/** A workload rests this long after a move for room. Its failures are forgotten when it has needed no revival for as long. */
+const REST_MS = 600_000
+/** A peak of load is over by then, and so is most of a drain that the node carries out itself. */
+const PATIENCE_MS = 5000
+/** A move for room leaves this margin on its target, so that small changes of load cause no further move. */
+const TARGET_FULL_RATIO = 0.9
+/** The new node of a workload has measured it by then. */
+const MEASURED_MS = 15_000
+/** With these reasons a workload has ended by no fault of its own. */
+const BLAMELESS = /^lost|with its node|by its operator|dead/
+
+/** A declared workload that has an owner. */
+interface Placed {
+  readonly workload: Declared
+  readonly seen: ObservedWorkload
+}
+
+/**
+ * Decides what to do so that the declared workloads run as their specs say. It reads no clock and changes nothing, so the same arguments
+ * give the same plan. It never plans an action for a workload that no spec names.
+ */
+export function plan(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number): Plan {
+  checkArray('specs', specs)
+  checkObject('observed', observed)
+  checkObject('history', history)
+  checkNumber('nowMs', nowMs)
+  return new Planner(specs, observed, history, nowMs).run()
+}
+
+class Planner {
+  readonly #observed: Observed
+  readonly #history: History
+  readonly #nowMs: number
+  readonly #declared: ReadonlyMap<string, Declared>
+  readonly #rooms: ReadonlyMap<string, Room>
+  readonly #actions: Action[] = []
+  readonly #reports = new Map<string, WorkloadReport>()
+  readonly #since = new Map<string, number>()
+  /** The workloads that run, and to which nothing is being done. */
+  readonly #idle = new Map<string, Placed>()
+  #moves = 0
+
+  constructor(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number) {
+    const nodes = new Map(specs.flatMap(({ spec }) => (spec.kind === 'node' ? [[spec.name, spec] as const] : [])))
+    this.#observed = observed
+    this.#history = history
+    this.#nowMs = nowMs
+    this.#declared = declaredBy(specs)
+    this.#rooms = new Map(observed.nodes.map((node) => [node.id, new Room(node, nodes.get(node.id))]))
+  }
+
+  run(): Plan {
+    this.#addLoads()
+    for (const workload of this.#declared.values()) this.#keepRunning(workload)
+    this.#evacuate()
+    this.#upgrade()
+    this.#relieve()
+    this.#replaceVoter()
+    return { actions: this.#actions, workloads: this.#reports, since: this.#since, nodesFor: (name) => this.#nodesFor(name) }
+  }
+
+  /** A workload that is starting or moving counts where it will be. */
+  #addLoads(): void {
+    const { busy } = this.#history
+    for (const name of new Set([...this.#observed.workloads.keys(), ...busy.keys()])) {
+      const [seen, doing, spec] = [this.#live(name), busy.get(name), this.#declared.get(name)?.spec.name]
+      const target = doing?.action === 'start' || doing?.action === 'move' ? doing.node : seen?.report?.movingTo
+      if (spec !== undefined && target !== undefined && doing?.action !== 'start') this.#moves++
+      this.#rooms.get(target ?? seen?.node ?? '')?.add(this.#loadOf(name), spec)
+    }
+  }
+
+  #keepRunning(workload: Declared): void {
+    const { name } = workload
+    const seen = this.#live(name)
+    const doing = this.#history.busy.get(name)
+    if (doing !== undefined) return this.#tell(name, STATE_DURING[doing.action], doing.why)
+    if (seen === undefined) return workload.isDeleted ? undefined : this.#start(workload)
+    const { node, report } = seen
+    const state = this.#rooms.get(node)?.node.state ?? 'no member'
+    const trouble = workload.isDeleted ? 'ending' : 'degraded'
+    if (state !== 'alive') return this.#tell(name, trouble, `${node} is ${state}, and ${whyWait(seen, this.#rooms)}`)
+    if (report?.movingTo !== undefined)
+      return this.#tell(name, workload.isDeleted ? 'ending' : 'moving', `it is moving to ${report.movingTo}`)
+    if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
+    if (report === undefined) return this.#tell(name, 'starting', `${node} does not say yet that it runs`)
+    if (report.condition === 'failed') return this.#revive(workload, report.reason ?? 'it has failed')
+    this.#idle.set(name, { workload, seen })
+    if (workload.isDurable && seen.keepers === undefined)
+      this.#tell(name, 'degraded', 'it was started before its spec, and is not durable: end it, and it starts anew')
+    else if (report.condition === 'running') this.#tell(name, 'running', 'it runs as declared')
+    else this.#tell(name, 'degraded', `it is ${report.condition}`)
+  }
+
+  #start(workload: Declared): void {
+    const { name } = workload
+    const memo = this.#memo(workload)
+    const { ended, epoch = 0, node = '' } = this.#observed.workloads.get(name) ?? {}
+    // What ended before the loop's last start says nothing about that start.
+    const end = epoch > (memo.epoch ?? epoch) ? ended : undefined
+    if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
+    if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
+    if (end === 'finished')
+      return this.#act({ action: 'finish', subject: name, node, why: 'its program has finished', memo: { ...memo, isFinished: true } })
+    const attempt = end === undefined || BLAMELESS.test(end) ? {} : this.#attempt(workload, end)
+    if (attempt === undefined) return
+    const claim = this.#claim(workload, 1)
+    const room = bestRoom(this.#rooms.values(), claim)
+    if (room === undefined) return this.#tell(name, 'waiting', `no node can take it (${this.#refusals(claim)})`)
+    room.add(claim.load, workload.spec.name)
+    const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has the most room for it (now ${room.describeLoad()})`
+    this.#act({ action: 'start', subject: name, node: room.node.id, why, memo: { ...memo, ...attempt, epoch } })
+  }
+
+  #revive(workload: Declared, reason: string): void {
+    const { gaveUp, halt, upgradedMs } = this.#memo(workload)
+    if (upgradedMs !== undefined && halt === undefined && this.#isCurrent(workload) && this.#isRollingOut(workload)) {
+      const why = `${workload.name} has failed after its upgrade: ${reason}`
+      return void this.#order(workload, 'halt', why, { halt: why })
+    }
+    if (gaveUp !== undefined) return this.#tell(workload.name, 'failed', gaveUp)
+    const attempt = this.#attempt(workload, reason)
+    if (attempt !== undefined) this.#order(workload, 'revive', `it has failed: ${reason}`, attempt)
+  }
+
+  /** Gives what to remember of one more attempt, or undefined if it is too early or too late for one. */
+  #attempt(workload: Declared, reason: string): Partial<Memo> | undefined {
+    const { attemptedMs = 0, attempts: former = 0 } = this.#memo(workload)
+    const attempts = this.#nowMs - attemptedMs < REST_MS ? former : 0
+    if (attempts >= ATTEMPTS_MAX) {
+      const why = `it has failed again after ${ATTEMPTS_MAX} attempts: ${reason}`
+      this.#order(workload, 'give up', why, { gaveUp: why })
+      return undefined
+    }
+    if (attempts === 0 || this.#nowMs >= attemptedMs + 500 * 2 ** attempts) return { attempts: attempts + 1, attemptedMs: this.#nowMs }
+    this.#tell(workload.name, 'degraded', `it has failed, and attempt ${attempts + 1} of ${ATTEMPTS_MAX} follows after a pause: ${reason}`)
+    return undefined
+  }
+
+  /** Moves workloads off nodes where they may not stay. */
+  #evacuate(): void {
+    for (const placed of this.#idle.values()) {
+      const { seen, workload } = placed
+      const room = this.#rooms.get(seen.node)
+      const isDrained = room?.node.isDraining && this.#lasts(`draining ${seen.node}`) >= PATIENCE_MS
+      const why = room?.whyForbidden(workload) ?? (isDrained ? 'it is draining' : undefined)
+      if (why === undefined) continue
+      const leave = `it must leave ${seen.node}, since ${why}`
+      const claim = this.#claim(workload, 1)
+      if (this.#moves >= MOVES_MAX) this.#tell(workload.name, 'moving', `${leave}, and waits for its turn`)
+      else if (!this.#move(placed, claim, leave))
+        this.#tell(workload.name, 'degraded', `${leave}, but no node can take it (${this.#refusals(claim)})`)
+    }
+  }
+
+  /** All workloads that are to get the same program take turns, whichever specs declare them. */
+  #upgrade(): void {
+    const halts = new Map<unknown, string>()
+    const turns = new Map<unknown, string>()
+    for (const workload of this.#declared.values()) {
+      const { isDeleted, name, spec } = workload
+      const { halt = this.#actions.find((one) => one.action === 'halt' && one.subject === name)?.why, upgradedMs } = this.#memo(workload)
+      if (isDeleted) continue
+      if (halt !== undefined) halts.set(spec.program, halt)
+      const isWatched = this.#isWatched(workload)
+      const isUnproven = upgradedMs !== undefined && this.#live(name)?.report === undefined && this.#live(name) !== undefined
+      if (isWatched || isUnproven || this.#history.busy.get(name)?.action === 'upgrade') turns.set(spec.program, name)
+      if (isWatched && this.#idle.has(name)) this.#tell(name, 'upgrading', 'it is watched for a moment after its upgrade')
+    }
+    for (const workload of this.#declared.values()) {
+      const { isDeleted, name, spec } = workload
+      const isBehind = !isDeleted && !this.#isCurrent(workload)
+      const [halt, turn] = [halts.get(spec.program), turns.get(spec.program)]
+      if (halt !== undefined && !isDeleted && (isBehind || this.#memo(workload).halt !== undefined)) this.#tell(name, 'halted', halt)
+      else if (!isBehind || !this.#idle.has(name) || turn === name) continue
+      else if (turn !== undefined) this.#tell(name, 'upgrading', `it waits for the upgrade of ${turn}`)
+      else if (
+        this.#order(workload, 'upgrade', `its spec names another program, ${spec.program?.slice(0, 19)}`, { upgradedMs: this.#nowMs })
+      )
+        turns.set(spec.program, name)
+    }
+  }
+
+  #relieve(): void {
+    const { nodes } = this.#observed
+    // Moves would add to the trouble, and the missing nodes may be back soon.
+    const isShaky = 3 * nodes.filter(({ state }) => state !== 'alive').length >= nodes.length
+    for (const room of this.#rooms.values()) {
+      const { id, state } = room.node
+      if (state !== 'alive' || room.fullRatio() <= 1 || this.#lasts(`full ${id}`) < PATIENCE_MS || isShaky) continue
+      const isRested = ({ workload }: Placed): boolean => this.#nowMs - (this.#memo(workload).movedMs ?? -REST_MS) >= REST_MS
+      const here = [...this.#idle.values()].filter((one) => one.seen.node === id && isRested(one))
+      // The smallest workload whose move is enough comes first, and then the largest of the others.
+      const distance = ({ workload }: Placed): number => {
+        const left = room.fullRatio(this.#loadOf(workload.name), -1)
+        return left <= TARGET_FULL_RATIO ? -left : left
+      }
+      for (const placed of here.sort((one, other) => distance(one) - distance(other))) {
+        const claim = this.#claim(placed.workload, TARGET_FULL_RATIO)
+        if (this.#moves >= MOVES_MAX || room.fullRatio() <= 1) break
+        if (room.fullRatio(claim.load, -1) < room.fullRatio())
+          this.#move(placed, claim, `${id} is too full, with ${room.describeLoad()}`, { movedMs: this.#nowMs })
+      }
+    }
+  }
+
+  #replaceVoter(): void {
+    const rooms = [...this.#rooms.values()]
+    const learner = rooms.find(
+      ({ node, spec }) => !node.isVoter && node.state === 'alive' && !node.isDraining && !node.isUntrusted && !spec?.drain,
+    )
+    const [gone] = rooms.filter(({ node: { id, isVoter, state }, spec }) => {
+      return isVoter && state === 'gone' && this.#lasts(`gone ${id}`) >= millisecondsIn(spec?.replaceAfter ?? '')
+    })
+    if (gone === undefined || learner === undefined || !this.#observed.mayChangeVoters) return
+    const why = `the voter ${gone.node.id} has been gone for ${gone.spec?.replaceAfter}`
+    this.#actions.push({ action: 'replace', subject: gone.node.id, node: learner.node.id, why })
+  }
+
+  #move({ seen, workload }: Placed, claim: Claim, why: string, memo: Partial<Memo> = {}): boolean {
+    const from = this.#rooms.get(seen.node)
+    const others = [...this.#rooms.values()].filter((room) => room !== from)
+    const to = bestRoom(others, claim, seen.keepers)
+    if (to === undefined) return false
+    from?.add(claim.load, workload.spec.name, -1)
+    to.add(claim.load, workload.spec.name)
+    this.#moves++
+    this.#act({ action: 'move', subject: workload.name, node: to.node.id, why, memo: { ...this.#memo(workload), ...memo, use: seen.use } })
+    return true
+  }
+
+  /** Plans an action for the owner, unless an order to it has just failed. */
+  #order(workload: Declared, action: Action['action'], why: string, changes: Partial<Memo> = {}): boolean {
+    const node = this.#observed.workloads.get(workload.name)?.node ?? ''
+    const { refused } = this.#claim(workload, 1)
+    const mustWait = action !== 'halt' && action !== 'give up' && Object.hasOwn(refused, node)
+    if (mustWait) this.#tell(workload.name, STATE_DURING[action], `${why}; the last order to ${node} has failed: ${refused[node]}`)
+    else this.#act({ action, subject: workload.name, node, why, memo: { ...this.#memo(workload), ...changes } })
+    return !mustWait
+  }
+
+  #act(action: Action): void {
+    this.#actions.push(action)
+    this.#idle.delete(action.subject)
+    this.#tell(action.subject, STATE_DURING[action.action], action.why)
+  }
+
+  #tell(name: string, state: WorkloadState, why: string): void {
+    this.#reports.set(name, { state, why, node: this.#live(name)?.node })
+  }
+
+  #live(name: string): ObservedWorkload | undefined {
+    const seen = this.#observed.workloads.get(name)
+    return seen?.ended === undefined ? seen : undefined
+  }
+
+  #memo({ name, revision }: Declared): Memo {
+    const memo = this.#history.memos.get(name)
+    return memo?.revision === revision ? memo : { revision, movedMs: memo?.movedMs, use: memo?.use }
+  }
+
+  /** A workload whose owner does not name its program counts as current. */
+  #isCurrent({ name, spec }: Declared): boolean {
+    return spec.program === undefined || (this.#live(name)?.report?.program ?? spec.program) === spec.program
+  }
+
+  #isWatched(workload: Declared): boolean {
+    const { upgradedMs } = this.#memo(workload)
+    return upgradedMs !== undefined && this.#nowMs < upgradedMs + millisecondsIn(workload.spec.upgradePause ?? '2s')
+  }
+
+  #isRollingOut({ spec: { program } }: Declared): boolean {
+    return [...this.#declared.values()].some((one) => one.spec.program === program && (this.#isWatched(one) || !this.#isCurrent(one)))
+  }
+
+  /** The greatest of what the spec asks for, what the node has reserved, and what the workload uses. */
+  #loadOf(name: string): NodeResources {
+    const [seen, memo] = [this.#live(name), this.#history.memos.get(name)]
+    const use = seen?.use ?? (this.#nowMs - (memo?.movedMs ?? -MEASURED_MS) < MEASURED_MS ? memo?.use : undefined)
+    return greater(greater(this.#declared.get(name)?.demand ?? NOTHING, seen?.report?.demand), use)
+  }
+
+  #claim(workload: Declared, fullRatio: number): Claim {
+    const { errors } = this.#memo(workload)
+    return { workload, load: this.#loadOf(workload.name), fullRatio, refused: errors && this.#nowMs < errors.retryMs ? errors.byNode : {} }
+  }
+
+  /** Notes that a condition holds now, and says for how long it has. */
+  #lasts(condition: string): number {
+    const sinceMs = Math.min(this.#history.since.get(condition) ?? this.#nowMs, this.#nowMs)
+    this.#since.set(condition, sinceMs)
+    return this.#nowMs - sinceMs
+  }
+
+  #refusals(claim: Claim): string {
+    const shown: string[] = []
+    for (const room of this.#rooms.values()) {
+      if (shown.length === 5) return `${shown.join('; ')}; …`
+      if (room.node.id !== this.#live(claim.workload.name)?.node) shown.push(`${room.node.id}: ${room.whyNot(claim)}`)
+    }
+    return shown.join('; ') || 'there is no other'
+  }
+
+  #nodesFor(name: string): Readonly<Record<string, string>> {
+    const [workload, seen] = [this.#declared.get(name), this.#live(name)]
+    const target = this.#actions.find(({ action, subject }) => subject === name && (action === 'start' || action === 'move'))?.node
+    if (workload === undefined) return {}
+    const about = (room: Room, id: string): string => {
+      if (id === seen?.node)
+        return `it has the workload, and is ${room.node.state === 'alive' ? `at ${room.describeLoad()}` : room.node.state}`
+      if (id === target) return 'it is chosen'
+      const why = room.whyNot(this.#claim(workload, 1)) ?? `it could take the workload, and is at ${room.describeLoad()}`
+      return seen?.keepers?.includes(id) ? `${why}; it keeps a copy` : why
+    }
+    return Object.fromEntries([...this.#rooms].map(([id, room]) => [id, about(room, id)]))
+  }
+}
+
+const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
+  start: 'starting',
+  upgrade: 'upgrading',
+  revive: 'degraded',
+  move: 'moving',
+  end: 'ending',
+  halt: 'halted',
+  'give up': 'failed',
+  finish: 'finished',
+  replace: 'waiting',
+}
+
+function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
+  const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
+  if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
+  return `it may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
+}

@@ -1,0 +1,158 @@
+import { isUint8Array } from 'node:util/types'
+import { isRecord, nearestWord } from '@dwcp/base'
+import * as v from 'valibot'
+import { controlError } from '../errors.js'
+import { bytesIn, millisecondsIn, namesOf, type Spec } from './spec.js'
+
+/** A mistake in a list of specs. Its `path` begins with the index of the spec. */
+export interface Mistake {
+  readonly path: readonly unknown[]
+  readonly message: string
+}
+
+export const WORKLOADS_MAX = 10_000
+const MISTAKES_SHOWN = 10
+/** A node takes no more bytes of labels. */
+const LABEL_BYTES_MAX = 512
+
+const must =
+  (what: string) =>
+  ({ received }: v.BaseIssue<unknown>): string =>
+    `must be ${what}, but is ${received === 'null' ? 'empty' : received.slice(0, 60)}`
+
+const textThat = (isRight: (text: string) => boolean, what: string): v.GenericSchema<string> =>
+  v.pipe(v.string(must(what)), v.check(isRight, must(what)))
+const numberThat = (isRight: (number: number) => boolean, what: string): v.GenericSchema<number> =>
+  v.pipe(v.number(must(what)), v.check(isRight, must(what)))
+const integer = (min: number, max: number): v.GenericSchema<number> =>
+  numberThat((one) => Number.isInteger(one) && one >= min && one <= max, `a whole number from ${min} to ${max}`)
+const oneOf = <const Word extends string>(...words: readonly Word[]): v.GenericSchema<Word> => v.picklist(words, must(words.join(' or ')))
+
+/** Unlike `strictObject` of valibot, it refuses a list, and finds each unknown key. */
+function fields<const Entries extends v.ObjectEntries>(
+  entries: Entries,
+): v.GenericSchema<unknown, v.InferOutput<v.ObjectSchema<Entries, undefined>>> {
+  const keys = Object.keys(entries)
+  return v.pipe(
+    v.custom<Record<string, unknown>>(isRecord, must(`a mapping with the keys ${keys.join(', ')}`)),
+    v.rawTransform(({ addIssue, dataset: { value: input }, NEVER }) => {
+      for (const key of Object.keys(input).filter((one) => !keys.includes(one))) {
+        const message = `is unknown: did you mean "${nearestWord(key, keys)}"? The keys are ${keys.join(', ')}`
+        addIssue({ message, path: [{ type: 'object', origin: 'key', input, key, value: input[key] }] })
+      }
+      const result = v.safeParse(v.object(entries, 'is missing'), input)
+      for (const { message, path } of result.issues ?? []) addIssue({ message, path })
+      return result.success ? result.output : NEVER
+    }),
+  )
+}
+
+const Name = textThat((text) => /^[A-Za-z0-9][\w./-]{0,127}$/.test(text), 'a text of up to 128 letters, digits and . _ - /')
+const Flag = v.optional(v.boolean(must('true or false')))
+const Duration = v.optional(textThat((text) => millisecondsIn(text) >= 0, 'a duration such as 30s or 10min'))
+const Resources = v.optional(
+  fields({
+    cpu: v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5')),
+    memory: v.optional(textThat((text) => bytesIn(text) >= 0, 'an amount such as 256MiB or 2GiB')),
+  }),
+)
+const Labels = v.pipe(
+  v.custom<Record<string, unknown>>(isRecord, must('a mapping such as { region: eu }')),
+  v.record(
+    textThat((text) => /^.{1,256}$/.test(text), 'a name'),
+    v.string(must('a text (write it in quotes)')),
+  ),
+  v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= LABEL_BYTES_MAX, `has more than ${LABEL_BYTES_MAX} bytes`),
+)
+const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
+
+/** The schema of each kind of spec. */
+const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<string, v.GenericSchema<unknown, Spec>>([
+  [
+    'workload',
+    fields({
+      kind: v.literal('workload'),
+      name: Name,
+      program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
+      machine: v.optional(Name),
+      count: v.optional(integer(1, WORKLOADS_MAX)),
+      durable: Flag,
+      replicas: v.optional(integer(0, 8)),
+      whenFewer: v.optional(oneOf('go on', 'wait')),
+      demand: Resources,
+      nodeLabels: v.optional(Labels),
+      domain: v.optional(oneOf('trusted', 'any')),
+      upgradePause: Duration,
+    }),
+  ],
+  ['node', fields({ kind: v.literal('node'), name: Name, drain: Flag, reserved: Resources, replaceAfter: Duration })],
+])
+
+/** Gives the spec, or what is wrong with it by itself. */
+export function parseSpec(value: unknown): { readonly spec?: Spec; readonly mistakes: readonly Mistake[] } {
+  const schema = KINDS.get(isRecord(value) ? value['kind'] : undefined)
+  if (schema === undefined) return { mistakes: [wrongKind(value)] }
+  const { issues, output, success } = v.safeParse(schema, value)
+  const mistakes = success
+    ? contradictions(output)
+    : issues.map(({ message, path = [] }) => {
+        const keys = path.map(({ key }) => key)
+        return { path: keys, message: `"${keys.join('.').slice(0, 80)}" ${message}` }
+      })
+  return success && mistakes.length === 0 ? { spec: output, mistakes } : { mistakes }
+}
+
+/**
+ * Checks specs that are applied together.
+ * @param placeOf - Says where a mistake is.
+ * @throws `ERR_CONTROL_SPEC`, which lists the mistakes.
+ */
+export function checkSpecs(values: readonly unknown[], placeOf: (path: Mistake['path']) => string = numbered): readonly Spec[] {
+  const specs: Spec[] = []
+  const found: Mistake[] = []
+  const declared = new Map<string, number>()
+  for (const [index, value] of values.entries()) {
+    const { mistakes, spec } = parseSpec(value)
+    found.push(...mistakes.map(({ message, path }) => ({ message, path: [index, ...path] })))
+    if (spec === undefined) continue
+    specs.push(spec)
+    for (const name of new Set([spec.name, ...namesOf(spec)])) {
+      const first = declared.get(`${spec.kind} ${name}`)
+      declared.set(`${spec.kind} ${name}`, index)
+      if (first === undefined) continue
+      found.push({ path: [index, 'name'], message: `the ${spec.kind} ${name} is declared twice; see ${placeOf([first, 'name'])}` })
+      break
+    }
+    if (declared.size > 2 * WORKLOADS_MAX) throw refusal([`${placeOf([index])}: at most ${WORKLOADS_MAX} workloads can be declared`])
+  }
+  if (found.length > 0) throw refusal(found.map(({ message, path }) => `${placeOf(path)}: ${message}`))
+  return specs
+}
+
+export function refusal(mistakes: readonly string[]): Error {
+  const more = mistakes.length > MISTAKES_SHOWN ? [`and ${mistakes.length - MISTAKES_SHOWN} more`] : []
+  return controlError('ERR_CONTROL_SPEC', [...mistakes.slice(0, MISTAKES_SHOWN), ...more].join('\n'))
+}
+
+const numbered = ([index]: Mistake['path']): string => `spec ${Number(index) + 1}`
+
+function wrongKind(value: unknown): Mistake {
+  const kinds = [...KINDS.keys()].map(String)
+  if (!isRecord(value)) return { path: [], message: 'a spec must be a mapping that begins like "kind: workload"' }
+  const { kind } = value
+  const key = nearestWord('kind', Object.keys(value))
+  if (typeof kind !== 'string') return { path: [key], message: `"kind" is missing: write kind: ${kinds.join(' or ')}` }
+  return { path: [key], message: `there is no kind "${kind.slice(0, 40)}": did you mean "${nearestWord(kind, kinds)}"?` }
+}
+
+function contradictions(spec: Spec): readonly Mistake[] {
+  if (spec.kind !== 'workload') return []
+  const { program, machine, durable = machine === undefined } = spec
+  if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
+  if (machine !== undefined && program !== undefined) return [{ path: ['machine'], message: 'give "program" or "machine", not both' }]
+  if (machine !== undefined && durable) return [{ path: ['durable'], message: 'a machine cannot be durable' }]
+  const unfit = [...(durable ? [] : ['replicas', 'whenFewer', 'upgradePause']), ...(machine === undefined ? [] : ['count'])]
+  return Object.entries(spec)
+    .filter(([key, value]) => unfit.includes(key) && value !== undefined)
+    .map(([key]) => ({ path: [key], message: `"${key}" is only for ${key === 'count' ? 'programs' : 'durable programs'}` }))
+}

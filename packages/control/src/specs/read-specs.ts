@@ -1,0 +1,105 @@
+import { isUtf8 } from 'node:buffer'
+import { access } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
+import { checkSpecs, type Mistake, refusal } from './check-specs.js'
+import { isDigest, loadBundled, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
+import type { Spec } from './spec.js'
+
+const LIMIT = { maxBytes: 2 ** 20 }
+
+/**
+ * Reads the specs of a YAML or JSON file, or of the standard input for `-`. The programs that it names are read or built, with paths
+ * relative to the file. Each document of the file is one spec or a list of them.
+ *
+ * @throws `ERR_CONTROL_SPEC` with the file and line of each mistake.
+ */
+export async function readSpecs(file: string): Promise<readonly Spec[]> {
+  checkString('file', file)
+  const name = file === '-' ? 'stdin' : file
+  const bytes = await (file === '-' ? readStreamLimited(process.stdin, name, LIMIT) : readFileLimited(file, LIMIT)).catch(
+    (error: unknown) => {
+      throw refusal([`${name} cannot be read: ${messageOf(error)}`])
+    },
+  )
+  const { placeOf, values } = await parse(textOf(bytes, name), name)
+  if (values.length === 0) throw refusal([`${name} has no spec`])
+  const modules = new Map<string, Uint8Array>()
+  const specs: Spec[] = []
+  for (const [index, spec] of checkSpecs(values, placeOf).entries()) {
+    if (spec.kind !== 'workload' || typeof spec.program !== 'string' || isDigest(spec.program)) {
+      specs.push(spec)
+      continue
+    }
+    const source = spec.program
+    try {
+      const program = modules.get(source) ?? (await loadBundled(source)) ?? (await load(resolve(dirname(file), source)))
+      modules.set(source, program)
+      specs.push({ ...spec, program })
+    } catch (error) {
+      const why = isSystemError(error, 'ENOENT')
+        ? `there is no file ${resolve(dirname(file), source)}, and no bundled program of that name`
+        : messageOf(error)
+      throw refusal([`${placeOf([index, 'program'])}: ${why}`])
+    }
+  }
+  return specs
+}
+
+async function load(path: string): Promise<Uint8Array> {
+  const { buildProgram, isProgramSource } = await import('@dwcp/program')
+  if (isProgramSource(path)) return access(path).then(() => buildProgram(path))
+  return requireModule(await readFileLimited(path, { maxBytes: PROGRAM_BYTES_MAX }), path)
+}
+
+/** Editors and shells of Windows write UTF-16, with or without a byte order mark. */
+function textOf(bytes: Buffer, name: string): string {
+  const mark = bytes.toString('hex', 0, 2)
+  const isWide = mark === 'fffe' || mark === 'feff' || bytes.subarray(0, 2).includes(0)
+  const units = Buffer.from(bytes.subarray(0, bytes.length & ~1))
+  const decoded = isWide ? (mark === 'feff' || bytes[0] === 0 ? units.swap16() : units).toString('utf16le') : bytes.toString()
+  const text = decoded.replaceAll('\uFEFF', '').replaceAll(/\r\n?/g, '\n')
+  // Other encodings do no harm in a comment.
+  const lineOf = (wrong: string): number => text.split('\n').findIndex((line) => line.replace(/(^|\s)#.*/, '').includes(wrong)) + 1
+  const line = lineOf('\0') || (isWide || isUtf8(bytes) ? 0 : lineOf('\uFFFD'))
+  if (line > 0) throw refusal([`${name}:${line}: this is not text in UTF-8 or UTF-16; save the file as UTF-8`])
+  return text
+}
+
+async function parse(
+  text: string,
+  name: string,
+): Promise<{ readonly values: readonly unknown[]; placeOf(this: void, path: Mistake['path']): string }> {
+  // A node never reads a file of specs, so it does not load the parser.
+  const { isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } = await import('yaml')
+  const lineCounter = new LineCounter()
+  const at = (offset = 0): string => `${name}:${lineCounter.linePos(offset).line}`
+  const startOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined)
+  const values: unknown[] = []
+  const nodes: unknown[] = []
+  for (const document of parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' })) {
+    // One mistake of syntax causes further ones, which would only mislead.
+    const [error] = [...document.errors, ...document.warnings]
+    if (error !== undefined) throw refusal([`${at(error.pos[0])}: ${error.message}`])
+    const { contents } = document
+    try {
+      const value: unknown = document.toJS()
+      if (value === null) continue
+      for (const one of Array.isArray(value) ? value : [value]) values.push(one)
+      for (const one of isSeq(contents) ? contents.items : [contents]) nodes.push(one)
+    } catch (cause) {
+      throw refusal([`${at(startOf(contents))}: ${messageOf(cause)}`])
+    }
+  }
+  const placeOf = ([index, ...keys]: Mistake['path']): string => {
+    let node = nodes[Number(index)]
+    let offset = startOf(node)
+    for (const key of keys) {
+      const pair = isMap(node) ? node.items.find((one) => isScalar(one.key) && String(one.key.value) === key) : undefined
+      offset = startOf(pair?.key) ?? offset
+      node = pair?.value
+    }
+    return at(offset)
+  }
+  return { values, placeOf }
+}

@@ -1,0 +1,64 @@
+/** Cores and memory, such as `{ cpu: 0.5, memory: '256MiB' }`. */
+export interface SpecResources {
+  readonly cpu?: number | undefined
+  readonly memory?: string | undefined
+}
+
+/** Declares a workload, or several equal ones. It has either a `program` or a `machine`. */
+export interface WorkloadSpec<Program = Uint8Array | string> {
+  readonly kind: 'workload'
+  readonly name: string
+  /** A module, the name of a bundled program, or `sha256:` and the digest of a stored one. In a file it may also be a path. */
+  readonly program?: Program | undefined
+  /** The name of a virtual machine that the nodes have a definition of. */
+  readonly machine?: string | undefined
+  /** Declares this many workloads, named `<name>-0` and so on. */
+  readonly count?: number | undefined
+  /** @defaultValue true for a program. A machine is never durable. */
+  readonly durable?: boolean | undefined
+  /** How many other members keep a copy. @defaultValue 1 in a group of three voters or more, otherwise 0 */
+  readonly replicas?: number | undefined
+  /** Whether answers go out while copies are missing. @defaultValue 'go on' */
+  readonly whenFewer?: 'go on' | 'wait' | undefined
+  /** What it reserves of its node. @defaultValue a tenth of a core and 64 MiB */
+  readonly demand?: SpecResources | undefined
+  /** The labels that its node and its keepers must have. */
+  readonly nodeLabels?: Readonly<Record<string, string>> | undefined
+  /** With `any` it may run outside the trusted domain. @defaultValue 'trusted' */
+  readonly domain?: 'trusted' | 'any' | undefined
+  /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
+  readonly upgradePause?: string | undefined
+}
+
+/** What an administrator says about a node. */
+export interface NodeSpec {
+  readonly kind: 'node'
+  readonly name: string
+  /** Moves the declared workloads and all copies away, and keeps the node empty through restarts. */
+  readonly drain?: boolean | undefined
+  /** The part of its capacity that declared workloads leave free. */
+  readonly reserved?: SpecResources | undefined
+  /** Lets a learner take this node's vote when it has been gone for so long, such as '10min'. */
+  readonly replaceAfter?: string | undefined
+}
+
+/** Says what should be. In the store, a program is always given by its digest. */
+export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | NodeSpec
+
+/** The names of the workloads that a spec declares. */
+export function namesOf({ name, count }: Pick<WorkloadSpec, 'name' | 'count'>): readonly string[] {
+  return count === undefined ? [name] : Array.from({ length: count }, (_, index) => `${name}-${index}`)
+}
+
+const BYTES = { B: 1, kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }
+const MILLISECONDS = { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 }
+
+/** NaN unless the text is an amount with its unit. */
+export const bytesIn = (text: string): number => amountIn(text, BYTES)
+export const millisecondsIn = (text: string): number => amountIn(text, MILLISECONDS)
+
+function amountIn(text: string, units: Readonly<Record<string, number>>): number {
+  const [, number, unit = ''] = /^(\d{1,12}(?:\.\d{1,9})?) ?([A-Za-z]+)$/.exec(text) ?? []
+  const amount = Math.round(Number(number) * Number(units[unit]))
+  return Number.isSafeInteger(amount) ? amount : Number.NaN
+}

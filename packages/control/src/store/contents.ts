@@ -1,0 +1,97 @@
+import { isRecord } from '@dwcp/base'
+import type { NodeResources } from '@dwcp/core'
+import * as v from 'valibot'
+import { type Declared, declaredBy } from '../plan/declared.js'
+import type { Memo, StoredSpec } from '../plan/plan-types.js'
+import { parseSpec } from '../specs/check-specs.js'
+import type { Spec } from '../specs/spec.js'
+import type { LiveEntry, Store } from './store.js'
+
+const Ms = v.optional(v.number())
+const Reason = v.optional(v.string())
+const Resources = v.object({ cpuMilli: v.number(), memoryBytes: v.number() })
+const MemoSchema = v.object({
+  revision: v.number(),
+  epoch: Ms,
+  attempts: Ms,
+  attemptedMs: Ms,
+  upgradedMs: Ms,
+  movedMs: Ms,
+  use: v.optional(Resources),
+  halt: Reason,
+  gaveUp: Reason,
+  isFinished: v.optional(v.boolean()),
+  errors: v.optional(v.object({ count: v.number(), byNode: v.record(v.string(), v.string()), retryMs: v.number() })),
+})
+const Usage = v.fallback(v.record(v.string(), Resources), {})
+const Replacement = v.object({ voter: v.string(), learner: v.string() })
+
+export const specKey = ({ kind, name }: { readonly kind: string; readonly name: string }): string => `specs/${kind}/${name}`
+
+/** What the mirror of the store says. An entry that this version cannot read is left out, and so is left alone. */
+export class Contents {
+  readonly #store: Store
+  readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
+  #declared: { readonly revision: number; readonly workloads: ReadonlyMap<string, Declared> } | undefined
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  get isPaused(): boolean {
+    return this.#store.get('paused') !== undefined
+  }
+
+  /** The voter whose vote is to go to a learner. */
+  get replacement(): { readonly voter: string; readonly learner: string } | undefined {
+    const order = this.#store.get('replacement')?.value
+    return v.is(Replacement, order) ? order : undefined
+  }
+
+  get declared(): ReadonlyMap<string, Declared> {
+    const { revision } = this.#store
+    if (this.#declared?.revision !== revision) this.#declared = { revision, workloads: declaredBy(this.specs()) }
+    return this.#declared.workloads
+  }
+
+  /** Sorted, so that all members make the same plan. */
+  specs(): readonly StoredSpec[] {
+    return this.#store
+      .under('specs/')
+      .toSorted(([one], [other]) => (one < other ? -1 : 1))
+      .flatMap(([, entry]) => this.#parse(entry))
+  }
+
+  spec(kind: string, name: string): StoredSpec | undefined {
+    const entry = this.#store.get(specKey({ kind, name }))
+    return entry && this.#parse(entry)[0]
+  }
+
+  /** The programs that specs name, also those specs that only a later version can read. */
+  programs(): ReadonlySet<unknown> {
+    return new Set(
+      this.#store.under('specs/').map(([, { value }]) => isRecord(value) && isRecord(value['spec']) && value['spec']['program']),
+    )
+  }
+
+  memos(): ReadonlyMap<string, Memo> {
+    return new Map(this.#store.under('memos/').flatMap(([name, { value }]) => (v.is(MemoSchema, value) ? [[name, value] as const] : [])))
+  }
+
+  /** What the workloads of a node use, where that is more than their demands. */
+  usage(node: string): ReadonlyMap<string, NodeResources> {
+    return new Map(Object.entries(v.parse(Usage, this.#store.get(`usage/${node}`)?.value)))
+  }
+
+  #parse(entry: LiveEntry): readonly StoredSpec[] {
+    const known = this.#parsed.get(entry)
+    if (known !== undefined) return known
+    const { isDeleted, spec: written } = isRecord(entry.value) ? entry.value : {}
+    const { spec } = parseSpec(written)
+    const parsed = spec !== undefined && isStorable(spec) ? [{ spec, revision: entry.revision, isDeleted: isDeleted === true }] : []
+    this.#parsed.set(entry, parsed)
+    return parsed
+  }
+}
+
+const isStorable = (spec: Spec): spec is Spec<string> => spec.kind !== 'workload' || typeof spec.program !== 'object'

@@ -1,0 +1,155 @@
+import { LinkedAbort, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import type { Condition, Kv, KvEntry, TransactionStep } from '@dwcp/core/consensus'
+import { type Clock, isDwcpError } from '@dwcp/interface'
+import { controlError } from '../errors.js'
+
+export const ROOT = 'dwcp/control/'
+/** Each member mirrors the keys with this prefix in its memory. */
+export const LIVE: string = `${ROOT}live/`
+/** Whatever changes the specs, the programs or the pause also writes this key, so that one condition covers them all. */
+const VERSION = `${LIVE}version`
+export const NEW_VERSION: TransactionStep = { put: VERSION, value: '' }
+
+/** How long a call waits for the store. That is several times as long as the election of a leader takes. */
+const DEADLINE_MS = 10_000
+const RETRY_MS = 500
+
+export interface LiveEntry {
+  /** Undefined if it is no JSON. */
+  readonly value: unknown
+  readonly revision: number
+}
+
+export const putLive = (key: string, value: unknown): TransactionStep => ({ put: LIVE + key, value: JSON.stringify(value) })
+export const deleteLive = (key: string): TransactionStep => ({ delete: LIVE + key })
+
+export function parseJson(bytes: Uint8Array | undefined): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes))
+  } catch {
+    return undefined
+  }
+}
+
+/** The keys of the control plane in a `Kv`. Those under {@link LIVE} can be read at once, also without a majority. */
+export class Store {
+  readonly clock: Clock
+  readonly closing: AbortSignal
+  /** The revision that the mirror shows, or -1 until it has been read. */
+  revision = -1
+  readonly #changed = new Notifier()
+  readonly #open: () => Promise<Kv>
+  #kv: Promise<Kv> | undefined
+  #entries = new Map<string, LiveEntry>()
+
+  constructor(open: () => Promise<Kv>, clock: Clock, closing: AbortSignal) {
+    this.#open = open
+    this.clock = clock
+    this.closing = closing
+  }
+
+  get kv(): Promise<Kv> {
+    this.#kv ??= this.#open().catch((error: unknown) => {
+      this.#kv = undefined
+      throw error
+    })
+    return this.#kv
+  }
+
+  get(key: string): LiveEntry | undefined {
+    return this.#entries.get(key)
+  }
+
+  has(prefix: string): boolean {
+    for (const key of this.#entries.keys()) if (key.startsWith(prefix)) return true
+    return false
+  }
+
+  /** The entries with a prefix, by the rest of their keys. */
+  under(prefix: string): readonly (readonly [string, LiveEntry])[] {
+    return [...this.#entries].flatMap(([key, entry]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), entry] as const] : []))
+  }
+
+  /** Yields now, and whenever the mirror has changed since. It ends when the signal aborts. */
+  async *changes(signal: AbortSignal): AsyncIterable<void> {
+    while (!signal.aborted) {
+      const changed = this.#changed.wait()
+      yield
+      await unlessAborted(signal, changed).catch(() => undefined)
+    }
+  }
+
+  /** Holds while the specs, the programs and the pause are what the mirror shows now. */
+  unchanged(): Condition {
+    return { key: VERSION, field: 'revision', is: '=', to: this.get('version')?.revision ?? 0 }
+  }
+
+  /** Runs `work` under a deadline. @throws `ERR_CONTROL_NO_STORE` */
+  async use<T>(caller: AbortSignal | undefined, work: (kv: Kv, options: { readonly signal: AbortSignal }) => Promise<T>): Promise<T> {
+    using ending = new LinkedAbort(caller, this.closing).abortAfter(this.clock, DEADLINE_MS, () =>
+      controlError('ERR_CONTROL_NO_STORE', `the store has not answered for ${DEADLINE_MS / 1000} s: does the group have a majority?`),
+    )
+    const { signal } = ending
+    try {
+      return await unlessAborted(signal, work(await unlessAborted(signal, this.kv), { signal }))
+    } catch (error) {
+      // The roles of the store's administrators may have changed.
+      if (isDwcpError(error, 'ERR_KV_DENIED')) this.#kv = undefined
+      throw error
+    }
+  }
+
+  /** Waits until the mirror has each change of the specs that was made before. */
+  async sync(signal: AbortSignal | undefined): Promise<void> {
+    await this.reach((await this.use(signal, (kv, options) => kv.get(VERSION, options)))?.revision ?? 0, signal)
+  }
+
+  /** Waits until the mirror shows a revision in which one of its keys has changed. With 0, it waits until it shows any. */
+  async reach(revision: number, caller: AbortSignal | undefined): Promise<void> {
+    if (this.revision >= revision) return
+    await this.use(caller, async (_kv, { signal }) => {
+      while (this.revision < revision && !signal.aborted) await this.#changed.wait()
+    })
+  }
+
+  /** Reads all keys with a prefix, as they are in one revision. */
+  async readAll(prefix: string, signal?: AbortSignal): Promise<{ readonly entries: readonly KvEntry[]; readonly revision: number }> {
+    let page = await this.use(signal, (kv, options) => kv.range({ prefix }, options))
+    const { revision } = page
+    const entries = [...page.entries]
+    while (page.isMore) {
+      const rest = { from: `${entries.at(-1)?.key}\0`, to: `${prefix.slice(0, -1)}0` }
+      page = await this.use(signal, (kv, options) => kv.range(rest, { ...options, revision }))
+      entries.push(...page.entries)
+    }
+    return { entries, revision }
+  }
+
+  /** Keeps the mirror up to date until the control plane closes. */
+  async mirror(onError: (error: unknown) => void): Promise<void> {
+    while (!this.closing.aborted) {
+      try {
+        const { entries, revision } = await this.readAll(LIVE)
+        this.#entries = new Map()
+        this.#apply(entries, revision)
+        for await (const batch of (await this.kv).watch({ prefix: LIVE }, { from: revision + 1, signal: this.closing }))
+          this.#apply(batch.changes, batch.revision)
+      } catch (error) {
+        if (!isDwcpError(error, 'ERR_KV_COMPACTED')) onError(error)
+      }
+      await sleepUntilAborted(this.clock, RETRY_MS, this.closing)
+    }
+  }
+
+  #apply(
+    changes: readonly { readonly key: string; readonly value?: Uint8Array | undefined; readonly revision: number }[],
+    to: number,
+  ): void {
+    for (const { key, revision, value } of changes) {
+      if (value === undefined) this.#entries.delete(key.slice(LIVE.length))
+      else this.#entries.set(key.slice(LIVE.length), { value: parseJson(value), revision })
+    }
+    this.revision = to
+    this.#changed.notify()
+  }
+}

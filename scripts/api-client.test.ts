@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JsonSchema } from '@valibot/to-json-schema'
 import { expect, onTestFinished, test } from 'vitest'
+import { startControl } from '../packages/control/src/index.ts'
 import { startNode } from '../packages/dwcp/src/index.ts'
 import { addTokenOperations, serveApi } from '../packages/gateway/src/index.ts'
 import { root } from './workspace.mjs'
@@ -31,6 +32,7 @@ test('the client has the types of each operation that /openapi.json lists', asyn
   const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-api-'))
   onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }))
   await using node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
+  await using _control = startControl(node)
   using _tokens = addTokenOperations(node)
   await using api = await serveApi(node)
   const { paths } = (await (await fetch(`${api.url}/openapi.json`)).json()) as { paths: Record<string, { post: Route }> }

@@ -21,6 +21,8 @@ import { addStartCommand } from './node/start-command.js'
 import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
+import { addAuditCommand } from './specs/audit-command.js'
+import { addSpecCommands } from './specs/spec-commands.js'
 import { addStateCommand } from './state/state-command.js'
 import { addTransferCommands } from './transfer/transfer-commands.js'
 
@@ -47,6 +49,8 @@ export function createProgram(version: string): Command {
   addEndCommand(program)
   addDrainCommand(program)
   addDurableCommands(program)
+  addSpecCommands(program)
+  addAuditCommand(program)
   addClusterCommand(program)
   addKvCommand(program)
   addStateCommand(program)

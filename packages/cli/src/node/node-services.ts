@@ -15,6 +15,7 @@ export async function loadServices(
   { logger, tell }: NodeLog,
 ): Promise<(node: DwcpNode) => Promise<AsyncDisposable>> {
   const gateway = (api ?? group) && (await import('@dwcp/gateway'))
+  const plane = group && (await import('@dwcp/control'))
   const telemetry = api && (await import('@dwcp/telemetry'))
   return async (node) => {
     const started: Service[] = []
@@ -24,9 +25,11 @@ export async function loadServices(
       }
     }
     try {
+      const control = plane?.startControl(node, { logger })
+      started.push(control)
       if (group) started.push(gateway?.addTokenOperations(node))
       if (api && gateway && telemetry) {
-        const monitor = telemetry.openMonitor(node)
+        const monitor = telemetry.openMonitor(node, { control })
         started.push(monitor)
         const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsage)
         started.push(served)

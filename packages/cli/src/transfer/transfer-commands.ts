@@ -1,4 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { addDirectoryFlag } from '../node/node-flags.js'
+import type { ControlFlags } from '../specs/reach-control.js'
+import { getSpecs } from '../specs/spec-commands.js'
 import { parseBytes } from '../units.js'
 import type { GetFlags } from './get.js'
 import { TRANSFER_PORT } from './location.js'
@@ -25,7 +28,9 @@ const GET_EXAMPLES = `
 Examples:
   dwcp get dwcp://backup.example:${TRANSFER_PORT}/from-laptop/photos . --tls-key k.pem --tls-cert c.pem --tls-ca ca.pem
   dwcp get dwcp://localhost/ everything          all that is served there
-  dwcp get me@nas:backups/photos .               over ssh`
+  dwcp get me@nas:backups/photos .               over ssh
+  dwcp get                                       all specs of the group
+  dwcp get cart --json                           one spec`
 
 export function addTransferCommands(program: Command): void {
   addStoreFlags(addTransferFlags(program.command('serve')))
@@ -62,16 +67,21 @@ export function addTransferCommands(program: Command): void {
       if (flags.v1 === true) await (await import('./send-v1.js')).sendFileV1(words, flags)
       else await (await import('./send.js')).sendPaths(words, flags)
     })
-  addStoreFlags(addCopyFlags(program.command('get')))
-    .summary('get files and directories')
-    .usage('[options] <source...> <directory>')
-    .description(`Gets files and directories, with names, modes, times and links. ${RESUME}`)
+  addDirectoryFlag(addStoreFlags(addCopyFlags(program.command('get'))))
+    .summary('get files and directories, or list the specs')
+    .usage('[options] <source...> <directory> | [spec]')
+    .description(
+      `Gets files and directories, with names, modes, times and links. ${RESUME} Without a source it lists the specs that were applied, and says how each does.`,
+    )
     .argument(
-      '<source...>',
+      '[source...]',
       'dwcp://host:port/path or user@host:path, all of one host, and last the local directory. A slash after a path gets its content only.',
     )
     .addHelpText('after', GET_EXAMPLES)
-    .action(async (words: readonly string[], flags: GetFlags) => (await import('./get.js')).getPaths(words, flags))
+    .action(async (words: readonly string[], flags: GetFlags & ControlFlags) =>
+      // Each source has a colon, and no spec has one.
+      words.length > 1 || words[0]?.includes(':') ? (await import('./get.js')).getPaths(words, flags) : getSpecs(words[0], flags),
+    )
   program.command('transfer-agent', { hidden: true }).action(async () => (await import('./ssh/agent.js')).runAgent())
 }
 

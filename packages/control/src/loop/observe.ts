@@ -19,7 +19,7 @@ export function observe({ contents, node }: Pick<Parts, 'contents' | 'node'>): O
     // A report of another epoch may be about a former workload of that name.
     const isFresh = said !== undefined && said.epoch === epoch
     const report = isFresh
-      ? { condition, reason, program: program?.replace('sha-256:', 'sha256:'), movingTo: said.migration?.to, demand: said.demand }
+      ? { condition, reason, program: program?.replace(/^sha-256:(\w+).*/, 'sha256:$1'), movingTo: said.migration?.to, demand: said.demand }
       : undefined
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, use: usage.get(owner)?.get(workload) })
   }

@@ -1,7 +1,7 @@
-import { isUtf8 } from 'node:buffer'
 import { access } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
+import { decodeText } from '@dwcp/interface'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isDigest, loadBundled, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import type { Spec } from './spec.js'
@@ -22,7 +22,7 @@ export async function readSpecs(file: string): Promise<readonly Spec[]> {
       throw refusal([`${name} cannot be read: ${messageOf(error)}`])
     },
   )
-  const { placeOf, values } = await parse(textOf(bytes, name), name)
+  const { placeOf, values } = await parse(decodeText(bytes).replaceAll(/\r\n?/g, '\n'), name)
   if (values.length === 0) throw refusal([`${name} has no spec`])
   const modules = new Map<string, Uint8Array>()
   const specs: Spec[] = []
@@ -52,20 +52,6 @@ async function load(path: string): Promise<Uint8Array> {
   return requireModule(await readFileLimited(path, { maxBytes: PROGRAM_BYTES_MAX }), path)
 }
 
-/** Editors and shells of Windows write UTF-16, with or without a byte order mark. */
-function textOf(bytes: Buffer, name: string): string {
-  const mark = bytes.toString('hex', 0, 2)
-  const isWide = mark === 'fffe' || mark === 'feff' || bytes.subarray(0, 2).includes(0)
-  const units = Buffer.from(bytes.subarray(0, bytes.length & ~1))
-  const decoded = isWide ? (mark === 'feff' || bytes[0] === 0 ? units.swap16() : units).toString('utf16le') : bytes.toString()
-  const text = decoded.replaceAll('\uFEFF', '').replaceAll(/\r\n?/g, '\n')
-  // Other encodings do no harm in a comment.
-  const lineOf = (wrong: string): number => text.split('\n').findIndex((line) => line.replace(/(^|\s)#.*/, '').includes(wrong)) + 1
-  const line = lineOf('\0') || (isWide || isUtf8(bytes) ? 0 : lineOf('\uFFFD'))
-  if (line > 0) throw refusal([`${name}:${line}: this is not text in UTF-8 or UTF-16; save the file as UTF-8`])
-  return text
-}
-
 async function parse(
   text: string,
   name: string,
@@ -80,7 +66,8 @@ async function parse(
   for (const document of parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' })) {
     // One mistake of syntax causes further ones, which would only mislead.
     const [error] = [...document.errors, ...document.warnings]
-    if (error !== undefined) throw refusal([`${at(error.pos[0])}: ${error.message}`])
+    if (error !== undefined)
+      throw refusal([`${at(error.pos[0])}: ${error.message}${error.code === 'DUPLICATE_KEY' ? '; write --- between two specs' : ''}`])
     const { contents } = document
     try {
       const value: unknown = document.toJS()

@@ -8,6 +8,8 @@ import { type OperationContext, type Operations, operation, operationError } fro
 import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LOCK_TTL_MS = 10_000
+/** The control plane and the API keep their keys here. Only a key or a prefix that begins with this reaches them. */
+const OWN = { from: 'dwcp/', to: 'dwcp0' }
 
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
@@ -24,11 +26,15 @@ export const STORE_OPERATIONS: Operations = {
     result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
     async handle({ after, revision, ...keys }, context) {
       const { prefix, selection } = selectionOf(keys)
-      const options = { signal: context.signal, ...withoutUndefined({ revision }) }
-      const range = await (await storeOf(context)).range(after === undefined ? selection : { from: `${after}\0` }, options)
+      const { signal } = context
+      const kv = await storeOf(context)
+      let range = await kv.range(after === undefined ? selection : { from: `${after}\0` }, { signal, ...withoutUndefined({ revision }) })
+      if (range.isMore && range.entries.every(({ key }) => isHidden(key, prefix)))
+        range = await kv.range({ from: OWN.to }, { signal, revision: range.revision })
       // With `after` the range has no upper end, so keys after the prefix are filtered out.
       const entries = range.entries.filter(({ key }) => key.startsWith(prefix))
-      return { revision: range.revision, isMore: range.isMore && entries.length === range.entries.length, entries: entries.map(toJson) }
+      const shown = entries.filter(({ key }) => !isHidden(key, prefix))
+      return { revision: range.revision, isMore: range.isMore && entries.length === range.entries.length, entries: shown.map(toJson) }
     },
   }),
 
@@ -50,9 +56,17 @@ export const STORE_OPERATIONS: Operations = {
     role: 'admin',
     args: Keys,
     result: v.object({ deleted: Count }),
-    handle: async (keys, context) => ({
-      deleted: await (await storeOf(context)).delete(selectionOf(keys).selection, { signal: context.signal }),
-    }),
+    async handle(keys, context) {
+      const { prefix, selection } = selectionOf(keys)
+      const end = prefix && prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+      const around = [
+        { from: prefix, to: OWN.from },
+        { from: OWN.to, ...(end && { to: end }) },
+      ]
+      const steps = (keys.prefix !== undefined && isHidden(OWN.from, prefix) ? around : [selection]).map((span) => ({ delete: span }))
+      const { results } = await (await storeOf(context)).txn(steps, { signal: context.signal })
+      return { deleted: results.reduce((sum, { changed }) => sum + changed, 0) }
+    },
   }),
 
   'kv.changes': operation({
@@ -64,10 +78,11 @@ export const STORE_OPERATIONS: Operations = {
     result: v.object({ revision: Count, changes: v.array(Described('change')) }),
     async handle({ from, ...keys }, context) {
       const { signal } = context
-      const { selection } = selectionOf(keys)
+      const { prefix, selection } = selectionOf(keys)
       const kv = await storeOf(context)
       if (from === undefined) return { revision: (await kv.range('', { signal })).revision, changes: [] }
-      for await (const { revision, changes } of kv.watch(selection, { from, signal })) return { revision, changes: changes.map(toJson) }
+      for await (const { revision, changes } of kv.watch(selection, { from, signal }))
+        return { revision, changes: changes.filter(({ key }) => !isHidden(key, prefix)).map(toJson) }
       throw new DwcpError('ERR_CORE_CLOSED', 'the store was closed')
     },
   }),
@@ -180,6 +195,9 @@ function selectionOf({ key, prefix }: v.InferOutput<typeof Keys>): { readonly pr
   if (key === undefined) throw operationError('"key" is missing')
   return { prefix: key, selection: key }
 }
+
+const isHidden = (key: string, prefix: string): boolean =>
+  key.startsWith(OWN.from) && key.startsWith(prefix) && prefix.length < OWN.from.length
 
 function toJson({ value, ...entry }: { readonly value?: Uint8Array | undefined }): object {
   return { ...entry, ...(value === undefined ? {} : { value: Buffer.from(value).toString('base64') }) }

@@ -19,13 +19,13 @@ export interface ApiOperations {
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
   /** Moves a workload to a node of the fleet, or to `auto`. */
-  'fleet-migrate': { args: { workload: string; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; placement?: { node: string; reason: string; refused: Record<string, string> } } }
+  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
-  'revive': { args: { workload: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. */
-  'upgrade': { args: { workload: string; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Ends a workload and deletes its state. */
-  'end': { args: { workload: string; reason?: string }; result: null }
+  'end': { args: { workload: string; epoch?: number; reason?: string }; result: null }
   /** Describes the fleet as this node sees it, and what is wrong with it. */
   'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
@@ -78,6 +78,24 @@ export interface ApiOperations {
   'state.conflicts': { args: { map: string; key: string }; result: { conflicts: ReadonlyArray<unknown> } }
   /** Says which consistency a map has, or changes it. */
   'state.consistency': { args: { map: string; to?: "eventual" | "strong" }; result: { consistency: "eventual" | "strong" } }
+  /** Uploads a part of a program, of 512 KiB unless it is the last. Send the parts in order, until the program is stored. */
+  'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
+  /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
+  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  /** Deletes a spec. The loop ends its workloads, and deletes their state. */
+  'spec.delete': { args: { kind?: string; name: string }; result: Record<string, unknown> }
+  /** Lists the specs, and says how each does. */
+  'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number }>; leader?: string; isPaused: boolean } }
+  /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. Events tell each change of their states. */
+  'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string }> }; result: Record<string, unknown> }
+  /** Says why a workload is where it is, why not elsewhere, and what it waits for. */
+  'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
+  /** Gives the newest records of the audit log, oldest first. */
+  'audit.list': { args: { subject?: string; limit?: number }; result: { records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
+  /** Checks the chain of the audit log, and that it still leads through a `head` that was noted earlier. */
+  'audit.verify': { args: { head?: string }; result: { records: number; first: number; head: string; problems: ReadonlyArray<string> } }
+  /** Stops the loop from deciding anything, or lets it go on. */
+  'control.pause': { args: { isPaused: boolean }; result: Record<string, unknown> }
   /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
   'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string } }
   /** Lists the tokens, without their secrets. */

@@ -1,0 +1,32 @@
+import type { ControlClient } from '@dwcp/control'
+import { isDwcpError } from '@dwcp/interface'
+import { cliError } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { type Output, outputFor } from '../output.js'
+
+export interface ControlFlags {
+  readonly dir: readonly string[]
+  readonly json?: boolean
+}
+
+/** Runs a command against the control plane of the fleet. @throws `ERR_CLI_NO_GROUP` */
+export async function withControl(
+  { dir, json }: ControlFlags,
+  run: (control: ControlClient, output: Output) => Promise<void>,
+): Promise<void> {
+  const { ControlClient } = await import('@dwcp/control')
+  const { caller, view } = await reachFleet(dir)
+  try {
+    await run(new ControlClient((...call) => caller.call(...call)), outputFor(json))
+  } catch (error) {
+    if (!isDwcpError(error) || !error.message.includes('there is no operation "')) throw error
+    if (view.group !== undefined)
+      throw cliError(
+        'ERR_CLI_CONTROL',
+        `${view.self} has no control plane: its version is older, or its application does not call startControl`,
+      )
+    throw cliError('ERR_CLI_NO_GROUP', `the control plane needs a group, and ${view.self} is in none: start it with --group ${view.self}`)
+  } finally {
+    caller.close()
+  }
+}

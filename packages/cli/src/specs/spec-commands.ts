@@ -1,0 +1,168 @@
+import { LinkedAbort } from '@dwcp/base'
+import type { AuditRecord, ControlClient, SpecStatus } from '@dwcp/control'
+import { systemClock } from '@dwcp/interface'
+import { type Command, Option } from 'commander'
+import { cliError } from '../errors.js'
+import { listenForInterruption } from '../interruption.js'
+import { addDirectoryFlag } from '../node/node-flags.js'
+import type { Output } from '../output.js'
+import { formatTable } from '../table.js'
+import { formatDuration, parseDuration } from '../units.js'
+import { type ControlFlags, withControl } from './reach-control.js'
+
+interface WaitFlags extends ControlFlags {
+  readonly wait?: boolean
+  readonly timeout?: number
+}
+
+const TIMEOUT_MS = 300_000
+const STEPS_SHOWN = 20
+
+export const addControlFlags = (command: Command): Command =>
+  addDirectoryFlag(command).option('--json', 'print one JSON object on each line')
+
+function addWaitFlags(command: Command, until: string): Command {
+  return addControlFlags(command)
+    .option('--wait', `wait until ${until}`)
+    .addOption(
+      new Option('--timeout <duration>', 'wait, but at most so long (default: 5min)')
+        .argParser((text) => parseDuration(text, '--timeout'))
+        .implies({ wait: true }),
+    )
+}
+
+export function addSpecCommands(program: Command): void {
+  addWaitFlags(program.command('apply'), 'all runs as declared; fail if the loop halts or gives up')
+    .summary('declare what should run')
+    .description(
+      'Stores the specs of a file, and uploads their programs. The loop of the group then makes them true. One mistake refuses the whole file.',
+    )
+    .argument('<file>', 'specs in YAML or JSON (docs/guides/control-plane.md); - reads the standard input')
+    .option('--dry-run', 'only print what would change, and what the loop would do')
+    .option('--retry', 'let the loop try again where it has halted or given up')
+    .action(apply)
+  addWaitFlags(program.command('delete'), 'its workloads have ended')
+    .summary('delete a spec, and end its workloads')
+    .description('Deletes a spec. The loop ends the workloads that it declares, and deletes their state.')
+    .argument('<name>', 'the name of the spec')
+    .option('--kind <kind>', 'workload or node', 'workload')
+    .action((name: string, flags: WaitFlags & { readonly kind: string }) =>
+      withControl(flags, async (control, output) => {
+        const { kind, wait = false } = flags
+        await control.delete(name, { kind })
+        if (wait) await follow(control, [{ kind, name }], flags, output)
+        output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
+        output.record({ kind, name, deleted: true })
+      }),
+    )
+  addControlFlags(program.command('explain'))
+    .summary('say why a workload is where it is')
+    .description(
+      'Says why a workload is on its node, why not on the others, and what it waits for. The last decisions and changes about it follow.',
+    )
+    .argument('<name>', 'a workload, a spec or a node')
+    .action(explain)
+  const control = program.command('control').summary('pause or resume the loop').description('Pauses or resumes the loop of the group.')
+  for (const [name, description, done] of [
+    ['pause', 'Stops the loop from deciding anything. Workloads run on, and their keepers still take over.', 'the loop is paused'],
+    ['resume', 'Lets the loop go on.', 'the loop runs'],
+  ] as const)
+    addControlFlags(control.command(name))
+      .description(description)
+      .action((flags: ControlFlags) =>
+        withControl(flags, async (client, output) => {
+          await client.setPaused(name === 'pause')
+          output.line(done)
+          output.record({ isPaused: name === 'pause' })
+        }),
+      )
+}
+
+async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
+  const { dryRun = false, retry, wait } = flags
+  const specs = await (await import('@dwcp/control')).readSpecs(file)
+  await withControl(flags, async (control, output) => {
+    const { changes, plan } = await control.apply(specs, { dryRun, retry })
+    for (const { change, kind, name, note } of changes) {
+      output.line(`${kind} ${name} ${dryRun && change !== 'unchanged' ? 'would be ' : ''}${change}`)
+      if (note !== undefined) output.line(`  ${output.palette.yellow(note)}`)
+    }
+    // With --wait, the states tell the same.
+    const steps = dryRun ? plan : wait ? [] : plan.filter(({ action }) => action === 'wait').slice(0, STEPS_SHOWN)
+    for (const { action, node, subject, why } of steps)
+      output.line(
+        action === 'wait' ? `${subject} waits: ${why}` : `${action} ${subject} ${action === 'move' ? 'to' : 'on'} ${node}: ${why}`,
+      )
+    output.record({ event: dryRun ? 'planned' : 'applied', changes, plan })
+    if (wait && !dryRun) await follow(control, specs, flags, output)
+  })
+}
+
+async function follow(
+  control: ControlClient,
+  specs: readonly { readonly kind: string; readonly name: string }[],
+  flags: WaitFlags,
+  output: Output,
+): Promise<void> {
+  const { timeout = TIMEOUT_MS } = flags
+  using interruption = listenForInterruption()
+  const late = cliError(
+    'ERR_CLI_NO_ANSWER',
+    `the loop is not done after ${formatDuration(timeout)}, and goes on: dwcp explain says what it waits for`,
+  )
+  using ending = new LinkedAbort(interruption.signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
+  const onProgress = (status: Omit<SpecStatus, 'spec'>): void => {
+    const { name, node, state, why } = status
+    output.line(
+      state === 'running'
+        ? `${output.palette.green('✓')} ${name} runs${node === undefined ? '' : ` on ${node}`}${shareOf(status)}`
+        : `${name}: ${state}${shareOf(status)}: ${why}`,
+    )
+    output.record({ event: 'state', ...status })
+  }
+  await control.wait(specs, { signal: ending.signal, onProgress }).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
+}
+
+const shareOf = ({ running, workloads = 1 }: Omit<SpecStatus, 'spec'>): string => (workloads > 1 ? ` (${running} of ${workloads})` : '')
+
+/** `dwcp get` with at most one name. */
+export function getSpecs(name: string | undefined, flags: ControlFlags): Promise<void> {
+  return withControl(flags, async (control, output) => {
+    const list = await control.get({ name })
+    const rows = list.specs.map((one) => {
+      const source = one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.program?.slice(0, 19)) : undefined
+      return [one.kind, one.name, one.state + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
+    })
+    for (const line of rows.length === 0
+      ? ['nothing is declared: see dwcp help apply']
+      : formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows))
+      output.line(line)
+    if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume lets it go on'))
+    output.record(list)
+  })
+}
+
+function explain(name: string, flags: ControlFlags): Promise<void> {
+  return withControl(flags, async (control, output) => {
+    const explanation = await control.explain(name)
+    const { node, nodes, records, state, why } = explanation
+    output.line(`${output.palette.bold(name)}: ${state}${node === undefined ? '' : `, on ${node}`}: ${why}`)
+    for (const [id, reason] of Object.entries(nodes)) output.line(`  ${id}: ${reason}`)
+    if (records.length > 0) output.line()
+    printRecords(records, output)
+    output.record(explanation)
+  })
+}
+
+export function printRecords(records: readonly AuditRecord[], output: Output): void {
+  const rows = records.map(({ details = {}, error, node, serial, subject = '', time, what, who, why }) => {
+    const facts = Object.entries(details).filter(([, value]) => value !== subject)
+    const place = who === 'loop' && typeof details['node'] === 'string' ? `${what === 'move' ? 'to' : 'on'} ${details['node']}` : ''
+    const text =
+      why ??
+      (who === 'loop' ? '' : facts.map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`).join(' '))
+    const outcome = error === undefined ? text : `${text} failed: ${error}`.trim()
+    return [String(serial), time, who === 'local' ? `local@${node}` : who, [what, subject, place].filter(Boolean).join(' '), outcome]
+  })
+  if (rows.length > 0) for (const line of formatTable(['RECORD', 'TIME', 'WHO', 'WHAT', 'WHY'], rows)) output.line(line)
+}

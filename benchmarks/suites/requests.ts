@@ -19,15 +19,17 @@ export const suite: Suite = {
     putCase('64 requests open on one client', 1, 64),
     putCase('64 clients', 64, 1),
     putCase('one request at a time', 1, 1),
+    putCase('64 open through the HTTP API', 1, 64, ['dwcp API', 'dwcp API with keys']),
   ],
 }
 
-function putCase(name: string, clients: number, openEach: number): Case {
+function putCase(name: string, clients: number, openEach: number, ours: readonly Load['kind'][] = ['dwcp']): Case {
   return {
     name,
     metrics: [
       { name: 'answers', unit: '1/s', better: 'higher', exact: false },
       { name: 'latency p99', unit: 'ms', better: 'lower', exact: false },
+      { name: 'CPU of the server', unit: 'µs', better: 'lower', exact: false },
       { name: 'CPU of both ends', unit: 'µs', better: 'lower', exact: false },
     ],
     runs: 7,
@@ -41,19 +43,21 @@ function putCase(name: string, clients: number, openEach: number): Case {
         const server = startPeer(new URL('./requests/server-process.js', import.meta.url))
         const load = startPeer(new URL('./requests/load-process.js', import.meta.url))
         processes.push(load, server)
-        const port = await server.ask<number>({ method: kind, argument: directory })
-        await load.ask({ method: 'open', argument: { kind, port, clients, openEach, values, valueBytes: VALUE_BYTES } satisfies Load })
-        const cpuUs = async (): Promise<number> =>
-          (await server.ask<number>({ method: 'cpuUs' })) + (await load.ask<number>({ method: 'cpuUs' }))
+        const method = kind.startsWith('dwcp API') ? 'api' : kind
+        const reach = await server.ask<Pick<Load, 'port' | 'token'>>({ method, argument: join(directory, kind) })
+        await load.ask({ method: 'open', argument: { kind, ...reach, clients, openEach, values, valueBytes: VALUE_BYTES } satisfies Load })
+        const cpuUs = (): Promise<readonly [number, number]> =>
+          Promise.all([server.ask<number>({ method: 'cpuUs' }), load.ask<number>({ method: 'cpuUs' })])
         return {
           name: kind,
-          ours: kind === 'dwcp',
+          ours: kind !== 'node:http',
           async run() {
-            const beforeUs = await cpuUs()
+            const before = await cpuUs()
             const { count = 0, ...figures } = await load.ask<Measurement>({ method: 'put', argument: short ? 50 : 1500 })
-            const usedUs = (await cpuUs()) - beforeUs
+            const after = await cpuUs()
+            const [serverUs, loadUs] = [(after[0] - before[0]) / count, (after[1] - before[1]) / count]
             await load.ask({ method: 'check' })
-            return { ...figures, 'CPU of both ends': usedUs / count }
+            return { ...figures, 'CPU of the server': serverUs, 'CPU of both ends': serverUs + loadUs }
           },
         }
       }
@@ -64,7 +68,7 @@ function putCase(name: string, clients: number, openEach: number): Case {
           entropyBitsPerByte: entropyBitsPerByte(values),
           seed: SEED,
         },
-        contenders: [await contender('dwcp'), await contender('node:http')],
+        contenders: await Promise.all([...ours, 'node:http' as const].map(contender)),
         async [Symbol.asyncDispose]() {
           for (const each of processes) await each[Symbol.asyncDispose]()
           await rm(directory, { recursive: true, force: true })

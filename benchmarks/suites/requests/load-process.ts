@@ -1,10 +1,11 @@
-import { Agent, request } from 'node:http'
+import { Agent, type OutgoingHttpHeaders, request } from 'node:http'
 import { answerParent } from '../../harness/process.js'
 import { quantileOf } from '../../harness/statistics.js'
 
 export interface Load {
-  readonly kind: 'dwcp' | 'node:http'
+  readonly kind: 'dwcp' | 'dwcp API' | 'dwcp API with keys' | 'node:http'
   readonly port: number
+  readonly token?: string
   readonly clients: number
   /** How many requests each client keeps open. */
   readonly openEach: number
@@ -24,23 +25,42 @@ const values: Uint8Array[] = []
 const written = new Map<string, Uint8Array>()
 let turn = 0
 
-async function dwcpStore({ port }: Load): Promise<Store> {
-  const { connectClient, kv } = await import('@dwcp/core')
-  const client = await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })
+async function dwcpStore(load: Load): Promise<Store> {
+  const { kv } = await import('@dwcp/core/samples')
+  const send = load.kind === 'dwcp' ? await byClient(load) : byApi(load)
   return {
     async put(key, value) {
-      const { status } = kv.decode((await client.request('store', kv.put(key, value))).payload)
+      const { status } = kv.decode(await send(kv.put(key, value)))
       if (status !== 'done') throw new Error(`a put was answered with "${status}"`)
     },
-    get: async (key) => kv.decode((await client.request('store', kv.get(key))).payload).value,
+    get: async (key) => kv.decode(await send(kv.get(key))).value,
   }
 }
 
-function httpStore({ port, openEach }: Load): Store {
+async function byClient({ port }: Load): Promise<(payload: Uint8Array) => Promise<Uint8Array>> {
+  const { connectClient } = await import('@dwcp/core')
+  const client = await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })
+  return async (payload) => (await client.request('store', payload)).payload
+}
+
+function byApi(load: Load): (payload: Uint8Array) => Promise<Uint8Array> {
+  const ask = httpAsker(load)
+  const headers = { authorization: `Bearer ${load.token}` }
+  let key = 0
+  return (payload) =>
+    ask('POST', 'v1/workloads/store/requests', payload, load.kind === 'dwcp API' ? headers : { ...headers, 'idempotency-key': ++key })
+}
+
+function httpStore(load: Load): Store {
+  const ask = httpAsker(load)
+  return { put: (key, value) => ask('PUT', key, value), get: (key) => ask('GET', key) }
+}
+
+function httpAsker({ port, openEach }: Load) {
   const agent = new Agent({ keepAlive: true, maxSockets: openEach })
-  const ask = (method: string, key: string, body?: Uint8Array): Promise<Uint8Array> =>
+  return (method: string, path: string, body?: Uint8Array, headers?: OutgoingHttpHeaders): Promise<Uint8Array> =>
     new Promise((resolve, reject) => {
-      request({ host: '127.0.0.1', port, agent, method, path: `/${key}` }, (response) => {
+      request({ host: '127.0.0.1', port, agent, method, path: `/${path}`, headers }, (response) => {
         const chunks: Buffer[] = []
         response.on('data', (chunk) => chunks.push(chunk))
         response.on('end', () => (response.statusCode === 200 ? resolve(Buffer.concat(chunks)) : reject(new Error(response.statusMessage))))
@@ -48,14 +68,13 @@ function httpStore({ port, openEach }: Load): Store {
         .on('error', reject)
         .end(body)
     })
-  return { put: (key, value) => ask('PUT', key, value), get: (key) => ask('GET', key) }
 }
 
 answerParent({
   async open(load: Load) {
     for (let at = 0; at < load.values.length; at += load.valueBytes) values.push(load.values.subarray(at, at + load.valueBytes))
     for (let count = 0; count < load.clients; count++) {
-      const store = load.kind === 'dwcp' ? await dwcpStore(load) : httpStore(load)
+      const store = load.kind === 'node:http' ? httpStore(load) : await dwcpStore(load)
       senders.push(...Array.from({ length: load.openEach }, () => store))
     }
   },

@@ -7,7 +7,18 @@ answerParent({
     const { loadWorkload, startNode } = await import('@dwcp/core')
     const node = await startNode({ id: 'server', dataDirectory, plaintext: true })
     await node.run(await loadWorkload('kv'), { id: 'store' })
-    return node.address.port
+    return { port: node.address.port }
+  },
+  async api(dataDirectory: string) {
+    const { loadWorkload, startNode } = await import('@dwcp/core')
+    const { addTokenOperations, serveApi } = await import('@dwcp/gateway')
+    const node = await startNode({ id: 'server', dataDirectory, plaintext: true, group: { members: ['server'] } })
+    await node.run(await loadWorkload('kv'), { id: 'store' })
+    addTokenOperations(node)
+    // Each request is still counted against this rate.
+    const { url } = await serveApi(node, { requestsPerSecond: 1e6 })
+    const made = await node.operations.call('token.create', { name: 'bench', role: 'caller' })
+    return Object.assign({ port: Number(new URL(url).port) }, made)
   },
   async 'node:http'() {
     const entries = new Map<string | undefined, Buffer>()
@@ -22,7 +33,7 @@ answerParent({
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const address = server.address()
-    return typeof address === 'object' ? address?.port : undefined
+    return { port: typeof address === 'object' ? address?.port : undefined }
   },
   cpuUs: async () => process.cpuUsage().user + process.cpuUsage().system,
 })

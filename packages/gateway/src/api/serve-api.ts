@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { checkFields, checkObject, checkString, nearestWord, numberIn, objectOf, withMethods } from '@dwcp/base'
 import { type DwcpNode, ROLES } from '@dwcp/core'
-import { systemClock } from '@dwcp/interface'
+import { isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
 import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
@@ -26,6 +26,9 @@ export interface ApiOptions extends GatewayOptions {
 const REQUESTS_PER_SECOND = 10_000
 /** A token that this member does not know costs a question to the group. */
 const UNKNOWN_TOKENS_PER_SECOND = 20
+/** These two bound what each address can make the node do without a token. */
+const DOCUMENTS_PER_SECOND = 10
+const PROBES_PER_SECOND = 200
 /** A module of 64 MiB fits in base64. */
 const MAX_UPLOAD_BYTES = 96 * 2 ** 20
 
@@ -57,6 +60,8 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
   const workloads = new WorkloadRoutes(node, parts)
   const rate = new RateLimit(requestsPerSecond, 'requests', clock)
   const misses = new RateLimit(UNKNOWN_TOKENS_PER_SECOND, 'unknown tokens', clock)
+  const documents = new RateLimit(DOCUMENTS_PER_SECOND, 'requests for /openapi.json', clock)
+  const probes = new RateLimit(PROBES_PER_SECOND, 'requests for health or metrics', clock)
 
   function authenticate({ headers, socket }: IncomingMessage): Promise<ApiCaller> {
     const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
@@ -68,16 +73,21 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     const { method, url = '' } = request
     const [path = '', query] = url.split('?', 2)
     const isRead = method === 'GET' || method === 'HEAD'
-    if (isRead && path === '/openapi.json')
+    if (isRead && path === '/openapi.json') {
+      documents.take(request.socket.remoteAddress ?? '')
       return send(response, 200, JSON.stringify((await import('./openapi.js')).openApiOf(node.operations.list())))
+    }
     if (isRead && pages && (path === '/metrics' || path === '/healthz' || path === '/readyz')) {
-      if (path === '/metrics' && !isPrivate) rate.take((await authenticate(request)).user)
+      probes.take(request.socket.remoteAddress ?? '')
+      if (path === '/metrics' && !isPrivate) await authenticate(request)
       const { status, body, type } = await pages[path]()
       return send(response, status, body, type)
     }
     const caller = await authenticate(request)
     rate.take(caller.user)
-    const check = async (): Promise<unknown> => authenticate(request)
+    // A stream ends when its token does, but not when that cannot be checked for a moment.
+    const check = (): Promise<unknown> =>
+      authenticate(request).catch((error: unknown) => (isDwcpError(error, 'ERR_GATEWAY_BUSY') ? undefined : Promise.reject(error)))
     if (path.startsWith('/v1/workloads/')) return workloads.answer(request, response, { path, query, caller, check })
     const names = node.operations.list().map(({ name }) => name)
     const name = path.slice('/v1/'.length)

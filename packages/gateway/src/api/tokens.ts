@@ -81,11 +81,18 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
   })
 }
 
+interface Found {
+  readonly caller: ApiCaller
+  readonly expiresAt: string | undefined
+}
+
 /** Checks tokens against this member's own copy of the store, so that alerts and the kill switch work without a majority. */
 export class TokenCheck {
   readonly #node: DwcpNode
   readonly #clock: Clock
   #kv: Kv | undefined
+  /** The tokens that were shown since the store last changed. */
+  #found: { readonly revision: number | undefined; readonly tokens: Map<string, Found> } = { revision: undefined, tokens: new Map() }
 
   constructor(node: DwcpNode, clock: Clock) {
     this.#node = node
@@ -98,6 +105,17 @@ export class TokenCheck {
 
   /** @param onMiss - Runs before the group is asked, and may throw. @throws `ERR_GATEWAY_TOKEN`, `ERR_GATEWAY_BUSY` */
   async callerOf(token: string, onMiss: () => void): Promise<ApiCaller> {
+    const revision = (await this.#kv?.status())?.revision
+    if (revision !== this.#found.revision) this.#found = { revision, tokens: new Map() }
+    const { tokens } = this.#found
+    const found = tokens.get(token) ?? (await this.#find(token, onMiss))
+    tokens.set(token, found)
+    if (found.expiresAt !== undefined && !(Date.parse(found.expiresAt) > this.#clock.nowMs()))
+      throw gatewayError('ERR_GATEWAY_TOKEN', `the token has expired at ${found.expiresAt}`)
+    return found.caller
+  }
+
+  async #find(token: string, onMiss: () => void): Promise<Found> {
     const name = TOKEN.exec(token)?.[1]
     const digest = hash('sha256', token)
     let stored = name === undefined ? undefined : storedOf(await this.#kv?.get(PREFIX + name, { stale: true }).catch(() => undefined))
@@ -107,9 +125,7 @@ export class TokenCheck {
       if (name !== undefined) stored = storedOf(await this.#askGroup(PREFIX + name))
     }
     if (stored?.digest !== digest) throw gatewayError('ERR_GATEWAY_TOKEN', 'the token is not known, or was revoked')
-    if (stored.expiresAt !== undefined && !(Date.parse(stored.expiresAt) > this.#clock.nowMs()))
-      throw gatewayError('ERR_GATEWAY_TOKEN', `the token has expired at ${stored.expiresAt}`)
-    return { user: `token:${name}`, role: stored.role }
+    return { caller: { user: `token:${name}`, role: stored.role }, expiresAt: stored.expiresAt }
   }
 
   async #askGroup(key: string): Promise<KvEntry | undefined> {

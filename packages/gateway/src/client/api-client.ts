@@ -38,6 +38,12 @@ export interface ApiClient {
   request(workload: string, payload: Uint8Array, options?: Omit<ApiWorkloadOptions, 'object'>): Promise<Uint8Array>
   /** Calls a method of a class. Arguments and result are JSON. */
   invoke(workload: string, method: string, args?: readonly unknown[], options?: ApiWorkloadOptions): Promise<unknown>
+  /** Reads a feed of a class, by default from its oldest event. If the connection breaks, it throws: go on after the last `position`. */
+  follow(
+    workload: string,
+    feed: string,
+    options?: Omit<ApiWorkloadOptions, 'idempotencyKey'> & { readonly from?: number | 'oldest' | 'next' },
+  ): AsyncIterable<{ readonly position: number; readonly event: unknown }>
 }
 
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/
@@ -52,8 +58,16 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
   const { origin, pathname, protocol, hostname } = new URL(url)
   if (token !== undefined && protocol === 'http:' && !LOOPBACK.test(hostname))
     throw new RangeError(`${origin} would get the token without TLS: use https`)
+  const base = `${origin}${pathname.replace(/\/?$/, '/')}v1/`
 
-  async function post<T>(
+  function failureOf(cause: unknown, signal: AbortSignal | null | undefined): unknown {
+    if (cause instanceof DwcpError) return cause
+    if (signal?.aborted) return signal.reason
+    const why = cause instanceof Error ? (cause.cause instanceof Error && cause.cause.message) || cause.message : String(cause)
+    return gatewayError('ERR_GATEWAY_UNREACHABLE', `the API at ${origin} has given no answer: ${why}`, cause)
+  }
+
+  async function ask<T>(
     path: string,
     init: Omit<RequestInit, 'headers'> & { readonly headers: Record<string, string> },
     read: (response: Response) => Promise<T>,
@@ -64,20 +78,12 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
       throw gatewayError('ERR_GATEWAY_TOKEN', 'the token has characters that no token has')
     const headers = { ...init.headers, ...(secret !== undefined && { authorization: `Bearer ${secret}` }) }
     try {
-      const response = await fetch(`${origin}${pathname.replace(/\/?$/, '/')}v1/${path}`, {
-        ...init,
-        method: 'POST',
-        headers,
-        redirect: 'error',
-      })
+      const response = await fetch(base + path, { method: 'POST', ...init, headers, redirect: 'error' })
       if (response.ok) return await read(response)
       if (response.headers.get('content-type') === 'application/json') throw errorOf(await response.text())
       throw new Error(`it has answered with the status ${response.status}`)
     } catch (cause) {
-      if (cause instanceof DwcpError) throw cause
-      init.signal?.throwIfAborted()
-      const why = cause instanceof Error ? (cause.cause instanceof Error && cause.cause.message) || cause.message : String(cause)
-      throw gatewayError('ERR_GATEWAY_UNREACHABLE', `the API at ${origin} has given no answer: ${why}`, cause)
+      throw failureOf(cause, init.signal)
     }
   }
   const toWorkload = (workload: string, rest: string): string => `workloads/${encodeURIComponent(workload)}/${rest}`
@@ -88,10 +94,9 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     call(name, args, { signal = null, onEvent } = {}) {
       // The beats of a stream keep a long operation from timing out.
       const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, accept: 'text/event-stream' }, signal }
-      return post(encodeURIComponent(name), init, async (response) => {
+      return ask(encodeURIComponent(name), init, async (response) => {
         for await (const { event, data } of eventsOf(response)) {
           if (event === 'result') return JSON.parse(data)
-          if (event === 'error') throw errorOf(data)
           await onEvent?.(JSON.parse(data))
         }
         throw new Error('the connection has ended before the result')
@@ -99,12 +104,22 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     },
     request(workload, payload, given = {}) {
       const init = { body: Uint8Array.from(payload), headers: keyOf(given), signal: given.signal ?? null }
-      return post(toWorkload(workload, 'requests'), init, async (response) => new Uint8Array(await response.arrayBuffer()))
+      return ask(toWorkload(workload, 'requests'), init, async (response) => new Uint8Array(await response.arrayBuffer()))
     },
     invoke(workload, method, args = [], given = {}) {
       const query = given.object === undefined ? '' : `?object=${encodeURIComponent(given.object)}`
       const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, ...keyOf(given) }, signal: given.signal ?? null }
-      return post(toWorkload(workload, `calls/${encodeURIComponent(method)}${query}`), init, (response) => response.json())
+      return ask(toWorkload(workload, `calls/${encodeURIComponent(method)}${query}`), init, (response) => response.json())
+    },
+    async *follow(workload, feed, { object = '', from = 'oldest', signal = null } = {}) {
+      const path = toWorkload(workload, `feeds/${encodeURIComponent(feed)}?from=${from}&object=${encodeURIComponent(object)}`)
+      const events = await ask(path, { method: 'GET', headers: {}, signal }, async (response) => eventsOf(response))
+      try {
+        for await (const { id, data } of events) yield { position: Number(id), event: JSON.parse(data) }
+        throw new Error('it has ended the feed')
+      } catch (cause) {
+        throw failureOf(cause, signal)
+      }
     },
   }
 }
@@ -114,8 +129,8 @@ function errorOf(text: string): Error {
   return typeof code === 'string' ? new DwcpError(code, message, { retryable, details }) : new Error('its answer is not one of this API')
 }
 
-/** Reads events as the gateway writes them, each with one line of data. */
-async function* eventsOf({ body }: Response): AsyncIterable<{ readonly event: string | undefined; readonly data: string }> {
+/** Reads events as the gateway writes them, each with one line of data, and throws one that is an error. */
+async function* eventsOf({ body }: Response): AsyncIterable<{ event: string | undefined; id: string | undefined; data: string }> {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''
   try {
@@ -123,8 +138,10 @@ async function* eventsOf({ body }: Response): AsyncIterable<{ readonly event: st
       const events = (rest + part.value).split('\n\n')
       rest = events.pop() ?? ''
       for (const text of events) {
-        const [, event, data] = /^(?:event: (\w+)\n)?data: (.*)$/s.exec(text) ?? []
-        if (data !== undefined) yield { event, data }
+        const [, event, id, data] = /^(?:event: (\w+)\n)?(?:id: (\d+)\n)?data: (.*)$/s.exec(text) ?? []
+        if (data === undefined) continue
+        if (event === 'error') throw errorOf(data)
+        yield { event, id, data }
       }
     }
   } finally {

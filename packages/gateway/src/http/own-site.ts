@@ -6,7 +6,10 @@ const LOOPBACK = /^(([\w-]+\.)*localhost|(::ffff:)?127(\.\d+){3}|::1)$/
 
 export const isLoopback = (host: string): boolean => LOOPBACK.test(host)
 
-const nameOf = (authority: string): string => /^(?:\[(.*)\]|([^:]*))(?::\d*)?$/.exec(authority)?.slice(1).join('').toLowerCase() ?? ''
+function nameOf(authority: string): string {
+  const parts = /^(?:\[(.*)\]|([^:]*))(?::\d*)?$/.exec(authority)
+  return (parts?.[1] ?? parts?.[2] ?? '').toLowerCase()
+}
 
 /**
  * A loopback port is private, but each page in a browser on this machine can send to it. This refuses pages of other sites, also those

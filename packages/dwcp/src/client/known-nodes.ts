@@ -5,7 +5,7 @@ import { isLoopback } from '../links/advertised-address.js'
 import { formatAddress } from '../links/peer-directory.js'
 import { CALLS_CHANNEL, RESULTS_CHANNEL, readResults } from '../workloads/batch-messages.js'
 import { BatchStream } from '../workloads/batch-stream.js'
-import type { Result } from '../workloads/batch-types.js'
+import type { Results } from '../workloads/batch-types.js'
 import { encodeMessage, parseReply, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from '../workloads/request-messages.js'
 import type { NodeLink, OpenLink } from './node-link.js'
 
@@ -14,7 +14,7 @@ interface NodeListener<Reply = WorkloadReply> {
   /** A link has been opened, or could not be opened. */
   onLink(node: KnownNode): void
   onReply(node: KnownNode, reply: Reply): void
-  onResults(node: KnownNode, workload: WorkloadId, results: readonly Result[]): void
+  onResults(node: KnownNode, results: Results): void
 }
 
 interface KnownNodeParts {
@@ -90,8 +90,7 @@ export class KnownNode {
       if (channel === RESULTS_CHANNEL) {
         const message = batches.receive(bytes)
         if (message === undefined) return
-        const { workload, results } = readResults(message)
-        return listener.onResults(this, workload, results)
+        return listener.onResults(this, readResults(message))
       }
       const reply = parseReply(bytes)
       if (reply !== undefined) listener.onReply(this, reply)

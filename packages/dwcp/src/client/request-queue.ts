@@ -1,6 +1,6 @@
 import { afterPromises, type ByteWriter } from '@dwcp/base'
 import { type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
-import { beginCalls, OWN_LANE, writeCall } from '../workloads/batch-messages.js'
+import { beginCalls, OWN_LANE, withMark, writeCall } from '../workloads/batch-messages.js'
 import { BATCH_BYTES } from '../workloads/batch-stream.js'
 import type { Refusal, Result } from '../workloads/batch-types.js'
 import { encodeMessage, type WorkloadReply } from '../workloads/request-messages.js'
@@ -50,6 +50,8 @@ export class RequestQueue implements Seeker {
   #isFlushDue = false
   #ownLaneUntilMs = Number.NEGATIVE_INFINITY
   #search: WorkloadSearch | undefined
+  /** How far the workload had come at its last results. A node that has gone back to an old disk learns that from it. */
+  #mark: string | undefined
   #heardMs = 0
   #timer: Disposable | undefined
 
@@ -122,7 +124,8 @@ export class RequestQueue implements Seeker {
     this.onResults(node, [result])
   }
 
-  onResults(node: KnownNode, results: readonly Result[]): void {
+  onResults(node: KnownNode, results: readonly Result[], mark?: string): void {
+    this.#mark = mark ?? this.#mark
     const nowMs = this.#parts.clock.monotonicMs()
     let hasEnded = false
     for (const result of results) {
@@ -271,7 +274,7 @@ export class RequestQueue implements Seeker {
       if (request.heldBy !== link) {
         request.ownSequence = isOwn ? (request.ownSequence ?? this.#parts.ownSequences.next()) : undefined
         const { sequence, lane = OWN_LANE, ownSequence, payload, tenant, traceparent } = request
-        batch ??= beginCalls(this.#parts.instance, this.#workload)
+        batch ??= withMark(beginCalls(this.#parts.instance, this.#workload), this.#mark)
         writeCall(batch, {
           sequence,
           lane: named ? (named.lane ?? 1) : isOwn ? OWN_LANE : lane,

@@ -59,7 +59,7 @@ export class Requester {
           for (const queue of this.#queues.values()) queue.onLink(node)
         },
         onReply: (node, reply) => this.#queues.get(reply.workload)?.onReply(node, reply),
-        onResults: (node, workload, results) => this.#queues.get(workload)?.onResults(node, results),
+        onResults: (node, { workload, results, mark }) => this.#queues.get(workload)?.onResults(node, results, mark),
       },
     })
     this.#parts = {

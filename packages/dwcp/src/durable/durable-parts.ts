@@ -1,4 +1,4 @@
-import type { Group, GroupOwnership } from '@dwcp/acp'
+import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
 import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
 import type { Room } from '../fleet/room.js'
@@ -12,7 +12,9 @@ export interface DurableParts {
   readonly journal: Journal
   readonly wasm: WasmDriverOptions | undefined
   readonly ownership: OwnershipLedger & Pick<DurableOwnership, 'create'>
-  readonly group: { readonly group: Group; readonly ownership: GroupOwnership; readonly recovered: Promise<void> } | undefined
+  readonly group:
+    | { readonly group: Group; readonly ownership: GroupOwnership; readonly recovered: Promise<void>; readonly kv: Promise<Kv> }
+    | undefined
   readonly groupNames: GroupNames | undefined
   readonly transport: MessageTransport
   readonly table: WorkloadTable

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { Deferred, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
-import { type DurableStore, type DurableWorkload, Keepers, type StoredWorkload } from '@dwcp/migration/durable'
+import { type DiskContent, type DurableStore, type DurableWorkload, Keepers, type StoredWorkload } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -11,6 +11,7 @@ import type { DurableParts } from './durable-parts.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
 import { RollBack } from './roll-back.js'
 import { needsIn, settingsFor } from './settings.js'
+import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
 /**
  * Keeps the durable workloads of a node in line with ownership: what the node owns runs, and files that nobody needs are deleted. In a
@@ -24,6 +25,7 @@ export class DurableWorkloads implements AsyncDisposable {
   readonly #store: DurableStore
   /** Absent in a group, whose records an older version cannot change. */
   readonly #rollBack: RollBack | undefined
+  readonly #marks: WorkloadMarks
   /** Whatever loads a workload or changes its files takes a turn here. */
   readonly #queue = new KeyedSerialQueue<WorkloadId>()
   readonly #busy = new Map<WorkloadId, Promise<void>>()
@@ -34,6 +36,7 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#parts = parts
     this.#store = store
     this.#rollBack = parts.group ? undefined : new RollBack(parts)
+    this.#marks = new WorkloadMarks(parts)
     this.loaded = new LoadedWorkloads(parts, store)
     setMaxListeners(0, this.#closing.signal)
   }
@@ -53,6 +56,7 @@ export class DurableWorkloads implements AsyncDisposable {
     for (const id of owned) room.restore(id, needsIn(this.stored(id)?.settings))
     for (const id of new Set([...owned, ...this.#store.list().map((each) => each.id)])) this.review(id)
     if (group !== undefined) this.#started = this.#startKeepers(group)
+    if (group !== undefined) void this.#marks.follow(() => this.loaded.all(), this.#closing.signal)
     this.#inBackground(undefined, this.#started)
   }
 
@@ -74,6 +78,27 @@ export class DurableWorkloads implements AsyncDisposable {
   /** Resolves when the workload is no longer being started, recovered, received or ended. Undefined if it is not. */
   busy(id: WorkloadId): Promise<void> | undefined {
     return this.#busy.get(id)
+  }
+
+  /** The mark that goes out with the answers of a workload. */
+  markOf(id: WorkloadId): string | undefined {
+    const workload = this.loaded.get(id)
+    return workload && this.#marks.markOf(workload)
+  }
+
+  /** Takes the mark of a client's last answer. If the workload has gone on from before it, no request reaches it after this call. */
+  showMark(id: WorkloadId, mark: string): void {
+    const workload = this.loaded.get(id)
+    if (workload === undefined) return this.#marks.remember(id, this.stored(id)?.content?.life, mark)
+    const error = this.#marks.show(workload, mark)
+    if (error === undefined) return
+    this.loaded.failures.set(id, error)
+    this.#parts.logger.error({ workload: id, error }, 'the workload cannot go on from the disk of this node')
+    const released = this.loaded.release(id)
+    this.#inBackground(
+      id,
+      this.#inTurn(id, () => this.#marks.keepFailed(workload).finally(() => released)),
+    )
   }
 
   /** Starts a new workload. The name is taken first, since the new files would replace a keeper's copy of another workload. */
@@ -136,8 +161,13 @@ export class DurableWorkloads implements AsyncDisposable {
     )
   }
 
-  /** Lets a workload go on after a trap, or tries again to read it from the disk. */
-  revive(id: WorkloadId): Promise<void> {
+  /** Lets a workload go on after a trap or from an old copy, or tries again to read it from the disk. */
+  async revive(id: WorkloadId): Promise<void> {
+    if (isOldCopy(this.loaded.failures.get(id))) {
+      await this.#inTurn(id, () => this.#marks.accept(id, this.#closing.signal))
+      await this.keepers?.retry(id)
+      if (this.keepers !== undefined) return void this.loaded.require(id)
+    }
     return this.#inTurn(id, async () => {
       await this.#rollBack?.forget(id)
       if (this.#parts.group === undefined && this.loaded.failures.delete(id)) await this.#followJournal(id)
@@ -162,13 +192,16 @@ export class DurableWorkloads implements AsyncDisposable {
       this.loaded.failures.delete(id)
       await this.#store.remove(id)
       await this.#rollBack?.forget(id)
+      await this.#marks.forget(id, this.#closing.signal)
     }).finally(() => this.review(id))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
     // A turn may wait for a workload whose answers are held back, so the workloads are closed first.
+    const loaded = this.loaded.all()
     await this.loaded.close()
+    await this.#marks.storeLast(loaded)
     await this.#queue.idle()
     await this.keepers?.close()
     await this.#store.close()
@@ -214,7 +247,9 @@ export class DurableWorkloads implements AsyncDisposable {
     const { workload: id, epoch } = grant
     this.#parts.onChange(id)
     try {
-      await this.#run(await this.#store.recover(id, epoch), grant)
+      const found = (await this.#store.find(id))?.content
+      await this.#marks.check(id, found, this.#closing.signal)
+      await this.#run(await this.#store.recover(id, epoch), grant, found)
     } catch (error) {
       this.#closing.signal.throwIfAborted()
       this.loaded.failures.set(id, error)
@@ -222,9 +257,15 @@ export class DurableWorkloads implements AsyncDisposable {
     }
   }
 
-  async #run(workload: DurableWorkload, grant: Grant): Promise<void> {
+  /** @param found - What the disk had, if the workload was loaded from it. */
+  async #run(workload: DurableWorkload, grant: Grant, found?: DiskContent): Promise<void> {
     try {
       this.#closing.signal.throwIfAborted()
+      const oldCopy = this.#marks.begin(workload, grant, found)
+      if (oldCopy !== undefined) {
+        await this.#marks.keepFailed(workload)
+        throw oldCopy
+      }
       this.keepers?.lead(workload, grant)
       this.loaded.add(workload, grant)
       await workload.start(grant)

@@ -63,6 +63,14 @@ export class LazyDurable implements AsyncDisposable {
     return this.#current?.stored(id)?.settings?.replicas ?? 0
   }
 
+  markOf(id: WorkloadId): string | undefined {
+    return this.#current?.markOf(id)
+  }
+
+  showMark(id: WorkloadId, mark: string): void {
+    this.#current?.showMark(id, mark)
+  }
+
   /** Asks the owners of the copies on this node to keep them elsewhere. */
   async drainCopies(signal: AbortSignal): Promise<void> {
     await this.#current?.keepers?.drain(signal)

@@ -5,6 +5,7 @@ import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { DurableParts } from './durable-parts.js'
 import { needsIn } from './settings.js'
+import { isOldCopy } from './workload-marks.js'
 
 /** The durable workloads that are in this node's memory, and why others that it owns are not. */
 export class LoadedWorkloads {
@@ -23,6 +24,10 @@ export class LoadedWorkloads {
 
   get(id: WorkloadId): DurableWorkload | undefined {
     return this.#workloads.get(id)?.workload
+  }
+
+  all(): readonly DurableWorkload[] {
+    return [...this.#workloads.values()].map(({ workload }) => workload)
   }
 
   /** @throws why the workload is not loaded */
@@ -79,7 +84,7 @@ export class LoadedWorkloads {
       return keepers.length < wanted ? 'short of copies' : 'running'
     }
     const durable = { condition: condition(), keepers: [...keepers], wanted, unsafeBytes, checkpointAgeMs }
-    const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD')
+    const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,
       ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }),

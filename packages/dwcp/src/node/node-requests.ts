@@ -25,6 +25,8 @@ export function serveRequests(
       counter,
       authorize: (from) => rights.require(from, 'request'),
       onReply: (from, message) => client.onReply(from, message),
+      markOf: (workload) => runtime.durable.markOf(workload),
+      showMark: (workload, mark) => runtime.durable.showMark(workload, mark),
       find: (workload) => table.answering(workload),
       location: (workload) => {
         const there = table.location(workload)

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import { CLIENT_NAME_PREFIX } from '../links/link-monitor.js'
-import type { Call, Calls, Result } from './batch-types.js'
+import type { Call, Calls, Result, Results } from './batch-types.js'
 
 export const CALLS_CHANNEL = 'workload/calls'
 export const RESULTS_CHANNEL = 'workload/results'
@@ -15,6 +15,8 @@ const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane',
 const FLAGS = { repeated: 1, tenant: 2, traceparent: 4, named: 8 } as const
 /** The first byte of a message that is no part of a longer one. */
 const WHOLE = 0
+/** No request has this sequence. A mark follows it. */
+const MARK = 0
 
 /** The name whose lanes a client uses. It includes the authenticated name, so that nobody can ask on the lanes of another. */
 export function laneOwner(name: NodeId, instance: string): string {
@@ -27,6 +29,9 @@ export const namedLaneOwner = (name: string): string => laneOwner(name, ' ')
 export function beginCalls(instance: string, workload: WorkloadId): ByteWriter {
   return new ByteWriter().u8(WHOLE).text(instance).text(workload)
 }
+
+/** Adds how far a durable workload has come to a batch of calls or results. */
+export const withMark = (to: ByteWriter, mark: string | undefined): ByteWriter => (mark === undefined ? to : to.varint(MARK).text(mark))
 
 export function writeCall(to: ByteWriter, { sequence, lane, order, isRepeated, tenant, traceparent, named, payload }: Call): void {
   to.varint(sequence).varint(lane).varint(order)
@@ -44,8 +49,14 @@ export function readCalls(message: Uint8Array): Calls {
   const [instance, workload] = [readText(from, MAX_NAME_LENGTH), readText(from, MAX_NAME_LENGTH)]
   if (workload === '' || instance.includes(' ')) throw from.error('the workload has no name, or the instance has a space')
   const calls: Call[] = []
+  let mark: string | undefined
   while (!from.isAtEnd) {
-    const [sequence, lane, order, flags] = [from.varint(), from.varint(), from.varint(), from.u8()]
+    const sequence = from.varint()
+    if (sequence === MARK) {
+      mark = readText(from, MAX_NAME_LENGTH)
+      continue
+    }
+    const [lane, order, flags] = [from.varint(), from.varint(), from.u8()]
     if (flags >= 2 * FLAGS.named) throw from.error(`the flags ${flags} are not known`)
     const tenant = flags & FLAGS.tenant ? readText(from, MAX_NAME_LENGTH) : undefined
     const traceparent = flags & FLAGS.traceparent ? readText(from, MAX_NAME_LENGTH) : undefined
@@ -61,7 +72,7 @@ export function readCalls(message: Uint8Array): Calls {
       payload: from.take(from.varint()),
     })
   }
-  return { instance, workload, calls }
+  return { instance, workload, calls, mark }
 }
 
 export function beginResults(workload: WorkloadId): ByteWriter {
@@ -78,12 +89,18 @@ export function writeResult(to: ByteWriter, result: Result): void {
 }
 
 /** The payloads are views of the message. @throws RangeError */
-export function readResults(message: Uint8Array): { readonly workload: WorkloadId; readonly results: readonly Result[] } {
+export function readResults(message: Uint8Array): Results {
   const from = readerOf(message)
   const workload = readText(from, MAX_NAME_LENGTH)
   const results: Result[] = []
+  let mark: string | undefined
   while (!from.isAtEnd) {
-    const [sequence, kind] = [from.varint(), RESULT_KINDS[from.u8()]]
+    const sequence = from.varint()
+    if (sequence === MARK) {
+      mark = readText(from, MAX_NAME_LENGTH)
+      continue
+    }
+    const kind = RESULT_KINDS[from.u8()]
     if (kind === undefined) throw from.error('the kind of a result is not known')
     if (kind === 'answer') results.push({ sequence, kind, payload: from.take(from.varint()) })
     else if (kind === 'refused') {
@@ -91,7 +108,7 @@ export function readResults(message: Uint8Array): { readonly workload: WorkloadI
       results.push({ sequence, kind, code, message: text, newest: newest < 0 ? undefined : newest })
     } else results.push({ sequence, kind })
   }
-  return { workload, results }
+  return { workload, results, mark }
 }
 
 function readerOf(message: Uint8Array): ByteReader {

@@ -37,6 +37,15 @@ export interface Calls {
   readonly instance: string
   readonly workload: WorkloadId
   readonly calls: readonly Call[]
+  /** The mark that came with the client's last results. */
+  readonly mark?: string | undefined
+}
+
+export interface Results {
+  readonly workload: WorkloadId
+  readonly results: readonly Result[]
+  /** How far a durable workload has come. */
+  readonly mark?: string | undefined
 }
 
 export interface Refusal {

@@ -1,6 +1,6 @@
 import { afterPromises, type ByteWriter } from '@dwcp/base'
 import type { Clock, Principal, WorkloadId } from '@dwcp/interface'
-import { beginResults, laneOwner, RESULTS_CHANNEL, writeResult } from './batch-messages.js'
+import { beginResults, laneOwner, RESULTS_CHANNEL, withMark, writeResult } from './batch-messages.js'
 import { BATCH_BYTES, BatchStream } from './batch-stream.js'
 import type { Result } from './batch-types.js'
 import { encodeMessage, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
@@ -20,12 +20,14 @@ export class Caller {
   readonly isOwn: boolean
   readonly stream: BatchStream
   readonly #link: CallerLink
+  readonly #markOf: (workload: WorkloadId) => string | undefined
   readonly #results = new Map<WorkloadId, ByteWriter>()
   /** What to do about a workload once the results have been sent. */
   readonly #afterResults = new Map<WorkloadId, () => void>()
   #owner = { instance: ' ', name: '' }
 
-  constructor(link: CallerLink, clock: Clock) {
+  constructor(link: CallerLink, clock: Clock, markOf: (workload: WorkloadId) => string | undefined) {
+    this.#markOf = markOf
     this.peer = link.peer
     this.isOwn = link.isOwn ?? false
     this.#link = link
@@ -50,7 +52,7 @@ export class Caller {
     if (this.#results.size === 0) afterPromises(this.#flush)
     let batch = this.#results.get(workload)
     if (batch !== undefined && batch.length >= BATCH_BYTES) {
-      this.stream.send(batch.finishPooled())
+      this.#send(workload, batch)
       batch = undefined
     }
     if (batch === undefined) this.#results.set(workload, (batch = beginResults(workload)))
@@ -58,8 +60,12 @@ export class Caller {
     if (afterwards !== undefined) this.#afterResults.set(workload, afterwards)
   }
 
+  #send(workload: WorkloadId, batch: ByteWriter): void {
+    this.stream.send(withMark(batch, this.#markOf(workload)).finishPooled())
+  }
+
   readonly #flush = (): void => {
-    for (const batch of this.#results.values()) this.stream.send(batch.finishPooled())
+    for (const [workload, batch] of this.#results) this.#send(workload, batch)
     this.#results.clear()
     if (this.#afterResults.size === 0) return
     for (const afterwards of this.#afterResults.values()) afterwards()

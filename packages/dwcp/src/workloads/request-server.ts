@@ -23,12 +23,15 @@ export interface RequestServer extends Disposable {
 interface RequestServerParts extends RequestHandlerParts, Omit<WhereaboutsParts, 'find'> {
   readonly transport: AmstTransport
   readonly clock: Clock
+  /** The mark that goes out with the answers of a durable workload, and what takes it when a client shows it again. */
+  readonly markOf: (workload: WorkloadId) => string | undefined
+  readonly showMark: (workload: WorkloadId, mark: string) => void
   /** Gets what peers reply to this node's own requests, since they share a channel with the questions. */
   readonly onReply: (from: NodeId, message: Uint8Array) => void
 }
 
 export function openRequestServer(parts: RequestServerParts): RequestServer {
-  const { transport, clock, migratingTo, onReply, ownership } = parts
+  const { transport, clock, markOf, migratingTo, onReply, ownership } = parts
   const whereabouts = new Whereabouts(transport.self, parts)
   const handler = new RequestHandler(parts, whereabouts)
   const closing = new AbortController()
@@ -48,6 +51,7 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
     const message = caller.stream.receive(bytes)
     if (message === undefined || closing.signal.aborted) return
     const batch = readCalls(message)
+    if (batch.mark !== undefined && handler.refusalOf(caller) === undefined) parts.showMark(batch.workload, batch.mark)
     handler.take(caller, batch, () => mayReachFormerNode(batch.workload) && canUseOwnLane())
   }
 
@@ -75,7 +79,7 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
     // Each session has a principal of its own.
     if (known?.peer === peer) return known
     const send = (channel: string, message: Uint8Array): boolean => transport.send(nodeId, channel, message, { class: 'sync' })
-    const caller = new Caller({ peer, send, isOpen: () => transport.carrier(nodeId) !== undefined }, clock)
+    const caller = new Caller({ peer, send, isOpen: () => transport.carrier(nodeId) !== undefined }, clock, markOf)
     peers.set(nodeId, caller)
     return caller
   }
@@ -101,7 +105,7 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
     serve(session) {
       const { peer } = session
       let isOpen = true
-      const caller = new Caller({ peer, send: (channel, message) => session.notify(channel, message), isOpen: () => isOpen }, clock)
+      const caller = new Caller({ peer, send: (channel, message) => session.notify(channel, message), isOpen: () => isOpen }, clock, markOf)
       const count = (change: number): void => {
         const sessions = (sessionsByName.get(peer.nodeId) ?? 0) + change
         if (sessions > 0) sessionsByName.set(peer.nodeId, sessions)
@@ -128,7 +132,7 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
       })
     },
     serveOwn(link) {
-      const caller = new Caller({ ...link, isOwn: true }, clock)
+      const caller = new Caller({ ...link, isOwn: true }, clock, markOf)
       return (channel, bytes) => (channel === CALLS_CHANNEL ? takeCalls(caller, bytes, () => true) : void takeQuestion(caller, bytes))
     },
     notifyMoved: (workload) => whereabouts.notifyMoved(workload),

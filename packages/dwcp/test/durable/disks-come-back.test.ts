@@ -1,12 +1,12 @@
 // Real nodes and files. The cases that need exact timing are in keeper-storm.test.ts.
-import { cpSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHostingMemoryDriver } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
-import { loadWorkload } from '../../src/samples.ts'
+import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 import { hasTurn } from './turns.ts'
@@ -106,4 +106,54 @@ test.for(['voter', 'learner'])('a %s that was removed says so in its log and its
   await eventually(() => expect(said()).toEqual([expect.stringMatching(`^${removed.id}: `)]))
   const problems = expect.arrayContaining([expect.objectContaining({ kind: 'membership', node: removed.id })])
   expect(await removed.operations.call('status')).toMatchObject({ problems })
+})
+
+const oldCopy = (witness: string) => ({
+  code: 'ERR_CORE_STORED_WORKLOAD',
+  message: expect.stringContaining(`is an old one, since ${witness} has seen a later state`),
+})
+const statusOn = (node: DwcpNode) => node.workloads().find(({ id }) => id === 'store')
+
+test('a client that has seen later answers keeps the only copy from going on, until the workload is revived', async () => {
+  const nodes = new TestNodes()
+  const options = { listen: { port: await reservePort() } }
+  let a = await nodes.start('a', options)
+  await a.run(program, { id: 'store', durable: true })
+  const connect = () => Counter.connect([formatAddress(a.address)])
+  const [early, late] = [await connect(), await connect()]
+  const restore = snapshotOfA(nodes)
+  await late.raise()
+  await a.close()
+  restore()
+  a = await nodes.start('a', options)
+  for (let count = 0; count < 5; count++) await early.raise()
+  await expect(late.raise()).rejects.toMatchObject(oldCopy('a client'))
+  await eventually(() => expect(readdirSync(join(nodes.home, 'a', 'durable')).join()).toMatch(/\.old(,|$)/))
+  await a.close()
+  a = await nodes.start('a', options)
+  await expect(early.raise()).rejects.toMatchObject(oldCopy('a client'))
+  await a.revive('store')
+  await early.raise()
+  await expect(late.raise()).rejects.toThrow('it was told 2, and the workload has "1"')
+})
+
+test.runIf(hasTurn('old copy'))('the group keeps the only copy from going on from an old disk, until the workload is revived', async () => {
+  const { nodes, start, all } = await openGroup()
+  const [first] = all
+  await eventually(() => first.run(program, { id: 'store', durable: { replicas: 0 } }))
+  const restore = snapshotOfA(nodes)
+  await first.request('store', kv.put('k', Uint8Array.of(1)))
+  // The mark at the close is not waited for long, so the test waits for a later one of a restart.
+  await first.close()
+  const second = await start('a')
+  await eventually(() => expect(statusOn(second)?.durable?.condition).toBe('running'))
+  const [store, { epoch = 0 } = {}] = [await second.kv, statusOn(second)]
+  await eventually(async () => expect(String(Buffer.from((await store.get('dwcp/durable/store'))?.value ?? []))).toContain(` ${epoch} `))
+  await second.close()
+  restore()
+  const a = await start('a')
+  await expect(a.request('store', kv.count())).rejects.toMatchObject(oldCopy('the group'))
+  expect(statusOn(a)?.durable).toEqual(expect.not.objectContaining({ waitsForKeeper: true }))
+  await a.revive('store')
+  expect(statusOn(a)?.durable?.condition).toBe('running')
 })

@@ -60,6 +60,8 @@ export interface DurableWorkload extends WasmWorkload {
   readonly settings: DurableSettings
   /** The digest of the module, as `programDigest` gives it. */
   readonly program: string
+  /** The workload's {@link DiskContent.life}, and the last record that all required disks have. That is -1 while it is not known. */
+  readonly position?: { readonly life: string; readonly index: number }
   durableStats(): DurableStats
   /** Calls `listener` whenever `durableStats().state` changes. */
   onChange(listener: () => void): Disposable

@@ -34,7 +34,7 @@ export class Gate {
   /** Resolves when the log is safe up to `index`, which is never lower than in the call before. */
   pass(index: number): Promise<void> {
     if (this.#closed !== undefined) return Promise.reject(this.#closed)
-    if (index <= this.#safeIndex()) return Promise.resolve()
+    if (index <= this.safeIndex) return Promise.resolve()
     const waiting = this.#waiting.get(index) ?? new Deferred()
     this.#waiting.set(index, waiting)
     return waiting.promise
@@ -72,14 +72,15 @@ export class Gate {
     this.#waiting.clear()
   }
 
-  #safeIndex(): number {
+  /** The last record that all required disks have, or -1 while that is not known. */
+  get safeIndex(): number {
     let index = this.#isHeld ? -1 : this.#syncedHere
     for (const disk of this.#required) index = Math.min(index, this.#synced.get(disk) ?? -1)
     return index
   }
 
   #release(): void {
-    const safe = this.#safeIndex()
+    const safe = this.safeIndex
     for (const [index, { resolve }] of this.#waiting) {
       if (index > safe) break
       this.#waiting.delete(index)

@@ -87,6 +87,10 @@ export class KeptWorkload implements DurableWorkload {
     this.#adopt(instance)
   }
 
+  get position(): { readonly life: string; readonly index: number } {
+    return { life: this.#profile.life, index: this.#disks.gate.safeIndex }
+  }
+
   get program(): string {
     return this.#instance.program
   }

@@ -73,6 +73,11 @@ export class Keepers implements AsyncDisposable {
     await this.#led.get(workload)?.replication.copied
   }
 
+  /** Tries at once to resume a workload that could not be resumed here. */
+  async retry(workload: WorkloadId): Promise<void> {
+    await this.#standbys.get(workload)?.retry()
+  }
+
   /** Undefined unless this node runs the workload. */
   status(workload: WorkloadId): KeepersStatus | undefined {
     return this.#led.get(workload)?.replication.status

@@ -127,6 +127,12 @@ export class Standby {
     if (epoch === this.#grant.epoch) this.#role = 'failed'
   }
 
+  async retry(): Promise<void> {
+    while (this.#isBusy) await sleep(this.#options.clock, HEARTBEAT_MS, this.#node.closing)
+    this.#retryAtMs = 0
+    await this.check()
+  }
+
   receive(from: NodeId, message: Message): void {
     const { ended, epoch, owner } = this.#grant
     if (this.#comparison !== undefined) {

@@ -1,0 +1,201 @@
+import { hash, randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Kv } from '@dwcp/acp'
+import { LinkedAbort, readFileLimited, replaceFile, sleepUntilAborted, syncDirectory, unlessAborted } from '@dwcp/base'
+import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
+import type { DiskContent, DurableWorkload } from '@dwcp/migration/durable'
+import { membersOf } from '../membership/group-members.js'
+import type { DurableParts } from './durable-parts.js'
+
+/** One time that a workload is loaded on this node. */
+interface Run {
+  readonly name: string
+  readonly epoch: number
+  /** Where the log ended on the disk. It is infinite if no mark can tell anything about this run. */
+  readonly foundIndex: number
+  stored?: { readonly index: number; readonly atMs: number }
+}
+
+interface Mark {
+  readonly epoch: number
+  readonly index: number
+}
+
+const KEY_PREFIX = 'dwcp/durable/'
+const LOOK_MS = 1_000
+/** Each mark is a revision of the group's store, and pushes an older one out of its history. */
+const STORE_MS = 10_000
+/** How long a node that closes waits for its group. */
+const LAST_STORE_MS = 1_000
+
+/**
+ * Finds out that all copies of a workload have come back from snapshots. A mark is a place in its log that all keepers had reached. The
+ * group's store has a recent one, and each client has that of its last answer. A copy that ends before a mark lacks answers.
+ */
+export class WorkloadMarks {
+  readonly #parts: DurableParts
+  readonly #runs = new WeakMap<DurableWorkload, Run>()
+  /** The highest marks that clients have shown for workloads that were not loaded. */
+  readonly #shown = new Map<WorkloadId, Mark & { readonly life: string }>()
+  /** The operator has accepted the loss. Clients may still show marks from before. */
+  readonly #accepted = new Set<WorkloadId>()
+
+  constructor(parts: DurableParts) {
+    this.#parts = parts
+  }
+
+  /** Call this before a copy is loaded. @throws `ERR_CORE_STORED_WORKLOAD` if it is an old one */
+  async check(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
+    const end = content?.ends.at(-1)
+    if (content === undefined || end === undefined || this.#accepted.has(id)) return
+    const note = this.#noteOf(id)
+    if (existsSync(note) && String(await readFileLimited(note, { maxBytes: 1024 })) === content.life) throw oldCopy(id, 'a client')
+    const entry = await (await this.#store(signal))?.get(KEY_PREFIX + id, { signal })
+    const [life, epoch, index] = Buffer.from(entry?.value ?? [])
+      .toString()
+      .split(' ')
+    // Epochs also grow from one workload to the next with the same name.
+    if (life === content.life ? Number(index) > end.index : Number(epoch) > end.term) throw oldCopy(id, 'the group')
+  }
+
+  /**
+   * Call this right before a workload gets requests.
+   *
+   * @param found - What the disk had, if the workload was loaded from it.
+   * @returns the error if a client has shown meanwhile that it is an old copy
+   */
+  begin(workload: DurableWorkload, { epoch }: Grant, found: DiskContent | undefined): DwcpError | undefined {
+    const { id } = workload
+    const foundIndex = (this.#accepted.has(id) ? undefined : found?.ends.at(-1)?.index) ?? Number.POSITIVE_INFINITY
+    const shown = this.#shown.get(id)
+    this.#shown.delete(id)
+    this.#runs.set(workload, { name: randomBytes(6).toString('base64url'), epoch, foundIndex })
+    return shown !== undefined && shown.life === found?.life ? this.#judge(workload, shown) : undefined
+  }
+
+  /** The mark that goes out with answers. It is signed with the workload's life, which no client knows, so none can make one up. */
+  markOf(workload: DurableWorkload): string | undefined {
+    const [run, position] = [this.#runs.get(workload), workload.position]
+    if (run === undefined || position === undefined || position.index < 0) return undefined
+    const text = `${run.name} ${run.epoch} ${position.index}`
+    return `${text} ${signatureOf(position.life, text)}`
+  }
+
+  /** Takes the mark of a client for a loaded workload. @returns the error if that is an old copy */
+  show(workload: DurableWorkload, text: string): DwcpError | undefined {
+    const run = this.#runs.get(workload)
+    const mark = run === undefined || text.startsWith(run.name) ? undefined : readMark(workload.position?.life, text)
+    return mark && this.#judge(workload, mark)
+  }
+
+  /** Keeps the mark of a client until the workload is loaded. */
+  remember(id: WorkloadId, life: string | undefined, text: string): void {
+    const [mark, known] = [readMark(life, text), this.#shown.get(id)]
+    if (life !== undefined && mark !== undefined && (known?.life !== life || mark.index > known.index))
+      this.#shown.set(id, { ...mark, life })
+  }
+
+  /** Notes on the disk what a client has shown, since that client may be gone after the next start. */
+  async keepFailed({ id, position }: DurableWorkload): Promise<void> {
+    await replaceFile(this.#noteOf(id), (file) => file.writeFile(position?.life ?? ''))
+  }
+
+  /** Lets an old copy go on. */
+  async accept(id: WorkloadId, signal: AbortSignal): Promise<void> {
+    await (await this.#store(signal))?.delete(KEY_PREFIX + id, { signal })
+    await this.#removeNote(id)
+    this.#accepted.add(id)
+  }
+
+  /** Call this when a workload has ended. A mark that stays in the store says nothing about the next workload of this name. */
+  async forget(id: WorkloadId, signal: AbortSignal): Promise<void> {
+    this.#accepted.delete(id)
+    this.#shown.delete(id)
+    if (this.#hasWitnesses)
+      this.#store(signal)
+        .then((kv) => kv?.delete(KEY_PREFIX + id, { signal }))
+        .catch(() => undefined)
+    await this.#removeNote(id)
+  }
+
+  /** Stores the marks of the loaded workloads in the group from time to time, until `signal` aborts. */
+  async follow(loaded: () => readonly DurableWorkload[], signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#storeMarks(loaded(), STORE_MS, signal)
+      await sleepUntilAborted(this.#parts.clock, LOOK_MS, signal)
+    }
+  }
+
+  /** Stores the last marks of workloads that were closed. */
+  async storeLast(workloads: readonly DurableWorkload[]): Promise<void> {
+    if (this.#parts.group?.group.status().leader === undefined) return
+    using limit = new LinkedAbort()
+    using _timer = this.#parts.clock.after(LAST_STORE_MS, () => limit.abort())
+    await this.#storeMarks(workloads, 0, limit.signal)
+  }
+
+  /** The store of a group of one goes back together with the copy. */
+  get #hasWitnesses(): boolean {
+    return this.#parts.group !== undefined && membersOf(this.#parts.group.group).length > 1
+  }
+
+  #judge(workload: DurableWorkload, { epoch, index }: Mark): DwcpError | undefined {
+    const run = this.#runs.get(workload)
+    if (run === undefined || index <= run.foundIndex) return undefined
+    // The client may come from a successor of which this node has not heard yet.
+    if (epoch > run.epoch && (this.#parts.group !== undefined || workload.durableStats().isStoppedForMove)) return undefined
+    return oldCopy(workload.id, 'a client')
+  }
+
+  async #storeMarks(workloads: readonly DurableWorkload[], pauseMs: number, signal: AbortSignal): Promise<void> {
+    const atMs = this.#parts.clock.monotonicMs()
+    const due = workloads.flatMap((workload) => {
+      const [run, { index = -1, life = '' } = {}] = [this.#runs.get(workload), workload.position]
+      const isDue = index > (run?.stored?.index ?? -1) && atMs >= (run?.stored?.atMs ?? Number.NEGATIVE_INFINITY) + pauseMs
+      return run !== undefined && isDue ? [{ id: workload.id, run, life, index }] : []
+    })
+    if (due.length === 0 || !this.#hasWitnesses) return
+    for (const { run } of due) run.stored = { index: run.stored?.index ?? -1, atMs }
+    try {
+      const kv = await this.#store(signal)
+      await Promise.all(due.map(({ id, run, life, index }) => kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })))
+      for (const { run, index } of due) run.stored = { index, atMs }
+    } catch (error) {
+      if (!signal.aborted) this.#parts.logger.warn({ error }, 'the group could not note how far the durable workloads have come')
+    }
+  }
+
+  async #store(signal: AbortSignal): Promise<Kv | undefined> {
+    const kv = this.#parts.group && (await unlessAborted(signal, this.#parts.group.kv))
+    return kv?.as((await kv.status({ signal })).settings?.administrators ?? [])
+  }
+
+  async #removeNote(id: WorkloadId): Promise<void> {
+    if (!existsSync(this.#noteOf(id))) return
+    await rm(this.#noteOf(id))
+    await syncDirectory(join(this.#parts.dataDirectory, 'durable'))
+  }
+
+  #noteOf(id: WorkloadId): string {
+    return join(this.#parts.dataDirectory, 'durable', `${hash('sha256', id)}.old`)
+  }
+}
+
+/** Whether an error says that the copy of a workload is an old one. */
+export const isOldCopy = (error: unknown): boolean => error instanceof DwcpError && error.details['isOldCopy'] === true
+
+const signatureOf = (life: string, text: string): string => hash('sha256', `${life} ${text}`, 'base64url').slice(0, 16)
+
+/** Undefined unless the mark was made for this life of the workload. */
+function readMark(life: string | undefined, text: string): Mark | undefined {
+  const [run, epoch, index, signature] = text.split(' ')
+  const isSigned = life !== undefined && signature === signatureOf(life, `${run} ${epoch} ${index}`)
+  return isSigned ? { epoch: Number(epoch), index: Number(index) } : undefined
+}
+
+function oldCopy(workload: WorkloadId, witness: string): DwcpError {
+  const message = `the copy of ${workload} on this disk is an old one, since ${witness} has seen a later state; put the newer disk back, or revive ${workload} to go on without its last answers`
+  return new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { workload, isOldCopy: true } })
+}

@@ -97,7 +97,7 @@ export class DurableWorkloads implements AsyncDisposable {
     const released = this.loaded.release(id)
     this.#inBackground(
       id,
-      this.#inTurn(id, () => this.#marks.keepFailed(workload).finally(() => released)),
+      this.#inTurn(id, async () => void (await Promise.all([this.#marks.keepFailed(workload), released]))),
     )
   }
 

@@ -160,7 +160,7 @@ export class WorkloadMarks {
     for (const { run } of due) run.stored = { index: run.stored?.index ?? -1, atMs }
     try {
       const kv = await this.#store(signal)
-      await Promise.all(due.map(({ id, run, life, index }) => kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })))
+      await Promise.all(due.map(async ({ id, run, life, index }) => kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })))
       for (const { run, index } of due) run.stored = { index, atMs }
     } catch (error) {
       if (!signal.aborted) this.#parts.logger.warn({ error }, 'the group could not note how far the durable workloads have come')

@@ -24,7 +24,7 @@ import type { KindOptions } from '../kinds/kinds.js'
 import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
-import type { ProgramClient } from '../programs/program-types.js'
+import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
@@ -32,7 +32,7 @@ import type { NodeGroupOptions } from './node-group.js'
 import type { NodeOperations } from './operation-types.js'
 
 /** The options of a node: its name, its data directory, its address, its peers and its security. */
-export interface NodeOptions extends KindOptions {
+export interface NodeOptions extends KindOptions, EffectOptions {
   /** This node's lasting name, the same after each restart. */
   readonly id: NodeId
   /** The directory for the journal, durable workloads and baselines. Each node needs its own. It is created if it is missing. */
@@ -138,6 +138,11 @@ export interface RunOptions {
    * node, `run` returns its status and changes nothing. @defaultValue false
    */
   readonly durable?: boolean | DurableOptions
+  /**
+   * Spreads the named objects of a class over this many workloads, at most 256: `id`, `id~1`, `id~2` and so on. Each has the other
+   * options. `upgrade` and `end` of `id` reach all of them. The number cannot change later. @defaultValue 1
+   */
+  readonly shards?: number
   /** The name of a node of the fleet, or `auto` for the best one. A node that is named "auto" takes precedence. @defaultValue this node */
   readonly on?: NodeId
   /**

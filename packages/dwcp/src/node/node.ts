@@ -1,13 +1,15 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
-import { checkBoolean, checkBytes, checkString } from '@dwcp/base'
+import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { addressOf } from '../links/network.js'
 import { createProgramClient } from '../programs/program-client.js'
-import { ShardRouter } from '../programs/shard-router.js'
+import type { ShardRouter } from '../programs/shard-router.js'
+import { isLaterShard, MAX_SHARDS } from '../programs/shards.js'
+import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { fleetOrders } from './fleet-orders.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
@@ -15,9 +17,11 @@ import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
 import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
+import { ShardOrders } from './shard-orders.js'
 
 interface NodeParts {
   readonly requester: Requester
+  readonly router: ShardRouter
   readonly runtime: Runtime
   readonly fleet: FleetParts
   readonly operations: NodeOperations
@@ -58,8 +62,13 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     closing.throwIfAborted()
     return call()
   }
-  const request: DwcpNode['request'] = (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options))
-  const router = new ShardRouter({ request }, context.clock)
+  const orders = fleetOrders(operations)
+  const isAway = (workload: WorkloadId): boolean => {
+    const last = table.location(workload)?.owner ?? view.workloadsOfGone().find((each) => each.id === workload)?.node
+    return last !== undefined && !view.isMember(last)
+  }
+  const shards = new ShardOrders({ scheduler, router: parts.router, orders, isAway })
+  const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
     checkTarget(to)
@@ -87,7 +96,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       workloads: () => view.workloads(),
       links: () => view.links(),
       changes: (options) => view.changes.listen(checkListening(options)),
-      ...fleetOrders(operations),
+      ...orders,
       setDraining,
     },
     operations: {
@@ -108,12 +117,14 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async run(what, options = {}) {
       checkRunOptions(options)
-      return whileOpen(() => scheduler.run(what, options))
+      const count = options.shards ?? 1
+      checkInteger('shards', count, { min: 1, max: MAX_SHARDS })
+      return whileOpen(() => (count > 1 ? shards.run(what, count, options) : scheduler.run(what, options)))
     },
     workload: workloadOf,
     migrate,
-    request,
-    ...createProgramClient(router, context.clock),
+    request: (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options)),
+    ...createProgramClient(parts.router, context.clock),
     async prefetch(workload, to, options = {}) {
       checkString('workload', workload)
       checkTarget(to)
@@ -126,7 +137,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       if (table.isDurable(workload)) requireDurable(workload, 'durable')
       else scheduler.localWorkload(workload)
-      await table.end(workload, reason)
+      const [count, endFirst] = [countOf(workload), () => table.end(workload, reason)]
+      await (count === 1 || isLaterShard(workload) ? endFirst() : shards.end(workload, count, { reason, endFirst }))
     },
     async revive(workload) {
       closing.throwIfAborted()
@@ -139,7 +151,9 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkBytes('module', bytes)
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
-      await table.upgrade(workload, bytes)
+      const count = countOf(workload)
+      await table.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
+      if (!isLaterShard(workload)) await shards.upgradeLater(workload, count, bytes)
       return table.status(workload)
     },
     async drain(options = {}) {
@@ -155,7 +169,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         throw error
       }
     },
-    workloads: () => table.statuses(),
+    workloads: () => table.statuses().map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)
       return network.links.status(peer)

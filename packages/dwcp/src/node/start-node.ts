@@ -23,6 +23,8 @@ import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
 import { keepMembership, type Membership } from '../membership/sync-membership.js'
 import { type Own, Owned } from '../owned.js'
+import { checkEffectOptions, runEffects } from '../programs/run-effects.js'
+import { ShardRouter } from '../programs/shard-router.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { NodeCounter } from '../workloads/node-counts.js'
@@ -57,6 +59,7 @@ const FORMER_CONTACTS = 8
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
   checkNodeOptions(options)
+  checkEffectOptions(options)
   const owned = new Owned()
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
@@ -160,15 +163,18 @@ async function openParts(
   const runtime = own(await openRuntime(context, journal))
   const fleet = own(openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), state: shared.state }))
   const requester = serveRequests(context, runtime, fleet)
+  const router = new ShardRouter(requester, clock)
   // These two close before the request server, so that clients are answered until the last migration is settled.
   own(runtime)
   own(fleet)
   const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
-  const node: DwcpNode = createNode(context, { requester, runtime, fleet, operations, state: shared.state, close })
+  const node: DwcpNode = createNode(context, { requester, router, runtime, fleet, operations, state: shared.state, close })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)
   await Promise.all([fleet.join(formerContacts), runtime.adopted])
+  // Only now can a call to another workload find it in the fleet.
+  own(runtime.table.programs.attend((program) => void runEffects(program, { options, router, closing, clock, logger })))
   if (options.control) own(await operations.listen(dataDirectory))
   return node
 }

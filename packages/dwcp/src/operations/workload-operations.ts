@@ -24,7 +24,13 @@ const Placement = v.object({
   nodeLabels: v.optional(v.record(v.string(), v.string())),
   domain: v.optional(v.picklist(['trusted', 'any'])),
 })
-const Run = v.object({ program: v.optional(Text), module: v.optional(Base64), seed: v.optional(Count), ...Placement.entries })
+const Run = v.object({
+  program: v.optional(Text),
+  module: v.optional(Base64),
+  seed: v.optional(Count),
+  shards: v.optional(Count),
+  ...Placement.entries,
+})
 
 /** The operations on a node and its workloads. */
 export const WORKLOAD_OPERATIONS: Operations = {
@@ -74,9 +80,15 @@ export const WORKLOAD_OPERATIONS: Operations = {
     summary: 'Starts a durable workload, unless it exists.',
     right: 'deploy',
     role: 'deployer',
-    args: v.object({ ...Run.entries, replicas: v.optional(Count), whenFewer: v.optional(v.picklist(['wait', 'go on'])) }),
+    args: v.object({
+      ...Run.entries,
+      replicas: v.optional(Count),
+      takeOverMs: v.optional(Amount),
+      whenFewer: v.optional(v.picklist(['wait', 'go on'])),
+    }),
     result: Status,
-    handle: ({ replicas, whenFewer, ...args }, context) => run(args, context, withoutUndefined({ replicas, whenFewer })),
+    handle: ({ replicas, takeOverMs, whenFewer, ...args }, context) =>
+      run(args, context, withoutUndefined({ replicas, takeOverMs, whenFewer })),
   }),
 
   'run-machine': operation({

@@ -3,8 +3,9 @@ import { unlessAborted } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { Requester, WorkloadRequestOptions } from '../client/requester.js'
 import { setBounded } from '../links/bounded-map.js'
+import { countIn, UNKNOWN_COUNT, withCount } from '../workloads/shard-count.js'
 import type { ProgramTarget } from './program-types.js'
-import { countIn, isLaterShard, shardName, shardOf, UNKNOWN_COUNT, withCount } from './shards.js'
+import { isLaterShard, shardName, shardOf } from './shards.js'
 
 /** The requests that wait for the number of a program's shards, in the order of their calls. */
 interface Lookup {

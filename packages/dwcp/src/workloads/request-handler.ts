@@ -8,8 +8,9 @@ import type { Call, Calls, Outcome, Refusal, RequestLabels } from './batch-types
 import type { Caller } from './caller.js'
 import { type Answering, HeldCalls, type Waiter } from './held-calls.js'
 import type { NodeCounter } from './node-counts.js'
-import { checkClientRequest, traitsOf } from './owned-programs.js'
+import { traitsOf } from './owned-programs.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
+import { handOver } from './shard-count.js'
 import type { Whereabouts } from './whereabouts.js'
 
 export interface RequestHandlerParts {
@@ -120,8 +121,7 @@ export class RequestHandler {
       caller.addResult(workload, { kind: 'held', sequence })
     }
     try {
-      checkClientRequest(local, payload)
-      const answer = await local.request(request, { onHeld })
+      const answer = await handOver(local, request, { onHeld })
       counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES)
       if (answer.length <= MAX_PAYLOAD_BYTES) tell(waiters, workload, { kind: 'answer', payload: answer })
       else tell(waiters, workload, { kind: 'refused', ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
@@ -160,8 +160,7 @@ export class RequestHandler {
     const { counter } = this.#parts
     const startMs = counter.beginRequest()
     try {
-      checkClientRequest(local, payload)
-      const answer = await local.request({ client: caller.peer.nodeId, sequence, payload })
+      const answer = await handOver(local, { client: caller.peer.nodeId, sequence, payload })
       const reply = { kind: 'answer', workload, sequence, payload: answer } as const
       const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
       counter.endRequest(startMs, excessBytes > 0)

@@ -46,6 +46,8 @@ export interface WorkloadStatus {
   readonly kind?: string
   /** Set for a workload here that runs on when the node closes. */
   readonly outlivesNode?: boolean
+  /** Present for a shard that is here: how many its program has. */
+  readonly shards?: number
   /** Present for a durable workload that this node owns. */
   readonly durable?: DurableStatus
 }

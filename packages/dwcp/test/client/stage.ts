@@ -11,7 +11,7 @@ type Security = Pick<today.NodeOptions, 'tls' | 'trust' | 'plaintext'>
 /** Starts nodes and clients in this process, and closes them when the test ends. A node keeps its directory when it starts again. */
 export function openStage(): {
   node(id: string, options?: Partial<today.NodeOptions>, build?: Build): Promise<today.DwcpNode>
-  client(nodes: readonly today.DwcpNode[], options?: Partial<today.ClientOptions>, build?: Build): Promise<today.WorkloadClient>
+  client(nodes: readonly today.DwcpNode[], options?: Partial<today.ClientOptions>, build?: Build): Promise<today.DwcpClient>
 } {
   const root = mkdtempSync(join(tmpdir(), 'dwcp-client-'))
   onTestFinished(() => rm(root, { recursive: true }))

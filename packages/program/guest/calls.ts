@@ -1,7 +1,7 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
 import { type Failure, failureOf, type ProgramErrorCode } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
-import { ANSWER, BUSY, host } from './host.js'
+import { ANSWER, BUSY, host, NOTE } from './host.js'
 import { framesOf } from './stack.js'
 
 /** A request that the node holds for us. */
@@ -18,6 +18,12 @@ export const turn: {
   /** Is false while the top level of the user's code runs, in the builder. */
   hasStarted: boolean
 } = { call: undefined, cause: undefined, hasStarted: false }
+
+/** Names the cause of this turn. The node hears of it too, since a slow built-in or a crash of the engine leaves no time to tell it. */
+export function blame(cause: NonNullable<typeof turn.cause>): void {
+  turn.cause = cause
+  host(NOTE, JSON.stringify(cause))
+}
 
 /** An error of the runtime, which keeps its code on the way to the caller. */
 export class Refusal extends Error {

@@ -3,7 +3,7 @@
 interface Host {
   (operation: typeof RANDOM): number
   (operation: typeof WAKE | typeof BUSY, number: number): void
-  (operation: typeof LOG | typeof FAIL, text: string): void
+  (operation: typeof LOG | typeof FAIL | typeof NOTE, text: string): void
   /** Returns the length in bytes, and sends nothing if that is too much. */
   (operation: typeof ANSWER, ticket: number, head: string, body?: ArrayBufferLike): number
   (operation: typeof NEXT_PART): string | undefined
@@ -37,3 +37,4 @@ export const ANSWER = 5
 export const NEXT_PART = 6
 export const CLASS_OF = 7
 export const PRIVATE_KEYS = 8
+export const NOTE = 9

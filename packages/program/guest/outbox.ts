@@ -3,7 +3,7 @@
 import type { Failure } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
-import { answer, checkStarted, countUnderWay, type Held, tooLong, turn } from './calls.js'
+import { answer, blame, checkStarted, countUnderWay, type Held, tooLong, turn } from './calls.js'
 
 /** What came back, in the form of an answer. */
 export type Outcome = readonly [head: string, body: Uint8Array]
@@ -72,7 +72,7 @@ export function settleEffect(id: number, result: Uint8Array): void {
   const effect = outbox.get(id)
   if (effect === undefined) return
   turn.call = dropEffect(id)
-  turn.cause = { effect: id }
+  blame({ effect: id })
   const zero = result.indexOf(0)
   effect.resolve(zero < 0 ? [textOf(result), new Uint8Array(0)] : [textOf(result.subarray(0, zero)), result.slice(zero + 1)])
 }

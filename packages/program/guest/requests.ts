@@ -13,9 +13,11 @@ import { dropTimer } from './timers.js'
 export interface Note {
   readonly timer?: number
   readonly effect?: number
-  readonly message: string
-  readonly stack: string
+  readonly message?: string
+  readonly stack?: string
 }
+
+const UNEXPLAINED = 'the program was stopped because it did not return in time (stopTimeoutMs), as in an endless loop, or has crashed'
 
 export function serveRequest(ticket: number, head: string, body?: Uint8Array): void {
   const held = { ticket, isAnswered: false }
@@ -74,7 +76,7 @@ function serveNode(held: Held, [what, number]: unknown[], body: Uint8Array): voi
 }
 
 /** Drops the timer or the effect that has led to a trap, since it would do so again, and fails the call that waited for it. */
-function giveUp({ timer, effect, message, stack }: Note): void {
+function giveUp({ timer, effect, message = UNEXPLAINED, stack = '' }: Note): void {
   const call = effect === undefined ? dropTimer(timer) : dropEffect(effect)
   const { failure } = new Refusal('ERR_PROGRAM_STOPPED', message)
   if (call !== undefined && !call.isAnswered) answer(call, `E${JSON.stringify({ ...failure, stack })}`)

@@ -1,5 +1,5 @@
 import TinyQueue from 'tinyqueue'
-import { checkStarted, type Held, turn } from './calls.js'
+import { blame, checkStarted, type Held, turn } from './calls.js'
 import { host, WAKE } from './host.js'
 
 interface Timer {
@@ -51,7 +51,7 @@ export function fireTimer(): void {
   }
   rewind()
   turn.call = timer.call
-  turn.cause = { timer: timer.id }
+  blame({ timer: timer.id })
   timer.run?.()
 }
 

@@ -26,6 +26,7 @@ const HANDLE = [
   ...on('work', ...store(AT.busy, i32(1))),
   ...on('release the oldest', ...load(AT.ticket), ...COUNT, ...ANSWER, ...raise(AT.ticket)),
   ...on('boom', ...raise(AT.count), ...i32(AT.boom), ...i32(4), ...FAIL),
+  ...on('spin', 0x03, 0x40, 0x0c, 0, 0x0b),
   ...on('timer', ...store(AT.timer, i32(1))),
   ...COUNT,
   ...REPLY,

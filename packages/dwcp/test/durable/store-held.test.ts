@@ -63,6 +63,13 @@ test('a class fails only the call that traps, and goes on by itself three times 
   expect([await ask(workload, 'release'), await answer]).toEqual([5, 5])
 })
 
+test('a slice of a class that does not end fails only the call that it works on', async () => {
+  await using store = await openStore(undefined, { stopTimeoutMs: 1000 })
+  const workload = await run(store, CLASS)
+  const together = await Promise.all(['count 1', 'spin', 'count 2'].map((client) => ask(workload, client).catch(String)))
+  expect(together).toEqual([1, expect.stringContaining('stopTimeoutMs'), 2])
+})
+
 test('an upgrade holds calls back until no work is under way, and answers held requests with zero bytes', async () => {
   await using store = await openStore()
   const workload = await run(store, CLASS)

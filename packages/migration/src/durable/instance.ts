@@ -8,6 +8,7 @@ import { wasmError } from '../wasm/errors.js'
 import { moduleTraits } from '../wasm/module/class-module.js'
 import type { CheckpointBatch } from '../wasm/worker/recorder.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import { Suspect } from '../wasm/worker/suspect.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
 import type { WorkerSetup } from '../wasm/worker/worker-protocol.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
@@ -50,7 +51,8 @@ export class Instance {
   readonly workload: WorkerWasmWorkload
   readonly module: Uint8Array
   readonly program: string
-  readonly isClass: boolean
+  /** Only a class has one, since only its failures can be laid to one request. */
+  readonly suspect: Suspect | undefined
   readonly #runtime: Runtime
   readonly #options: InstanceOptions
   readonly #digest: MemoryDigest
@@ -80,7 +82,7 @@ export class Instance {
     this.thread = thread
     this.module = module
     this.program = programDigest(module)
-    this.isClass = moduleTraits(module).source !== undefined
+    this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload({
       id,
       thread,
@@ -102,6 +104,7 @@ export class Instance {
       module: new Uint8Array(this.module),
       limits,
       recording: record !== undefined,
+      suspect: this.suspect?.buffer,
       dirtyTracking,
     })
   }

@@ -324,8 +324,9 @@ export class KeptWorkload implements DurableWorkload {
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
-      this.#revivals.addNote(end.error.details['note'])
-      const record = failureRecord(end.error.message, this.#requests.inWorker.slice(-this.#profile.limits.maxClients))
+      this.#revivals.addNote(end.error.details['note'] ?? instance.suspect?.note)
+      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#profile.limits.maxClients)
+      const record = failureRecord(end.error.message, shown)
       void this.#tasks.run(() => this.#reload(instance, record))
     })
     // If the worker dies, `ended` reports it.

@@ -8,6 +8,7 @@
 @external('dwcp', 'answer') declare function answer(ticket: i32, pointer: usize, length: i32): void
 @external('dwcp', 'log') declare function log(pointer: usize, length: i32): void
 @external('dwcp', 'wake') declare function wake(atMs: f64): void
+@external('dwcp', 'note') declare function note(pointer: usize, length: i32): void
 @external('dwcp', 'fail') declare function fail(pointer: usize, length: i32): void
 @external('wasi_snapshot_preview1', 'clock_time_get') declare function timeOfDay(id: i32, precision: i64, at: usize): i32
 @external('wasi_snapshot_preview1', 'random_get') declare function secretBytes(pointer: usize, length: i32): i32
@@ -68,7 +69,7 @@
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note }
 const enum Reason { Steps, Memory }
 
 /** The builder calls this before it runs the user's code. */
@@ -224,6 +225,7 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   else {
     const text = textOf(value, LENGTH)
     if (operation == Operation.Log) log(text, load<i32>(LENGTH))
+    else if (operation == Operation.Note) note(text, load<i32>(LENGTH))
     else fail(text, load<i32>(LENGTH))
     dropText(text)
   }

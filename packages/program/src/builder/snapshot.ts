@@ -43,7 +43,7 @@ export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Pr
   }
   const { instance } = await WebAssembly.instantiate(engine, {
     dwcp: {
-      ...Object.fromEntries(['now', 'receive', 'reply', 'hold', 'answer', 'log', 'wake'].map((name) => [name, () => 0])),
+      ...Object.fromEntries(['now', 'receive', 'reply', 'hold', 'answer', 'note', 'log', 'wake'].map((name) => [name, () => 0])),
       random: () => watched('Math.random', random()),
       fail: (at: number, length: number) => {
         throw refused(memory().toString('utf8', at, at + length))

@@ -12,6 +12,7 @@ import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
 import { SECRET_KEY_BYTES, SecretRandom } from './secret-random.js'
 import { SeededRandom } from './seeded-random.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
+import { MAX_SUSPECT_BYTES, type Suspect } from './suspect.js'
 import { MAX_LOG_BYTES, wasiImports } from './wasi.js'
 
 /** With what the host adds, the reason of a failure still fits into its record. */
@@ -43,6 +44,8 @@ export interface ProgramOptions {
    * filled from outside, and {@link Program.restore} supplies the rest.
    */
   readonly restoring: boolean
+  /** Is told what the program works on. */
+  readonly suspect?: Suspect | undefined
 }
 
 /**
@@ -72,7 +75,7 @@ export class Program {
   #clientRequests: ClientRequests
   #random: SeededRandom
   #secret: SecretRandom | undefined
-  /** What the program has given to `fail` after its message. */
+  /** What the program has said of its work since it has received a request, through `note` or `fail`. */
   #note: string | undefined
   #seed: number
   #begun = false
@@ -149,6 +152,7 @@ export class Program {
       })
     }
     this.opened.length = 0
+    this.#workOn(undefined)
     this.more = status === 1
     this.finished = status === 2
     if (this.#blocked !== undefined && this.#hasDeclined && status === 0) this.#blocked.slices++
@@ -282,6 +286,10 @@ export class Program {
         const bytes = this.#replyAt(pointer >>> 0, lengthBytes >>> 0)
         if (this.#entering === undefined) this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
       },
+      note: (pointer: number, lengthBytes: number) => {
+        const { buffer, byteOffset, length } = this.#view(pointer >>> 0, Math.min(lengthBytes >>> 0, MAX_SUSPECT_BYTES))
+        this.#workOn(Buffer.from(buffer, byteOffset, length).toString())
+      },
       fail: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)
         const end = bytes.indexOf(0)
@@ -311,7 +319,14 @@ export class Program {
 
   #noteOpen(): void {
     const { open } = this.#clientRequests
-    if (open !== undefined) this.opened.push(open)
+    if (open === undefined) return
+    this.opened.push(open)
+    this.#workOn(open)
+  }
+
+  #workOn(work: WorkloadRequest | string | undefined): void {
+    this.#note = typeof work === 'string' ? work : undefined
+    this.#options.suspect?.set(work)
   }
 
   #reply(bytes: Uint8Array): void {

@@ -72,6 +72,11 @@ interface RecorderOptions {
 const GATHER_MS = 100
 /** A record is sent when it has this many bytes, and one slice adds at most as many, or one request. */
 const RECORD_BYTES = 255 << 10
+/**
+ * For this long, each slice of a revived class has a record of its own. A worker that has to be ended takes the gathered slices with it, and a note could name a timer
+ * that was set in one of them.
+ */
+const WARY_MS = 60_000
 const MAX_ROUNDS = 8
 /** A sleep is recorded whenever it has grown by this share, within these limits. A crash takes about that much from the clock. */
 const SLEEP_SHARE = 0.1
@@ -98,6 +103,7 @@ export class Recorder {
   #memoryBytes = 0
   /** Whether the program has done something that no record describes. */
   #isSpoiled = false
+  #waryUntilMs = 0
   #checkpointPages: Uint32Array = new Uint32Array(0)
   /** How far the clock has gone on since the last slice, according to the checkpoint and the log. */
   sleptMs: number
@@ -150,7 +156,8 @@ export class Recorder {
     this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
     writeInput(this.#record, { ticks, budget, requests: input.requests })
     this.#noteSlice()
-    if (this.#answers.length > 0 || this.#program.finished || this.#record.length >= RECORD_BYTES) this.flush()
+    const isDue = this.#answers.length > 0 || this.#program.finished || this.#record.length >= RECORD_BYTES
+    if (isDue || performance.now() < this.#waryUntilMs) this.flush()
     else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
   }
 
@@ -176,6 +183,7 @@ export class Recorder {
   }
 
   revive(): void {
+    if (this.#program.isClass) this.#waryUntilMs = performance.now() + WARY_MS
     this.#failure = null
     this.#send(Uint8Array.of(RECORD_KINDS.revival))
   }

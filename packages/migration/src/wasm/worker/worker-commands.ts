@@ -11,6 +11,7 @@ import { type CheckpointBatch, type RecordedSlices, Recorder } from './recorder.
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
 import { PAGE_BYTES, stateDigest } from './state-digest.js'
+import { Suspect } from './suspect.js'
 import { type Handlers, LATER, type WorkerSetup } from './worker-protocol.js'
 
 export interface WorkerEvents {
@@ -66,6 +67,7 @@ export class WorkerWorkload {
         limits: setup.limits,
         seed: setup.seed,
         restoring: setup.restoring,
+        suspect: setup.suspect && new Suspect(setup.suspect),
         events: {
           onAnswer: (answer) => {
             if (this.#recorder !== undefined) this.#recorder.answer(answer, this.#takeCalls(answer))

@@ -40,6 +40,8 @@ const calls = {
       ...(process.env.DWCP_TEST_MODE === undefined ? {} : { mode: process.env.DWCP_TEST_MODE }),
       // Where writes are counted, only the journal is to make any.
       ...(globalThis.dwcpWrites === undefined ? {} : { baselineStoreBytes: 0 }),
+      allowFetch: ['127.0.0.1'],
+      effects: { echo: (text) => text },
       wasm: { record: (workload, { slice }) => writeSync(slices, `${workload} ${slice}\n`) },
     })
     void watch()

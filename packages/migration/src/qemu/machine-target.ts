@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { freemem } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '@dwcp/base'
+import { memoryLimits, messageOf } from '@dwcp/base'
 import {
   type Digest,
   DwcpError,
@@ -239,7 +239,9 @@ async function requireRoom(directory: string, { memory, name }: MachineDefinitio
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
   const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
   if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)}, and ${mib(bavail * bsize)} are free in ${directory}`)
-  if (memory > freemem()) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freemem())} are available`)
+  // QEMU inherits the cgroup of its node.
+  const freeBytes = Math.min(freemem(), ...memoryLimits('/').map((limit) => limit.freeBytes))
+  if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
 }
 
 function isDigest(text: string | undefined): text is Digest {

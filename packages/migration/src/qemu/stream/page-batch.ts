@@ -12,6 +12,7 @@ const TAIL_BYTES = 16
 const SPARE_BUFFERS = 16
 const [NEVER_SENT, SENT] = [0, -1]
 const NOTHING = new Uint8Array(0)
+const ZEROS = new Uint8Array(PAGE_BYTES)
 
 /**
  * Collects pages of memory into chunks. A page that comes again replaces its former content, so that many short passes make one chunk.
@@ -41,22 +42,20 @@ export class PageBatch {
     return this.#pages.length >= this.#maxPages
   }
 
-  add(page: number, source: Buffer, at: number): void {
-    this.#buffer.set(new Uint8Array(source.buffer, source.byteOffset + at, PAGE_BYTES), this.#offsetFor(page))
+  add(page: number, content: Uint8Array): void {
+    this.#buffer.set(content, this.#offsetFor(page))
   }
 
   addZeros(page: number): void {
-    if (this.#places[page] === NEVER_SENT) return
-    const offset = this.#offsetFor(page)
-    this.#buffer.fill(0, offset, offset + PAGE_BYTES)
+    if (this.#places[page] !== NEVER_SENT) this.add(page, ZEROS)
   }
 
   /** Yields what has been collected, if there is anything. */
   *take(): Generator<PagesChunk, void, undefined> {
     if (this.#pages.length === 0) return
-    const pages = Uint32Array.from(this.#pages)
+    const pages = new Uint32Array(this.#pages)
     const buffer = this.#isAscending ? this.#buffer : this.#inOrderOf(pages.sort())
-    for (const page of pages) this.#places[page] = SENT
+    this.#markAsSent(pages)
     this.#pages = []
     this.#isAscending = true
     const bytes = buffer.subarray(HEAD_BYTES, offsetOf(pages.length))
@@ -77,6 +76,11 @@ export class PageBatch {
       release: (): void => this.#pool.giveBack(buffer.buffer),
     }
     yield { kind: 'pages', region: 0, pages, bytes: NOTHING, copy }
+  }
+
+  /** This loop has a function of its own, so that V8 does not compile all of `take` for it. */
+  #markAsSent(pages: Uint32Array): void {
+    for (let index = 0; index < pages.length; index++) this.#places[pages[index] ?? 0] = SENT
   }
 
   #offsetFor(page: number): number {

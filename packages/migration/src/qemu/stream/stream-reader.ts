@@ -20,6 +20,8 @@ import {
 const MAX_DEVICE_BYTES = 60 << 20
 const FOOTER_BYTES = 5
 const ADDRESS_BYTES = 8
+const SAME_BLOCK_ZERO = PAGE_FLAG.sameBlock | PAGE_FLAG.zero
+const SAME_BLOCK_FULL = PAGE_FLAG.sameBlock | PAGE_FLAG.full
 
 /**
  * Turns QEMU's migration stream into chunks: `head` first, then `section` until `isAtDevices`, then `flush` and `devices`. It reads only
@@ -107,8 +109,7 @@ export class StreamReader {
     const input = this.#input
     while (!this.#batch.isFull) {
       if (!input.has(ADDRESS_BYTES)) return ADDRESS_BYTES
-      const [high, low] = [input.bytes.readUInt32BE(input.at), input.bytes.readUInt32BE(input.at + 4)]
-      const flags = low & (PAGE_BYTES - 1)
+      const flags = input.bytes.readUInt16BE(input.at + ADDRESS_BYTES - 2) & (PAGE_BYTES - 1)
       if (flags === PAGE_FLAG.endOfSection) {
         input.at += ADDRESS_BYTES
         return 'end'
@@ -120,19 +121,40 @@ export class StreamReader {
       const contentAt = ADDRESS_BYTES + (isNamed ? 1 + input.bytes.readUInt8(input.at + ADDRESS_BYTES) : 0)
       const length = contentAt + (kind === PAGE_FLAG.zero ? 1 : PAGE_BYTES)
       if (!input.has(length)) return length
-      const { bytes, at } = input
+      const { bytes } = input
       if (isNamed) {
-        const name = bytes.toString('latin1', at + ADDRESS_BYTES + 1, at + contentAt)
+        const name = bytes.toString('latin1', input.at + ADDRESS_BYTES + 1, input.at + contentAt)
         this.#block = this.#head.blocks.find((block) => block.name === name)
       }
-      const index = high * 2 ** 20 + (low >>> 12)
-      if (this.#block === undefined || index >= this.#block.pages) throw unknownInStream('a page outside of its blocks')
-      if (kind === PAGE_FLAG.full) this.#batch.add(this.#block.firstPage + index, bytes, at + contentAt)
-      else if (bytes[at + contentAt] === 0) this.#batch.addZeros(this.#block.firstPage + index)
-      else throw unknownInStream('a page that is filled with another byte than zero')
-      if (kind === PAGE_FLAG.full) this.#readPages++
-      input.at += length
+      if (this.#block === undefined) throw unknownInStream('a page outside of its blocks')
+      input.at = this.#takeRun(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), input.at, contentAt, this.#block)
     }
     return 'full'
+  }
+
+  /**
+   * Takes the page at `start`, and those of the same block that follow whole in `view`. Each move begins with cold code, so this
+   * loop is kept free of rare cases: V8 would compile it again for each of them.
+   *
+   * @returns where the pages end
+   */
+  #takeRun(view: DataView, start: number, firstContentAt: number, { firstPage, pages }: RamBlock): number {
+    const batch = this.#batch
+    const lastStart = view.byteLength - ADDRESS_BYTES - PAGE_BYTES
+    for (let at = start, contentAt = start + firstContentAt; ; contentAt = at + ADDRESS_BYTES) {
+      const index = view.getUint32(at) * 2 ** 20 + view.getUint16(at + 4) * 16 + (view.getUint8(at + 6) >> 4)
+      if (index >= pages) throw unknownInStream('a page outside of its blocks')
+      if (view.getUint8(at + 7) & PAGE_FLAG.full) {
+        batch.add(firstPage + index, new Uint8Array(view.buffer, view.byteOffset + contentAt, PAGE_BYTES))
+        this.#readPages++
+        at = contentAt + PAGE_BYTES
+      } else {
+        if (view.getUint8(contentAt) !== 0) throw unknownInStream('a page that is filled with another byte than zero')
+        batch.addZeros(firstPage + index)
+        at = contentAt + 1
+      }
+      const flags = at > lastStart || batch.isFull ? 0 : view.getUint16(at + 6) & (PAGE_BYTES - 1)
+      if (flags !== SAME_BLOCK_ZERO && flags !== SAME_BLOCK_FULL) return at
+    }
   }
 }

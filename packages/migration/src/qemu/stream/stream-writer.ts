@@ -53,7 +53,7 @@ export class StreamWriter {
           const isSame = block !== undefined && page < block.firstPage + block.pages
           if (block === undefined || !isSame) block = this.#blockOf(page)
           at = writeAddress(out, at, block, page - block.firstPage, PAGE_FLAG.full | (isSame ? PAGE_FLAG.sameBlock : 0))
-          out.set(bytes.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES), at)
+          out.set(new Uint8Array(bytes.buffer, bytes.byteOffset + index * PAGE_BYTES, PAGE_BYTES), at)
           at += PAGE_BYTES
         }
         return at
@@ -115,7 +115,15 @@ function newSection(): Buffer {
 }
 
 function writeAddress(out: Buffer, at: number, block: RamBlock, index: number, flags: number): number {
-  const end = out.writeUInt32BE((index % 2 ** 20) * PAGE_BYTES + flags, out.writeUInt32BE(Math.floor(index / 2 ** 20), at))
+  // Buffer's own methods check their arguments, which costs more than the page's copy while the code is cold.
+  const end = at + 8
+  out[at] = out[at + 1] = 0
+  out[at + 2] = index >>> 28
+  out[at + 3] = index >>> 20
+  out[at + 4] = index >>> 12
+  out[at + 5] = index >>> 4
+  out[at + 6] = (index << 4) | (flags >> 8)
+  out[at + 7] = flags
   if (flags & PAGE_FLAG.sameBlock) return end
   return end + 1 + out.write(block.name, out.writeUInt8(block.name.length, end), 'latin1')
 }

@@ -21,12 +21,18 @@ export function createTransferDigest(hash: Hash): TransferDigest {
         contents.update(hash.xxh3_128(chunk.bytes))
       }
       if (chunk.kind !== 'pages') return
-      const numbers = Buffer.allocUnsafe(8 * chunk.pages.length)
-      let at = 0
-      for (const page of chunk.pages) at = numbers.writeUInt32BE(page, numbers.writeUInt32BE(chunk.region, at))
-      places.update(numbers)
+      places.update(placesOf(chunk.region, chunk.pages))
       contents.update(chunk.copy?.hashes ?? hash.hashPages(chunk.bytes, PAGE_BYTES))
     },
     value: () => `xxh3-128:${Buffer.from(hash.xxh3_128(Buffer.concat([places.digest(), contents.digest()]))).toString('hex')}`,
   }
+}
+
+function placesOf(region: number, pages: Uint32Array): Uint8Array {
+  const numbers = new DataView(new ArrayBuffer(8 * pages.length))
+  for (let index = 0; index < pages.length; index++) {
+    numbers.setUint32(8 * index, region)
+    numbers.setUint32(8 * index + 4, pages[index] ?? 0)
+  }
+  return new Uint8Array(numbers.buffer)
 }

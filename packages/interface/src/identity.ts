@@ -66,7 +66,8 @@ export interface Decision {
 /** A change of trust. Only administrators make such changes. */
 export type TrustChange =
   | { readonly kind: 'admitted' | 'revoked'; readonly nodeId: NodeId; readonly keyId: KeyId }
-  | { readonly kind: 'role'; readonly nodeId: NodeId; readonly roles: readonly string[] }
+  /** The roles or the domain have changed. `domain` is present if that has. */
+  | { readonly kind: 'role'; readonly nodeId: NodeId; readonly roles: readonly string[]; readonly domain?: TrustDomain }
 
 /** Knows the members of the cluster and their permissions. `@dwcp/security` implements it. */
 export interface TrustStore {

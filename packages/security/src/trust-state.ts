@@ -203,9 +203,10 @@ export function changesBetween(before: TrustState, after: TrustState): readonly 
     if (!known.has(`${keyId} ${serial}`)) changes.push({ kind: 'revoked', nodeId, keyId })
   }
   const members = new Map(before.members.map((member) => [member.keyId, member]))
-  for (const { nodeId, keyId, roles } of after.members) {
+  for (const { nodeId, keyId, roles, domain } of after.members) {
     const previous = members.get(keyId)
     if (previous === undefined) changes.push({ kind: 'admitted', nodeId, keyId })
+    else if (previous.domain !== domain) changes.push({ kind: 'role', nodeId, roles, domain })
     else if (previous.roles.join(' ') !== roles.join(' ')) changes.push({ kind: 'role', nodeId, roles })
   }
   // A member can also disappear because the file was edited or an old copy was restored. It is then reported as revoked.

@@ -11,6 +11,7 @@ import {
   type Principal,
   systemClock,
   type TlsCredentials,
+  type TrustChange,
   type TrustDomain,
 } from '@dwcp/interface'
 import { amstError } from '../errors.js'
@@ -101,7 +102,13 @@ export function checkTrust(
   }
 }
 
-/** Ends a session when its peer's key is revoked, or when the trust store can no longer report revocations. */
+/** Whether a change takes a role or the trusted domain from a peer. A session keeps the principal with which it began. */
+function isDemotion(change: TrustChange, { domain, nodeId, roles }: Principal): boolean {
+  if (change.kind !== 'role' || change.nodeId !== nodeId) return false
+  return roles.some((role) => !change.roles.includes(role)) || (domain === 'trusted' && change.domain === 'untrusted')
+}
+
+/** Ends a session when its peer is revoked or demoted, or when the trust store can no longer report revocations. */
 export function endWhenRevoked(
   session: { readonly peer: Principal; readonly closed: Promise<unknown>; destroy(reason?: Error): void },
   trust: PeerTrust | undefined,
@@ -111,6 +118,8 @@ export function endWhenRevoked(
   const changes = trust.changes()[Symbol.asyncIterator]()
   const follow = async (): Promise<void> => {
     for (let step = await changes.next(); !step.done; step = await changes.next()) {
+      if (isDemotion(step.value, peer))
+        return session.destroy(amstError('ERR_AMST_PEER_LOST', `"${peer.nodeId}" has fewer rights now: connect again`, { retryable: true }))
       if (step.value.kind !== 'revoked' || step.value.keyId !== peer.keyId) continue
       return session.destroy(amstError('ERR_AMST_UNTRUSTED', `"${peer.nodeId}" was revoked`, { details: { peer: peer.nodeId } }))
     }

@@ -116,3 +116,16 @@ test('a server with files of its own warns before its certificate ends', { timeo
   const warning = await start('serve', '--dir', home, '--port', '0', ...flags).event('warning')
   expect(warning).toMatchObject({ kind: 'certificate', level: 'warn', message: expect.stringMatching(/ends on .* replace it$/) })
 })
+
+test('a server leaves out the events below its --log-level', { timeout: 30_000 }, async () => {
+  const [served, file] = [await mkdtemp(join(home, 'served-')), join(home, 'sent')]
+  await writeFile(file, 'x')
+  const server = start('serve', '--dir', served, '--port', '0', '--log-level', 'warn')
+  const { address } = (await server.event('listening')) as { address: { port: number } }
+  let printed = ''
+  server.child.stdout.on('data', (text) => (printed += text))
+  expect((await run('send', file, `dwcp://127.0.0.1:${address.port}/`)).status).toBe(0)
+  server.child.kill('SIGTERM')
+  await server.event('closing')
+  expect(printed).not.toMatch(/begins|done/)
+})

@@ -1,5 +1,6 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { addDirectoryFlag } from '../node/node-flags.js'
+import { LOG_LEVELS } from '../node/node-log.js'
 import type { ControlFlags } from '../specs/reach-control.js'
 import { getSpecs } from '../specs/spec-commands.js'
 import { parseBytes } from '../units.js'
@@ -51,6 +52,7 @@ export function addTransferCommands(program: Command): void {
     )
     .option('--max-entries <number>', 'the most files, directories and links in one transfer', parseCount)
     .option('--max-size <bytes>', 'the most bytes in one transfer, such as 100GiB', (text) => parseBytes(text, '--max-size'))
+    .addOption(new Option('--log-level <level>', 'the lowest level that is printed').choices(LOG_LEVELS).default('info'))
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serveDirectory(flags))
   addStoreFlags(addCopyFlags(program.command('send')), 'the symbolic links that the other side accepts over ssh')

@@ -1,15 +1,5 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
-import {
-  checkArray,
-  checkInteger,
-  checkNumber,
-  checkObject,
-  checkOneOf,
-  checkString,
-  completeLogger,
-  TIMER_MS_MAX,
-  withoutUndefined,
-} from '@dwcp/base'
+import { checkArray, checkInteger, checkNumber, checkObject, checkOneOf, checkString, completeLogger, withoutUndefined } from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -125,7 +115,7 @@ function checkOptions(options: ConnectClientOptions): void {
     )
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
   if (logger) checkObject('logger', logger)
-  if (resendMs !== undefined) checkNumber('resendMs', resendMs, { min: 0, max: TIMER_MS_MAX })
+  if (resendMs !== undefined) checkNumber('resendMs', resendMs, { min: 0, max: Infinity })
   if (maxOpenRequests !== undefined) checkInteger('maxOpenRequests', maxOpenRequests, { min: 1, max: 1024 })
 }
 

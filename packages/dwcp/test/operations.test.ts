@@ -1,4 +1,5 @@
 import { tracingChannel } from 'node:diagnostics_channel'
+import { enroll } from '@dwcp/security'
 import * as v from 'valibot'
 import { expect, onTestFinished, test } from 'vitest'
 import {
@@ -159,6 +160,27 @@ test('peers have their default rights, unless a node takes them away', async () 
   await using client = await connectClient({ nodes: [first.address, strict.address], tls: plainMember.identity, trust: op.trust })
   await client.request('of-op', new Uint8Array(COUNT))
   await fails(client.request('of-strict', new Uint8Array(COUNT)), 'ERR_CORE_DENIED', 'strict takes no requests from plain')
+})
+
+test('a node lends its rights to no caller whose order it forwards, and loses them as soon as it is demoted', async () => {
+  const nodes = new TestNodes()
+  const [op, member] = await createCluster(3_600_000, 'strict')
+  if (!op || !member) throw new Error('the cluster is incomplete')
+  const giveRoles = async (...roles: readonly string[]) => {
+    await enroll(op.home, await op.identity.request(), { roles })
+    await member.trust.accept(op.trust.statements())
+  }
+  await giveRoles('ops')
+  const first = await nodes.start('op', { tls: op.identity, trust: op.trust })
+  const rights = { deploy: { roles: ['ops'] } }
+  const strict = await nodes.start('strict', { tls: member.identity, trust: member.trust, join: [first.address], rights })
+  await acquainted(first, strict)
+  await first.run(program, { id: 'w', on: 'strict' })
+  const principal = { nodeId: 'guest', roles: [], domain: 'trusted' } as const
+  for (const [name, args] of Object.entries({ end: { workload: 'w' }, run: { program: 'kv', on: 'strict' } }))
+    await fails(first.operations.call(name, args, { principal }), 'ERR_CORE_DENIED', 'from guest, which lacks the role')
+  await giveRoles()
+  await eventually(() => fails(first.fleet.revive('w'), 'ERR_CORE_DENIED', 'from op, which lacks the role'))
 })
 
 test.each([

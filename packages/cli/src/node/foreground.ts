@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { disposable, isAddressInUse, messageOf, unlessAborted, untilRoom, withoutUndefined, writeAddress } from '@dwcp/base'
+import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions } from '@dwcp/core'
 import type { Address, Logger, NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
@@ -61,9 +61,9 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const log = createNodeLog(output, options.logLevel ?? 'info', options.jsonLog)
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
-  const onFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
+  const onDiskFull = (error: unknown): void => printNotice(`dwcp: the node starts when ${directory} has room: ${messageOf(error)}`)
   const startServices = await loadServices(options, log)
-  await using node = await untilRoom(() => startListening(options, log.logger), { signal, onFull })
+  await using node = await startListening(options, { logger: log.logger, onDiskFull, signal })
   await using _services = await startServices(node)
   using _traces = OPEN_TELEMETRY in globalThis ? await (await import('@dwcp/telemetry')).traceMigrations(node) : undefined
   const following = logChanges(node, log, signal)
@@ -110,7 +110,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   })
 }
 
-async function startListening(options: ForegroundOptions, logger: Logger): Promise<DwcpNode> {
+async function startListening(options: ForegroundOptions, hooks: Pick<NodeOptions, 'logger' | 'onDiskFull' | 'signal'>): Promise<DwcpNode> {
   const { startNode } = await import('@dwcp/core')
   const { id, directory, flags, group, invitation, listen, membership, mode, peers, preferredPort, security } = options
   const start = (address: Partial<Address>): Promise<DwcpNode> =>
@@ -120,7 +120,7 @@ async function startListening(options: ForegroundOptions, logger: Logger): Promi
       listen: { ...address, ...withoutUndefined({ enroll: invitation?.enroll }) },
       peers,
       mode,
-      logger,
+      ...hooks,
       control: true,
       ...withoutUndefined({ flags, group, membership }),
       ...options.fleet,

@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import type { Address, MemberState, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -54,6 +54,8 @@ export interface Warning {
 export interface Origin {
   readonly tenant?: string
   readonly trace?: string
+  /** The principal for which the sender has taken the order. It needs the right here too. */
+  readonly onBehalfOf?: Principal
 }
 
 /** What one node asks of another. The table of operations has the schemas. */

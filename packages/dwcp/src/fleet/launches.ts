@@ -18,11 +18,11 @@ import {
 import { bytesOf, digestOf, imageOf } from '../kinds/image.js'
 import type { Kinds } from '../kinds/kinds.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
-import type { Needs, RunRequest } from './fleet-messages.js'
+import type { Needs, Origin, RunRequest } from './fleet-messages.js'
 import { noRoom } from './room.js'
 
 /** A workload that is to start. */
-export interface Launch {
+export interface Launch extends Pick<Origin, 'onBehalfOf'> {
   readonly workload: WorkloadId
   readonly needs: Needs
   /** The fields of the spec that belong to the kind. */
@@ -78,8 +78,8 @@ export class Launches implements AsyncDisposable {
     { to, isPlain, signal }: { readonly to: NodeId; readonly isPlain: boolean; readonly signal: AbortSignal | undefined },
     call: (request: RunRequest) => Promise<unknown>,
   ): Promise<unknown> {
-    const { workload, needs, fields, image, durable } = launch
-    const common = { kind: 'run', workload, needs, ...withoutUndefined({ durable }) } as const
+    const { workload, needs, fields, image, durable, onBehalfOf } = launch
+    const common = { kind: 'run', workload, needs, ...withoutUndefined({ durable, onBehalfOf }) } as const
     if (image === undefined) return call({ ...common, fields })
     if (needs.kind === undefined && (isPlain || image.lengthBytes <= INLINE_BYTES)) {
       const { seed } = fields

@@ -67,12 +67,15 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   libvirtSockets: checkName,
   clock: (name, value) => checkObject(name, value, 'nowMs', 'monotonicMs', 'after'),
   logger: unlessOff(checkObject),
+  signal: (name, value) => checkSignal(value, name),
+  onDiskFull: checkFunction,
 }
 
 const RUN_OPTIONS: { readonly [Name in keyof RunOptions]?: Check } = {
   id: checkName,
   seed: count,
-  durable: (name, value) => typeof value === 'boolean' || checkObject(name, value),
+  // A number, also 0, has always made a workload durable with the default options.
+  durable: (name, value) => typeof value === 'boolean' || typeof value === 'number' || checkObject(name, value),
   on: checkName,
   demand: checkObject,
   domain: oneOf('trusted', 'any'),
@@ -104,8 +107,7 @@ export function checkDrainOptions(options: DrainOptions): void {
 
 export function checkForecast(...[peer, options]: Parameters<DwcpNode['forecast']>): void {
   checkName('peer', peer)
-  checkEach(options, { class: oneOf(...TRAFFIC_CLASSES) })
-  amount('horizonMs', options.horizonMs)
+  checkEach(options, { class: oneOf(...TRAFFIC_CLASSES), horizonMs: amount })
 }
 
 export const checkTarget = (to: NodeId | Address): void => (typeof to === 'string' ? checkName('to', to) : address('to', to))

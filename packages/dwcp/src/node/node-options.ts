@@ -120,6 +120,10 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly limits?: Partial<MigrationLimits>
   readonly clock?: Clock
   readonly logger?: Logger
+  /** Ends a start that waits for room on the disk. It has no effect on a node that has started. */
+  readonly signal?: AbortSignal
+  /** Called once if the start has to wait for room on the disk. @defaultValue a warning in the log */
+  readonly onDiskFull?: (error: unknown) => void
 }
 
 /** Says what has changed on a node. Ask the node for the new state. */

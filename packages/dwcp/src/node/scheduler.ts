@@ -53,10 +53,10 @@ export class Scheduler {
     this.#self = parts.options.id
   }
 
-  async run(what: Runnable, options: RunOptions): Promise<StartedWorkload> {
+  async run(what: Runnable, options: RunOptions & Pick<Launch, 'onBehalfOf'>): Promise<StartedWorkload> {
     const { kinds, view } = this.#parts
     const { kind, image, fields, id: defaultId } = parseSpec(what)
-    const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal } = options
+    const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal, onBehalfOf } = options
     signal?.throwIfAborted()
     const isAuto = this.#isAuto(on)
     const { domain = isAuto ? 'any' : undefined } = options
@@ -69,7 +69,7 @@ export class Scheduler {
       workload: id ?? `w-${randomUUID()}`,
       needs: withKind(needs, kind),
       fields: { ...fields, ...withoutUndefined({ seed }) },
-      ...withoutUndefined({ image }),
+      ...withoutUndefined({ image, onBehalfOf }),
     }
     if (durable !== false) kinds.requireCapability(kind, 'durable')
     // Another node may have what this one lacks.

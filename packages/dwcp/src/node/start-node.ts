@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { completeLogger, disposable, withoutUndefined } from '@dwcp/base'
+import { completeLogger, disposable, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, systemClock } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
@@ -44,7 +44,8 @@ const FORMER_CONTACTS = 8
 
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
- * about that is asked in the background until the peer answers. Durable workloads go on from the disk, also in the background.
+ * about that is asked in the background until the peer answers. Durable workloads go on from the disk, also in the background. If the
+ * start needs room on a full disk, it waits until there is some or `signal` aborts.
  *
  * @example
  * ```ts
@@ -59,6 +60,13 @@ const FORMER_CONTACTS = 8
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
   checkNodeOptions(options)
+  const { dataDirectory, logger, onDiskFull, signal } = options
+  signal?.throwIfAborted()
+  const warn = (error: unknown): void => completeLogger(logger).warn({ dataDirectory, error }, 'the node starts when its disk has room')
+  return untilRoom(() => startOnce(options), { signal: signal ?? undefined, onFull: onDiskFull ?? warn })
+}
+
+async function startOnce(options: NodeOptions): Promise<DwcpNode> {
   checkEffectOptions(options)
   const owned = new Owned()
   const closing = new AbortController()

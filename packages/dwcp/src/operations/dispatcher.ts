@@ -20,7 +20,8 @@ import { OPERATIONS, PEER_CALLS } from './table.js'
 
 const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
-const PeerRequest = v.object({ kind: Name, ...Origin.entries })
+const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })
+const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf) })
 
 /** These arguments only name things. All others may hold a secret or a payload. */
 const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
@@ -49,7 +50,7 @@ export class Dispatcher implements NodeOperations {
     const entry = this.#table.get(name)
     if (entry === undefined)
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
-    const origin = withoutUndefined(parseArguments(Origin, caller))
+    const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
     return this.#run({ name, entry, args, caller }, async (parsed, context) => {
       const result = forwardOrHandle(entry, parsed, { ...context, origin })
       const audited = this.#listeners.size === 0 ? undefined : auditedArguments(entry, parsed)
@@ -85,9 +86,11 @@ export class Dispatcher implements NodeOperations {
 
   /** Answers another node. Such a call is never forwarded, so it cannot go round in a circle or gain this node's rights. */
   async answer(principal: Principal, request: unknown, signal: AbortSignal): Promise<unknown> {
-    const { kind, ...origin } = parseArguments(PeerRequest, request)
+    const { kind, onBehalfOf, ...origin } = parseArguments(PeerRequest, request)
     const called = PEER_CALLS.get(kind)
     if (called === undefined) throw operationError(`this node does not know the call "${kind}"`)
+    // The sender only claims this principal, so it can take a right away and never give one.
+    if (onBehalfOf !== undefined) this.#parts().context.rights.require(onBehalfOf, called.entry.right)
     return this.#run({ ...called, args: request, caller: { ...origin, principal, signal } }, (...call) =>
       handleAsOwner(called.entry, ...call),
     )

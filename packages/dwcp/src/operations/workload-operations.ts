@@ -97,7 +97,8 @@ export const WORKLOAD_OPERATIONS: Operations = {
     role: 'deployer',
     args: v.object({ machine: Text, ...Placement.entries }),
     result: Status,
-    handle: ({ machine, ...options }, { node }) => node.run({ machine }, withoutUndefined(options)),
+    handle: ({ machine, ...options }, { node, principal }) =>
+      node.run({ machine }, withoutUndefined({ ...options, onBehalfOf: principal })),
   }),
 
   migrate: operation({
@@ -159,7 +160,7 @@ async function run(
   durable?: DurableOptions,
 ): Promise<StartedWorkload> {
   const { module, name } = await loadProgram({ program, module: uploaded }, context)
-  return context.node.run(module, withoutUndefined({ id: id ?? name, ...options, durable }))
+  return context.node.run(module, withoutUndefined({ id: id ?? name, ...options, durable, onBehalfOf: context.principal }))
 }
 
 function throttle<Progress extends object>(

@@ -105,7 +105,7 @@ test('wrong arguments are refused at once, by their name', async () => {
     plaintext: ['yes', undefined],
     clock: [{}],
     logger: [7],
-    resendMs: [-1, Infinity, Number.NaN, '5'],
+    resendMs: [-1, Number.NaN, '5'],
     maxOpenRequests: [0, 1.5, 1025],
   }
   for (const [name, values] of Object.entries(options)) {

@@ -5,7 +5,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, test } from 'vitest'
-import { type DwcpNode, startNode } from '../../src/index.ts'
+import { connectClient, type DwcpNode, startNode } from '../../src/index.ts'
+import { kv, loadWorkload } from '../../src/samples.ts'
 import { counting, FINISH, TRAP } from '../durable/counting-program.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 
@@ -105,7 +106,7 @@ test('startNode names the option that is wrong, before it touches the disk', asy
     sharedBaselines: [-1, '1'],
     baselineStoreBytes: [-1, Number.NaN],
     group: [['a']],
-    limits: [7, { stallTimeoutMs: 0 }, { idleTimeoutMs: Number.POSITIVE_INFINITY }],
+    limits: [7, { stallTimeoutMs: 0 }, { idleTimeoutMs: Number.NaN }],
     wasm: ['fast'],
     drivers: [{}, [{}], [{ ...createHostingMemoryDriver(), kind: 'A b' }]],
     machines: [7, join(dataDirectory, 'missing')],
@@ -124,8 +125,13 @@ test('startNode names the option that is wrong, before it touches the disk', asy
 test('what JavaScript callers give beside the types still works', async () => {
   const logger = { warn() {}, error() {} }
   const peers = { b: { host: '127.0.0.1', port: '1' } }
-  const node = await new TestNodes().start('a', wrong({ tls: false, trust: false, sharedBaselines: Infinity, logger, peers }))
+  const limits = { idleTimeoutMs: Infinity }
+  const node = await new TestNodes().start('a', wrong({ tls: false, trust: false, sharedBaselines: Infinity, logger, peers, limits }))
   expect(node.workload(wrong(undefined))).toBeUndefined()
+  expect(node.forecast('b', wrong({})).source).toBe('prior')
+  expect(await node.run(await loadWorkload('kv'), { id: 'd', durable: wrong(0) })).toHaveProperty('durable.wanted', 1)
+  await using client = await connectClient({ nodes: [node.address], plaintext: true, resendMs: Infinity })
+  expect(await client.request('d', kv.count())).toMatchObject({ node: 'a', sends: 1 })
 })
 
 test('the methods of a node name the argument that is wrong, and change nothing', async () => {

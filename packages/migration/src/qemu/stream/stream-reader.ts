@@ -141,6 +141,7 @@ export class StreamReader {
   #takeRun(view: DataView, start: number, firstContentAt: number, { firstPage, pages }: RamBlock): number {
     const batch = this.#batch
     const lastStart = view.byteLength - ADDRESS_BYTES - PAGE_BYTES
+    // Bounded by the length of the view.
     for (let at = start, contentAt = start + firstContentAt; ; contentAt = at + ADDRESS_BYTES) {
       const index = view.getUint32(at) * 2 ** 20 + view.getUint16(at + 4) * 16 + (view.getUint8(at + 6) >> 4)
       if (index >= pages) throw unknownInStream('a page outside of its blocks')

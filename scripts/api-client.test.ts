@@ -1,12 +1,12 @@
-// Tests that the types of the API's client are those of /openapi.json. `npm test -- scripts/api-client -u` writes them again.
+// Tests the API with the operations of all packages. `npm test -- scripts/api-client -u` writes the types of its client again.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JsonSchema } from '@valibot/to-json-schema'
-import { expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { startControl } from '../packages/control/src/index.ts'
-import { startNode } from '../packages/dwcp/src/index.ts'
-import { addTokenOperations, serveApi } from '../packages/gateway/src/index.ts'
+import { type DwcpNode, ROLES, type Role, startNode } from '../packages/dwcp/src/index.ts'
+import { addTokenOperations, type Gateway, serveApi } from '../packages/gateway/src/index.ts'
 import { root } from './workspace.mjs'
 
 type Body = { readonly content: { readonly 'application/json': { readonly schema: JsonSchema } } }
@@ -28,13 +28,36 @@ function typeOf(schema: JsonSchema | boolean | undefined): string {
   return fields.length === 0 ? `Record<string, ${typeOf(additionalProperties)}>` : `{ ${fields.join('; ')} }`
 }
 
-test('the client has the types of each operation that /openapi.json lists', async () => {
+let node: DwcpNode
+let api: Gateway
+beforeAll(async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-api-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }))
-  await using node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
-  await using _control = startControl(node)
-  using _tokens = addTokenOperations(node)
-  await using api = await serveApi(node)
+  node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
+  const control = startControl(node)
+  addTokenOperations(node)
+  api = await serveApi(node)
+  return async () => {
+    for (const part of [api, control, node]) await part[Symbol.asyncDispose]()
+    rmSync(dataDirectory, { recursive: true, force: true })
+  }
+}, 60_000)
+
+test('each operation of every package refuses a caller without a token, and each role that its right does not allow', async () => {
+  const least: Readonly<Record<string, Role>> = { view: 'viewer', request: 'caller', deploy: 'deployer' }
+  for (const role of [undefined, ...ROLES]) {
+    const made = role && ((await node.operations.call('token.create', { name: role, role })) as { token: string })
+    for (const { name, right, role: needed } of node.operations.list()) {
+      if (role && needed && ROLES.indexOf(role) >= ROLES.indexOf(least[right] ?? 'admin')) continue
+      const response = await fetch(`${api.url}/v1/${name}`, {
+        method: 'POST',
+        headers: made ? { authorization: `Bearer ${made.token}` } : {},
+      })
+      expect([name, role, response.status]).toEqual([name, role, role ? 403 : 401])
+    }
+  }
+})
+
+test('the client has the types of each operation that /openapi.json lists', async () => {
   const { paths } = (await (await fetch(`${api.url}/openapi.json`)).json()) as { paths: Record<string, { post: Route }> }
   const entries = Object.entries(paths).flatMap(([path, { post }]) => {
     if (path.includes('{')) return []

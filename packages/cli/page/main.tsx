@@ -5,6 +5,7 @@ import { render, type VNode } from 'preact'
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 import { useDashboard } from './connection.js'
+import { Declared, FleetFlags } from './control-plane.js'
 import { FleetPicture } from './fleet-picture.js'
 import { Links } from './links.js'
 import { Migrations } from './migrations.js'
@@ -61,6 +62,8 @@ function Fleet({ state, isLive, isDark }: { readonly state: DashboardState; read
       <Links links={fleet.links} node={node?.id ?? fleet.self} isLive={isLive} isDark={isDark} />
       <Workloads fleet={fleet} isLive={isLive} />
       <Migrations state={state} />
+      {fleet.group && <Declared isLive={isLive} />}
+      <FleetFlags isLive={isLive} />
     </main>
   )
 }

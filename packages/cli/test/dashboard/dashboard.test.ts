@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { type IncomingMessage, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,8 @@ import '@dwcp/core'
 import { openControlSocket } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { callNode } from '../../src/control/control-socket.ts'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
 import { withFleet } from '../../src/dashboard/dashboard-state.ts'
 import type { FleetView } from '../../src/fleet/fleet-view.ts'
@@ -54,10 +55,8 @@ const startNode = (id: string, options: Partial<ForegroundOptions> = {}) =>
       ...context,
     }),
   )
-const startDashboard = (id: string) =>
-  start((context) =>
-    runDashboard({ directories: [join(home, id)], listen: { host: '127.0.0.1', port: 0 }, trustsNetwork: false, ...context }),
-  )
+const startDashboard = (id: string, place = join(home, id)) =>
+  start((context) => runDashboard({ directories: [place], listen: { host: '127.0.0.1', port: 0 }, trustsNetwork: false, ...context }))
 
 function viewOf(ids: readonly string[], ...workloads: readonly object[]): FleetView {
   return {
@@ -117,6 +116,9 @@ test('a link logs in once, and the server answers only its own page', async () =
   for (const body of [null, { to: 1 }, { ...move, padding: 'x'.repeat(4096) }])
     expect(await status('migrate', { cookie, origin }, body)).toBe(400)
   expect(await status('migrate', { cookie, origin }, move)).toBe(502)
+  expect(await status('v1/flags', { origin }, {})).toBe(401)
+  expect(await status('v1/flags', { cookie, origin }, {})).toBe(200)
+  expect(await status('v1/end', { cookie, origin }, { workload: 'chain' })).toBe(404)
   expect((await run('dashboard', '--dir', join(home, 'a'), '--listen', host)).stderr).toContain('EADDRINUSE')
 })
 
@@ -150,7 +152,11 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
   test('the page shows a fleet, moves a workload by keyboard, and outlives its node', async () => {
     const faults: string[] = []
     // Chromium reports here whatever the content security policy has blocked.
-    page.on('console', (message) => message.type() === 'error' && faults.push(message.text()))
+    // A call to the API fails when the test ends the node.
+    page.on(
+      'console',
+      (message) => message.type() === 'error' && !message.location().url.endsWith('/v1/flags') && faults.push(message.text()),
+    )
     page.on('pageerror', (error) => faults.push(error.message))
     const dashboard = await startDashboard('a')
     await page.goto(dashboard.url)
@@ -196,6 +202,31 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await see('header', 'Live')
     await dashboard.end()
     await see('[role=alert]', 'dwcp dashboard does not answer')
+  })
+
+  test('over the API, the page shows specs, decisions and flags', async () => {
+    const node = await startNode('g', { group: { members: ['g'] }, api: {} })
+    const dir = ['--dir', join(home, 'g')]
+    const file = join(home, 'specs.yaml')
+    await writeFile(
+      file,
+      'kind: workload\nname: cart\nprogram: kv\n---\nkind: workload\nname: far\nprogram: kv\nnodeLabels: { region: <i>moon }',
+    )
+    expect(await run('apply', file, ...dir)).toMatchObject({ status: 0 })
+    vi.stubEnv('DWCP_TOKEN', (await run('token', 'create', '--role', 'viewer', ...dir)).stdout)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const api = node.records.find(({ url }) => url !== undefined)?.url ?? ''
+    await page.goto((await startDashboard('g', api)).url)
+    await see('[aria-label=Specs] tr', /cart.*running.*g/)
+    await see('[aria-label=Specs] tr', /far.*waiting/)
+    await see('[aria-label=Decisions] article', /start cart by loop/)
+    await see('[aria-label=Flags]', 'No flag is set')
+    const caller = await callNode(join(home, 'g'))
+    await caller.call('flags.kill').finally(() => caller.close())
+    await see('[aria-label=Flags] tr', /node g.*behaves as v1/)
+    await page.getByLabel('Move cart').click()
+    await page.locator('.primary').click()
+    await see('dialog', 'needs the role deployer')
   })
 
   test('an incident is named, and what is down or short of copies is marked', async () => {

@@ -169,6 +169,9 @@ importers:
       '@dwcp/sim':
         specifier: workspace:*
         version: link:../packages/sim
+      '@dwcp/telemetry':
+        specifier: workspace:*
+        version: link:../packages/telemetry
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

@@ -4,6 +4,7 @@ import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
+import { addFlagsCommand } from './flags/flags-command.js'
 import { addFleetCommand } from './fleet/fleet-command.js'
 import { addForecastCommand } from './forecast/forecast-command.js'
 import { addTokenCommand } from './gateway/token-command.js'
@@ -24,6 +25,7 @@ import { addTrustCommand } from './security/trust-command.js'
 import { addAuditCommand } from './specs/audit-command.js'
 import { addSpecCommands } from './specs/spec-commands.js'
 import { addStateCommand } from './state/state-command.js'
+import { addTelemetryCommand } from './telemetry-command.js'
 import { addTransferCommands } from './transfer/transfer-commands.js'
 
 const EXIT_CODES = `
@@ -45,6 +47,7 @@ export function createProgram(version: string): Command {
   addPrefetchCommand(program)
   addPsCommand(program)
   addFleetCommand(program)
+  addFlagsCommand(program)
   addRequestCommand(program)
   addEndCommand(program)
   addDrainCommand(program)
@@ -62,6 +65,7 @@ export function createProgram(version: string): Command {
   addTrustCommand(program)
   addTokenCommand(program)
   addDashboardCommand(program)
+  addTelemetryCommand(program)
   addDoctorCommand(program)
   return program
 }

@@ -4,6 +4,8 @@ import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
 import { ControlClient } from './client.js'
+import { recordOrders } from './flags/order-records.js'
+import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
 import { Member } from './loop/member.js'
 import type { Parts } from './loop/parts.js'
@@ -68,8 +70,9 @@ export class Control extends ControlClient implements AsyncDisposable {
       report: (error) => this.#report(error),
     }
     this.#election = new Election(this.#parts)
+    this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
     this.#added = [
-      node.operations.add(controlOperations(this.#parts, this.#election)),
+      node.operations.add({ ...controlOperations(this.#parts, this.#election), ...rolloutOperations(this.#parts) }),
       node.operations.onChange((change) => this.#onChange(change)),
     ]
     const closeWithNode = async (): Promise<void> => {
@@ -77,7 +80,12 @@ export class Control extends ControlClient implements AsyncDisposable {
     }
     const stop = (): void => this.#stop()
     closeWithNode().then(stop, stop)
-    this.#running = Promise.allSettled([store.mirror(this.#parts.report), this.#election.run(), new Member(this.#parts).run()])
+    this.#running = Promise.allSettled([
+      store.mirror(this.#parts.report),
+      this.#election.run(),
+      new Member(this.#parts).run(),
+      recordOrders(this.#parts),
+    ])
   }
 
   /** The store, with the roles of its administrators. */

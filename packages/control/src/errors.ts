@@ -7,6 +7,7 @@ export type ControlErrorCode =
   | 'ERR_CONTROL_PROGRAM'
   | 'ERR_CONTROL_NO_STORE'
   | 'ERR_CONTROL_FAILED'
+  | 'ERR_CONTROL_ROLLOUT'
 
 export function controlError(code: ControlErrorCode, message: string): DwcpError<ControlErrorCode> {
   return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE' })

@@ -1,6 +1,7 @@
 export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './client.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
 export type { ControlErrorCode } from './errors.js'
+export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'

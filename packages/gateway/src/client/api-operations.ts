@@ -96,6 +96,12 @@ export interface ApiOperations {
   'audit.verify': { args: { head?: string }; result: { records: number; first: number; head: string; problems: ReadonlyArray<string> } }
   /** Stops the loop from deciding anything, or lets it go on. */
   'control.pause': { args: { isPaused: boolean }; result: Record<string, unknown> }
+  /** Begins to raise the share of the nodes that use v3, step by step. It goes back if these do worse than the others. */
+  'flags.rollout': { args: { steps: ReadonlyArray<number>; waitMs: number }; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
+  /** Ends the rollout, and leaves the flags as they are. */
+  'flags.rollout-stop': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
+  /** Gives the present or the last rollout. */
+  'flags.rollout-status': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
   /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
   'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string } }
   /** Lists the tokens, without their secrets. */

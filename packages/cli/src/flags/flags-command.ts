@@ -1,0 +1,96 @@
+import { nearestWord } from '@dwcp/base'
+import type { FleetFlags } from '@dwcp/core'
+import { isDwcpError } from '@dwcp/interface'
+import type { Command } from 'commander'
+import { answerWith, type ControlCaller } from '../control/call.js'
+import { usageError, versionMismatch } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { addDirectoryFlag } from '../node/node-flags.js'
+import { outputFor } from '../output.js'
+import { failCheck } from '../problems.js'
+import { parseDuration } from '../units.js'
+import { flagLines, troublesOf } from './flags-text.js'
+import { parseSteps, type RolloutFlags, rollOut } from './rollout.js'
+
+interface CommonFlags {
+  readonly dir: readonly string[]
+  readonly reason?: string
+  readonly json?: boolean
+}
+
+const VALUES: Readonly<Record<string, boolean>> = { true: true, on: true, false: false, off: false }
+
+export function addFlagsCommand(program: Command): void {
+  const flags = program
+    .command('flags')
+    .summary('switch components of all nodes between v3 and v1')
+    .description('Shows and changes the flags of the whole fleet. Only a rollout needs a group and its majority.')
+  const command = (name: string, description: string, isDefault = false): Command =>
+    addDirectoryFlag(flags.command(name, { isDefault })).description(description).option('--json', 'print one JSON object on each line')
+  const order = (name: string, description: string): Command =>
+    command(name, description).option('--reason <text>', 'why, for the audit log')
+
+  command('show', 'list the flags, who has set them, and what each node does (the default)', true).action((options: CommonFlags) =>
+    ask('flags', {}, options),
+  )
+  order('set', 'set flags on all nodes')
+    .argument('<flag=value...>', 'such as enableV3Compression=false or v3RolloutPercentage=50')
+    .action(async (pairs: readonly string[], options: CommonFlags) =>
+      ask('flags.set', { flags: await changesOf(pairs.map(parsePair)) }, options),
+    )
+  order('unset', 'leave flags to each node’s own file again')
+    .argument('<flag...>', 'such as enableV3Compression')
+    .action(async (names: readonly string[], options: CommonFlags) =>
+      ask('flags.set', { flags: await changesOf(names.map((name) => [name, null])) }, options),
+    )
+  order('kill', 'make all components of all nodes behave as in v1, at once').action((options: CommonFlags) =>
+    ask('flags.kill', {}, options),
+  )
+  order('restore', 'undo the kill switch').action((options: CommonFlags) => ask('flags.restore', {}, options))
+  command('rollout', 'bring v3 to more and more nodes, and go back if these do worse than the others')
+    .option('--steps <percentages>', 'the share of the nodes in each step (default: 10,50,100)', parseSteps)
+    .option('--wait <duration>', 'how long each step is watched (default: 5min)', (text) => parseDuration(text, '--wait'))
+    .option('--detach', 'return once the rollout has begun')
+    .option('--status', 'show the present or the last rollout')
+    .option('--stop', 'end the rollout at its present step')
+    .action((options: CommonFlags & RolloutFlags) => withFleet(options, (caller) => rollOut(caller, options, outputFor(options.json))))
+}
+
+async function withFleet({ dir }: CommonFlags, use: (caller: ControlCaller) => Promise<void>): Promise<void> {
+  const { caller } = await reachFleet(dir)
+  await use(caller).finally(() => caller.close())
+}
+
+/** An order fails, with its result printed, unless every node obeys. */
+function ask(operation: string, args: object, options: CommonFlags): Promise<void> {
+  return withFleet(options, async (caller) => {
+    const answer = await caller.call(operation, { ...args, reason: options.reason }).catch((error: unknown) => {
+      throw isDwcpError(error) && error.message.includes('there is no operation') ? versionMismatch() : error
+    })
+    const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
+    const output = outputFor(options.json)
+    for (const line of flagLines(result)) output.line(line)
+    output.record(result)
+    const troubles = troublesOf(result)
+    if (operation !== 'flags' && troubles.length > 0) failCheck(`the order is given, but ${troubles.join('; ')}`)
+  })
+}
+
+function parsePair(text: string): readonly [string, boolean | number] {
+  const [, name, written = ''] = /^([^=]+)=(.+?)%?$/.exec(text) ?? []
+  const word = written.toLowerCase()
+  const value = Object.hasOwn(VALUES, word) ? VALUES[word] : /^\d+(\.\d+)?$/.test(word) ? Number(word) : undefined
+  if (name === undefined || value === undefined) throw usageError(`${text}: write FLAG=true, FLAG=false, or v3RolloutPercentage=NUMBER`)
+  return [name, value]
+}
+
+async function changesOf(pairs: readonly (readonly [string, unknown])[]): Promise<object> {
+  const names = Object.keys((await import('@dwcp/core')).FLAG_DEFAULTS)
+  const nameOf = (given: string): string => {
+    const name = names.find((one) => one.toLowerCase() === given.toLowerCase())
+    const like = names.find((one) => one.toLowerCase().includes(given.toLowerCase()))
+    if (name === undefined) throw usageError(`there is no flag "${given}"; did you mean "${like ?? nearestWord(given, names)}"?`)
+    return name
+  }
+  return Object.fromEntries(pairs.map(([given, value]) => [nameOf(given), value]))
+}

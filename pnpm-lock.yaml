@@ -359,6 +359,9 @@ importers:
       '@dwcp/native-rdma':
         specifier: workspace:^
         version: link:../native-rdma
+      '@dwcp/program':
+        specifier: workspace:^
+        version: link:../program
       '@dwcp/telemetry':
         specifier: workspace:^
         version: link:../telemetry

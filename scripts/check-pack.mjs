@@ -10,6 +10,21 @@ import { thirdPartyOverrides } from './third-party.mjs'
 import { capture, readJson, root } from './workspace.mjs'
 
 const LONGEST_EXAMPLE_MS = 60_000
+const ROOM = `import { Feed } from '@dwcp/core/program'
+export default class Room {
+  said = new Feed<string>()
+  say(text: string) {
+    this.said.push(text)
+    return new Map([[text, new Date(5)]])
+  }
+}`
+const TYPED = `import type { Remote } from '@dwcp/core'
+import type Room from './room.mjs'
+export async function use(room: Remote<Room>): Promise<Date | undefined> {
+  for await (const line of room.said) return (await room.say(line)).get(line)
+  // @ts-expect-error
+  await room.say(1)
+}`
 
 const work = mkdtempSync(join(tmpdir(), 'dwcp-pack-'))
 try {
@@ -22,6 +37,7 @@ try {
   checkCommands(application, packed)
   checkAddon(application)
   runExamples(application)
+  checkCoreAlone(packed, foreign, checkClass(application))
   checkRepository(foreign)
   console.log(`check:pack: ${packed.length} packages, ${entries.length} entries: installed offline, imported, required and typechecked`)
 } finally {
@@ -127,6 +143,45 @@ function checkRepository(foreign) {
   checkTypes(application, entries)
   capture(join(application, 'node_modules', '.bin', 'dwcp'), ['--help'], { cwd: application })
   runExamples(application)
+  checkClass(application)
+}
+
+/** Checks that a class is built, from code and by the command, and that it answers with its types. @returns the path of its module */
+function checkClass(application) {
+  write(application, 'room.mts', ROOM)
+  capture(join(application, 'node_modules', '.bin', 'dwcp'), ['build', 'room.mts'], { cwd: application })
+  callRoom(application, 'build.mjs', "await (await import('@dwcp/core/program')).buildProgram('room.mts')")
+  callRoom(application, 'build.cjs', "await require('@dwcp/core/program').buildProgram('room.mts')")
+  write(application, 'typed.mts', TYPED)
+  write(application, 'typed.json', JSON.stringify({ extends: './tsconfig.json', files: ['typed.mts'] }))
+  capture(process.execPath, [join(root, 'node_modules', 'typescript-7', 'bin', 'tsc'), '-p', join(application, 'typed.json')])
+  return join(application, 'room.wasm')
+}
+
+/** Checks that an application which installs only the facade gets no builder, and can still run and call a class. */
+function checkCoreAlone(packed, foreign, module) {
+  const tarballs = Object.fromEntries(packed.map(({ name, tarball }) => [name, `file:${tarball}`]))
+  const { '@dwcp/core': core, ...siblings } = tarballs
+  const application = install('core-alone', { '@dwcp/core': core }, { ...foreign, ...siblings })
+  const unwanted = ['@dwcp/program', 'esbuild', 'devalue'].filter((name) => existsSync(join(application, 'node_modules', name)))
+  if (unwanted.length > 0) throw new Error(`@dwcp/core brings ${unwanted.join(', ')} along`)
+  callRoom(application, 'call.mjs', `(await import('node:fs')).readFileSync(${JSON.stringify(module)})`)
+}
+
+/** @param {string} module an expression that gives the bytes of the room */
+function callRoom(application, file, module) {
+  const core = file.endsWith('.cjs') ? "require('@dwcp/core')" : "(await import('@dwcp/core'))"
+  const steps = [
+    `const node = await ${core}.startNode({ id: 'a', dataDirectory: 'data-${file}', plaintext: true })`,
+    `await node.run(${module}, { id: 'room' })`,
+    "const room = node.program('room', 'lobby')",
+    "console.log((await room.say('hello')).get('hello').getTime())",
+    'for await (const line of room.said) { console.log(line); break }',
+    'await node.close()',
+  ]
+  write(application, file, `void (async () => {\n${steps.join('\n')}\n})()\n`)
+  const printed = capture(process.execPath, [file], { cwd: application, timeout: LONGEST_EXAMPLE_MS })
+  if (printed.trim() !== '5\nhello') throw new Error(`the class of ${file} has answered: ${printed}`)
 }
 
 /** Runs each of our examples in the application. */

@@ -32,6 +32,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/sim': [INTERFACE],
   '@dwcp/core': [
     INTERFACE,
+    '@dwcp/program',
     NATIVE,
     '@dwcp/security',
     ...COMPONENTS,

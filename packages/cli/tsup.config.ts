@@ -6,7 +6,7 @@ const notices = ['preact', 'uplot']
   .join('\n')
 
 export default [
-  library(['src/index.ts', 'src/guest.ts', 'src/main.ts'], { clean: ['!page/**'] }),
+  library(['src/index.ts', 'src/guest.ts', 'src/main.ts'], { clean: ['!page/**'], publicDir: 'samples' }),
   {
     entry: ['page/main.tsx'],
     tsconfig: 'page/tsconfig.json',

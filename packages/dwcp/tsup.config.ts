@@ -18,6 +18,7 @@ const entries = [
   'src/forecast.ts',
   'src/machines.ts',
   'src/placement.ts',
+  'src/program.ts',
   'src/samples.ts',
   'src/security.ts',
   'src/transfer.ts',
@@ -25,6 +26,7 @@ const entries = [
 ]
 
 export default library(entries, {
+  noExternal: ['@dwcp/program/wire'],
   plugins: [noticeOfDevalue],
   esbuildOptions: (options: object) => Object.assign(options, { conditions: ['@dwcp/source'] }),
 })

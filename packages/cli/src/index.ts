@@ -1,6 +1,7 @@
 export { runDemo } from './demo/demo.js'
 export type {
   Conversation,
+  DemoClass,
   DemoLink,
   DemoMigration,
   DemoNode,

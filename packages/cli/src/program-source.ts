@@ -15,23 +15,28 @@ const MAX_MODULE_BYTES = 64 << 20
 /** The name of a program's workload, unless its user gives one. */
 export const defaultName = (source: string): string => basename(source, extname(source))
 
+/** Whether the file is the source of a class, which the command builds. */
+export const isClassFile = (source: string): boolean => /\.[cm]?[jt]sx?$/i.test(source)
+
 /** The arguments that give a program to the node in `directory`. That node may have another working directory, or be far away. */
 export async function programArguments(source: string, directory: string): Promise<{ program: string } | { module: string }> {
   if (BUNDLED.some((name) => name === source)) return { program: source }
-  return isApi(directory) ? { module: Buffer.from((await loadProgram(source)).module).toString('base64') } : { program: resolve(source) }
+  if (!isApi(directory) && !isClassFile(source)) return { program: resolve(source) }
+  return { module: Buffer.from((await loadProgram(source)).module).toString('base64') }
 }
 
-/** Loads a program by its bundled name or from a file, and gives the default name of its workload. */
+/** Loads a program by its bundled name or from a file, or builds it from a class. It also gives the default name of its workload. */
 export async function loadProgram(source: string): Promise<{ readonly module: Uint8Array; readonly name: string }> {
   const bundled = BUNDLED.find((name) => name === source)
   if (bundled !== undefined) {
     const { loadWorkload } = await import('@dwcp/core/samples')
     return { module: await loadWorkload(bundled), name: bundled }
   }
+  if (isClassFile(source)) return { module: await (await import('@dwcp/program')).buildProgram(source), name: defaultName(source) }
   try {
     return { module: new Uint8Array(await readFileLimited(source, { maxBytes: MAX_MODULE_BYTES })), name: defaultName(source) }
   } catch (cause) {
     const reason = messageOf(cause)
-    throw usageError(`${source}: give a WebAssembly file that can be read, or one of ${BUNDLED.join(', ')} (${reason})`, cause)
+    throw usageError(`${source}: give a .ts, .js or .wasm file that can be read, or one of ${BUNDLED.join(', ')} (${reason})`, cause)
   }
 }

@@ -10,6 +10,8 @@ import { addForecastCommand } from './forecast/forecast-command.js'
 import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
+import { addBuildCommand } from './node/build-command.js'
+import { addCallCommand } from './node/call-command.js'
 import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
 import { addDurableCommands } from './node/durable-commands.js'
@@ -43,6 +45,8 @@ export function createProgram(version: string): Command {
   addDemoCommand(program)
   addNodeCommands(program)
   addStartCommand(program)
+  addBuildCommand(program)
+  addCallCommand(program)
   addMigrateCommand(program)
   addPrefetchCommand(program)
   addPsCommand(program)

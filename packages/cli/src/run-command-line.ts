@@ -18,9 +18,11 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
     // Commander has already printed its error.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage
     const record = errorRecord(error)
-    outputFor(words.includes('--json')).record({ error: record })
+    // The stack of what a class has thrown begins with its name and message, and has the lines of its source.
+    const stack = isDwcpError(error, 'ERR_PROGRAM_THREW') ? error.stack : undefined
+    outputFor(words.includes('--json')).record({ error: { ...record, stack } })
     // The messages of system errors already begin with their code.
-    printNotice(`dwcp: ${record.message.startsWith(`${record.code}: `) ? '' : `${record.code}: `}${record.message}`)
+    printNotice(`dwcp: ${record.message.startsWith(`${record.code}: `) ? '' : `${record.code}: `}${stack ?? record.message}`)
     const isExpected = isDwcpError(error) || (error instanceof Error && 'syscall' in error)
     if (!isExpected && error instanceof Error && error.stack !== undefined) printNotice(error.stack)
     return exitCodeOf(error)

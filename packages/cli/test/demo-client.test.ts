@@ -11,6 +11,7 @@ import { runClientProcess } from '../src/demo/client-process.ts'
 import { createDemoClient } from '../src/demo/demo-client.ts'
 import type { Conversation, Proof } from '../src/demo/demo-options.ts'
 import { planWorkloads } from '../src/demo/workload-plan.ts'
+import { loadProgram } from '../src/program-source.ts'
 
 let home: string
 let node: DwcpNode
@@ -35,8 +36,8 @@ test('talks to every workload, counts, and proves all of their state', async () 
   const nodes = [`${node.address.host}:${node.address.port}`]
   const plan = planWorkloads({ bytes: 4 * 2 ** 20, dirtyBytesPerSecond: 2 ** 20 })
   const filled: unknown[] = []
-  for (const { id, program, order } of plan) {
-    await node.run(await loadWorkload(program), { id, seed: 1 })
+  for (const { id, order, ...each } of plan) {
+    await node.run((await loadProgram('file' in each ? each.file : each.program)).module, { id, seed: 1 })
     await caller.call(
       'begin',
       { nodes, plaintext: true, order: { ...order, ledgerBytes: 64 * 1024 } },
@@ -79,7 +80,7 @@ test('talks to every workload, counts, and proves all of their state', async () 
 })
 
 test('a plan refuses amounts out of range and has what was asked for, the main workload first', () => {
-  expect(planWorkloads({}).map(({ program }) => program)).toEqual(['simulation', 'hash-chain', 'kv'])
+  expect(planWorkloads({}).map(({ order }) => order.program)).toEqual(['simulation', 'hash-chain', 'kv', 'room'])
   expect(planWorkloads({ workload: 'kv' })).toMatchObject([{ program: 'kv', order: { ledgerBytes: 8 * 2 ** 20 } }])
   expect(planWorkloads({ dirtyBytesPerSecond: 0 })[0]?.order.memory).toMatchObject({ pages: 16_384, changingPages: 0, pagesPerSecond: 0 })
   expect(() => planWorkloads({ bytes: 4095 })).toThrow(RangeError)

@@ -38,9 +38,11 @@ test('demo --json ends with one object: verified, nothing lost, every number the
     ['memory', 'demo-a', 'demo-b'],
     ['chain', 'demo-a', 'demo-b'],
     ['ledger', 'demo-a', 'demo-b'],
+    ['room', 'demo-a', 'demo-b'],
     ['memory', 'demo-b', 'demo-a'],
     ['chain', 'demo-b', 'demo-a'],
     ['ledger', 'demo-b', 'demo-a'],
+    ['room', 'demo-b', 'demo-a'],
   ])
   for (const { proof, rounds, during, before: quiet, downtimeMs, rawBytes, wireBytes } of report.migrations) {
     expect(proof.verified, proof.text).toBe(true)

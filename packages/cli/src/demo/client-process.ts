@@ -9,12 +9,13 @@ import { createChainTester } from './chain-tester.js'
 import { createDemoClient, type DemoClient } from './demo-client.js'
 import { createLedgerTester } from './ledger-tester.js'
 import { createMemoryTester, type MemoryShape } from './memory-tester.js'
+import { createRoomTester } from './room-tester.js'
 import { Tally } from './tally.js'
 import type { WorkloadTester } from './workload-tester.js'
 
 export interface ClientOrder {
   readonly id: string
-  readonly program: BundledProgram
+  readonly program: BundledProgram | 'room'
   readonly memory: MemoryShape
   readonly ledgerBytes: number
 }
@@ -72,6 +73,7 @@ export async function runClientProcess(stream: { readonly input: Readable; reado
 }
 
 function testerFor({ program, memory, ledgerBytes }: ClientOrder): WorkloadTester {
+  if (program === 'room') return createRoomTester()
   if (program === 'hash-chain') return createChainTester()
   return program === 'kv' ? createLedgerTester(ledgerBytes) : createMemoryTester(memory)
 }

@@ -28,6 +28,7 @@ const LINKS: Readonly<Record<'lan' | 'wan', Exclude<DemoLink, { kind: 'loopback'
   lan: { kind: 'lan', rttMs: 1, rateBitsPerSecond: 1e9, lossRatio: 0 },
   wan: { kind: 'wan', rttMs: 60, rateBitsPerSecond: 500e6, lossRatio: 0.0001 },
 }
+const WORKLOADS = [...BUNDLED, 'room'] as const
 /** The hand-over alone takes several round trips, so a shorter downtime is not possible on such a path. */
 const WAN_DOWNTIME_MS = 500
 
@@ -40,8 +41,8 @@ export function addDemoCommand(program: Command): void {
     )
     .addOption(
       new Option('--workload <name>', 'the workload')
-        .choices(['all', ...BUNDLED])
-        .default('all', 'all three: simulation, hash-chain and kv'),
+        .choices(['all', ...WORKLOADS])
+        .default('all', 'all four: simulation, hash-chain, kv and the class room'),
     )
     .option('--bytes <amount>', 'the memory of the simulation, or the content of the kv store (default: 64MiB; kv: 8MiB)', (text) =>
       parseBytes(text, '--bytes'),
@@ -108,11 +109,13 @@ function readOptions(flags: DemoFlags): DemoOptions {
   const downtimeMs = flags.downtime ?? (link.kind === 'wan' ? WAN_DOWNTIME_MS : undefined)
   if (workload === 'hash-chain' && bytes !== undefined)
     throw usageError('--bytes: the hash chain has a fixed size; use it with simulation, kv or all')
-  if ((workload === 'hash-chain' || workload === 'kv') && dirtyRate !== undefined) {
+  if (workload === 'room' && bytes !== undefined)
+    throw usageError('--bytes: the room has no adjustable size; use it with simulation, kv or all')
+  if (workload !== 'all' && workload !== 'simulation' && dirtyRate !== undefined) {
     throw usageError(`--dirty-rate: ${workload} has no adjustable rate; use it with simulation or all`)
   }
   return {
-    workload: BUNDLED.find((name) => name === workload) ?? 'all',
+    workload: WORKLOADS.find((name) => name === workload) ?? 'all',
     link,
     keep: keep ?? false,
     ...withoutUndefined({ bytes, dirtyBytesPerSecond: dirtyRate, downtimeMs }),
@@ -155,8 +158,9 @@ function createStepPrinter(output: Output, display: ProgressDisplay): (step: Dem
     } else if (step.kind === 'ready') {
       display.end()
       title = ''
-      const width = Math.max(...step.workloads.map(({ id }) => id.length))
-      for (const { id, about } of step.workloads) output.line(`  ${id.padEnd(width)}  ${about}`)
+      const all = [...step.workloads, ...(step.classes ?? [])]
+      const width = Math.max(...all.map(({ id }) => id.length))
+      for (const { id, about } of all) output.line(`  ${id.padEnd(width)}  ${about}`)
       output.line()
     } else if (step.kind === 'begins') {
       under(`${step.workload} → ${step.to}`)
@@ -176,15 +180,16 @@ function createStepPrinter(output: Output, display: ProgressDisplay): (step: Dem
   }
 }
 
-function printNextCommands({ nodes, workloads, cleanUp = [] }: DemoReport, output: Output): void {
+function printNextCommands({ nodes, workloads, classes = [], cleanUp = [] }: DemoReport, output: Output): void {
   const [a, b] = nodes
   if (a === undefined || b === undefined) return
   const directories = `--dir ${a.directory} --dir ${b.directory}`
   output.line()
   output.line('The nodes run on. Talk to them:')
   output.line(`  dwcp ps ${directories}`)
-  output.line(`  dwcp migrate ${workloads[0]?.id ?? ''} --to ${b.address} --dir ${a.directory}`)
-  output.line(`  dwcp request ${workloads[0]?.id ?? ''} --hex 00 --nodes ${a.address},${b.address}`)
+  output.line(`  dwcp migrate ${(workloads[0] ?? classes[0])?.id ?? ''} --to ${b.address} --dir ${a.directory}`)
+  if (workloads[0]) output.line(`  dwcp request ${workloads[0].id} --hex 00 --nodes ${a.address},${b.address}`)
+  if (classes[0]) output.line(`  dwcp call ${classes[0].id} say ann hello --nodes ${a.address},${b.address}`)
   output.line('and end them:')
   for (const line of cleanUp) output.line(`  ${line}`)
 }

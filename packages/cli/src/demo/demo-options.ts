@@ -18,8 +18,8 @@ export type DemoLink =
  * @public
  */
 export interface DemoOptions {
-  /** `all`: the simulation with a hash chain and a key-value ledger beside it. @defaultValue 'all' */
-  readonly workload?: BundledProgram | 'all'
+  /** `all`: the simulation with a hash chain, a key-value ledger and the class `room` beside it. @defaultValue 'all' */
+  readonly workload?: BundledProgram | 'room' | 'all'
   /** The memory of the simulation, or the size of the key-value store's content. Up to 1.9 GiB. @defaultValue 64 MiB; for kv 8 MiB */
   readonly bytes?: number
   /** How much of its memory the simulation rewrites each second, 0 to 4 GiB/s. @defaultValue 20 MiB/s */
@@ -43,7 +43,7 @@ export interface DemoOptions {
 export type DemoStep =
   | { readonly kind: 'place'; readonly place: string; readonly nodes: readonly DemoNode[] }
   | { readonly kind: 'filling'; readonly workload: string; readonly done: number; readonly of: number }
-  | { readonly kind: 'ready'; readonly workloads: readonly DemoWorkload[] }
+  | { readonly kind: 'ready'; readonly workloads: readonly DemoWorkload[]; readonly classes?: readonly DemoClass[] }
   | { readonly kind: 'answered'; readonly answered: number }
   | { readonly kind: 'begins'; readonly workload: string; readonly from: string; readonly to: string }
   | { readonly kind: 'progress'; readonly workload: string; readonly progress: MigrationProgress }
@@ -64,6 +64,12 @@ export interface DemoWorkload {
   readonly program: BundledProgram
   /** A description of what the program does. */
   readonly about: string
+}
+
+/** A workload of a demonstration that is built from a class. */
+export interface DemoClass extends Omit<DemoWorkload, 'program'> {
+  /** The path of its source. */
+  readonly file: string
 }
 
 /** The client's statistics of a period. */
@@ -115,6 +121,7 @@ export interface DemoReport {
   readonly place: string
   readonly nodes: readonly DemoNode[]
   readonly workloads: readonly DemoWorkload[]
+  readonly classes?: readonly DemoClass[]
   readonly migrations: readonly DemoMigration[]
   /** The client's statistics of the whole demo. */
   readonly client: Conversation

@@ -6,7 +6,7 @@ import type { Conversation, DemoMigration, DemoReport } from './demo-options.js'
 export function summarize(
   migrations: readonly DemoMigration[],
   client: Conversation,
-  facts: Pick<DemoReport, 'place' | 'nodes' | 'workloads' | 'cleanUp'>,
+  facts: Pick<DemoReport, 'place' | 'nodes' | 'workloads' | 'classes' | 'cleanUp'>,
 ): DemoReport {
   const sum = (of: (migration: DemoMigration) => number): number => migrations.reduce((total, each) => total + of(each), 0)
   return {

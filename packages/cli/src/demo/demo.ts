@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { answerWith, type ControlCaller } from '../control/call.js'
 import { callMigrate } from '../node/running-node.js'
+import { programArguments } from '../program-source.js'
 import { ownCommand, startClientProcess } from './child.js'
 import { withCleanUp } from './clean-up.js'
 import { type DemoNetwork, openDemoNetwork } from './demo-network.js'
@@ -52,6 +53,9 @@ interface DemoSetup extends NodeSetup {
 
 async function runSteps(setup: DemoSetup): Promise<DemoReport> {
   const { keep, link, downtimeMs, signal, onStep, plan, later } = setup
+  // The class is built while the nodes start.
+  const programs = Promise.all(plan.map((each) => programArguments('file' in each ? each.file : each.program, '')))
+  programs.catch(() => undefined)
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-demo-'))
   later(() => rm(directory, { recursive: true, force: true }))
   const network = await openDemoNetwork(link, keep)
@@ -63,7 +67,7 @@ async function runSteps(setup: DemoSetup): Promise<DemoReport> {
   const client = await startClientProcess({ command: network.command('a', ownCommand('demo-client')), directory, signal })
   later(() => client[Symbol.asyncDispose]())
   const demo: RunningDemo = { a, b, client: client.caller, plan, downtimeMs, signal, onStep }
-  await startWorkloads(demo, network)
+  await startWorkloads(demo, network, await programs)
   const watching = new AbortController()
   const onEvent = ({ answered }: Readonly<Record<string, unknown>>): void => onStep({ kind: 'answered', answered: Number(answered) })
   const watched = client.caller.call('watch', {}, { signal: watching.signal, onEvent })
@@ -81,7 +85,8 @@ async function runSteps(setup: DemoSetup): Promise<DemoReport> {
   return summarize([...migrationsToB, ...migrationsToA], conversation, {
     place: network.about,
     nodes,
-    workloads: plan.map(({ id, program, about }) => ({ id, program, about })),
+    workloads: plan.flatMap(({ order: _order, ...each }) => ('program' in each ? [each] : [])),
+    classes: plan.flatMap(({ order: _order, ...each }) => ('file' in each ? [each] : [])),
     ...(keep ? { cleanUp: [`kill ${a.pid} ${b.pid}`, ...network.cleanUp, `rm -r ${directory}`] } : {}),
   })
 }
@@ -93,9 +98,13 @@ interface RunningDemo extends Pick<DemoSetup, 'plan' | 'downtimeMs' | 'signal' |
 }
 
 /** Starts the workloads on the first node, and lets the client prepare their state and begin to send requests. */
-async function startWorkloads({ a, b, client, plan, signal, onStep }: RunningDemo, network: DemoNetwork): Promise<void> {
-  for (const { id, program, order } of plan) {
-    await a.child.caller.call('run', { program, id, seed: SEED }, { signal })
+async function startWorkloads(
+  { a, b, client, plan, signal, onStep }: RunningDemo,
+  network: DemoNetwork,
+  programs: readonly object[],
+): Promise<void> {
+  for (const [at, { id, order }] of plan.entries()) {
+    await a.child.caller.call('run', { ...programs[at], id, seed: SEED }, { signal })
     await client.call(
       'begin',
       { nodes: [a.address, b.address], plaintext: network.plaintext, order },
@@ -103,7 +112,7 @@ async function startWorkloads({ a, b, client, plan, signal, onStep }: RunningDem
     )
     signal.throwIfAborted()
   }
-  onStep({ kind: 'ready', workloads: plan })
+  onStep({ kind: 'ready', workloads: plan.filter((each) => 'program' in each), classes: plan.filter((each) => 'file' in each) })
 }
 
 async function moveAll(demo: RunningDemo, from: DemoNodeProcess, to: DemoNodeProcess): Promise<readonly DemoMigration[]> {

@@ -1,8 +1,10 @@
 import { simulation } from '@dwcp/core/samples'
+import { encodeResult } from '@dwcp/program/wire'
 import { describe, expect, test } from 'vitest'
 import { createChainTester } from './chain-tester.js'
 import { createLedgerTester } from './ledger-tester.js'
 import { createMemoryTester } from './memory-tester.js'
+import { createRoomTester } from './room-tester.js'
 
 /** An answer of the hash chain. */
 function chainReply(links: number, head: number, former: number): Uint8Array {
@@ -115,4 +117,19 @@ describe('the memory', () => {
       'wrong',
     ])
   })
+})
+
+test.each([
+  [1, 'member-0: line 0', true],
+  [2, 'member-0: line 0', false],
+  [1, 'member-0: another line', false],
+])('a room that has counted %i and kept "%s" is right: %s', async (count, line, verified) => {
+  const tester = createRoomTester()
+  expect(tester.judge(encodeResult(count))).toBe(count === 1 ? 'right' : 'repeated')
+  let ticks = 0
+  const ask = async (request: Uint8Array): Promise<Uint8Array> =>
+    Buffer.from(request).includes('said')
+      ? Buffer.from(`F${JSON.stringify([0, [Buffer.from(encodeResult(line)).toString()]])}`)
+      : encodeResult({ members: new Map([['member-0', count]]), ticks: ticks++ })
+  expect(await tester.verify(ask, quiet)).toMatchObject({ verified })
 })

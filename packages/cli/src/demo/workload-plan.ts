@@ -1,12 +1,12 @@
+import { join } from 'node:path'
+import { packageFolder } from '../package-folder.js'
 import type { BundledProgram } from '../program-source.js'
 import { formatByteRate, formatBytes } from '../units.js'
 import type { ClientOrder } from './client-process.js'
-import type { DemoOptions, DemoWorkload } from './demo-options.js'
+import type { DemoClass, DemoOptions, DemoWorkload } from './demo-options.js'
 import { PAGE_BYTES } from './memory-tester.js'
 
-export interface PlannedWorkload extends DemoWorkload {
-  readonly order: ClientOrder
-}
+export type PlannedWorkload = (DemoWorkload | DemoClass) & { readonly order: ClientOrder }
 
 const MIB = 2 ** 20
 const DEFAULT_BYTES = 64 * MIB
@@ -45,7 +45,7 @@ export function planWorkloads(options: DemoOptions): readonly PlannedWorkload[] 
     about,
     order: { id, program, memory, ledgerBytes },
   })
-  const all = [
+  const all: readonly PlannedWorkload[] = [
     plan(
       'memory',
       'simulation',
@@ -57,6 +57,12 @@ export function planWorkloads(options: DemoOptions): readonly PlannedWorkload[] 
       'kv',
       `a number that the client raises one by one${ledgerBytes > 0 ? `, beside ${formatBytes(ledgerBytes)} of values` : ''}`,
     ),
+    {
+      id: 'room',
+      file: join(packageFolder(), 'dist', 'room.ts'),
+      about: 'a class in TypeScript, with a Map, a feed and a timer',
+      order: { id: 'room', program: 'room', memory, ledgerBytes },
+    },
   ]
-  return workload === 'all' ? all : all.filter(({ program }) => program === workload)
+  return workload === 'all' ? all : all.filter(({ order }) => order.program === workload)
 }

@@ -18,7 +18,7 @@ import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration } from '../units.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
-import { addPeer, addRestriction } from './node-flags.js'
+import { addPeer, addRestriction, addShardsFlag } from './node-flags.js'
 import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
@@ -30,7 +30,7 @@ interface NodeFlags
   extends SecurityFlags,
     ProtocolFlags,
     GatewayFlags,
-    Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets'> {
+    Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets' | 'allowFetch'> {
   readonly nodeId?: string
   readonly listen?: string
   readonly dir?: string
@@ -52,20 +52,24 @@ interface NodeFlags
 interface RunFlags extends NodeFlags, DurableFlags {
   readonly id?: string
   readonly seed?: number
+  readonly shards?: number
+  readonly upgrade?: boolean
 }
 
 export function addNodeCommands(program: Command): void {
-  addDurableFlags(nodeFlags(program.command('run')))
-    .summary('run a WebAssembly program on a node in the foreground')
+  addShardsFlag(addDurableFlags(nodeFlags(program.command('run'))))
+    .summary('run a program on a node in the foreground')
     .description(
-      'Starts a node in the foreground and runs a WebAssembly program on it. The program is a file (docs/guides/programs.md explains how to write one), or one of hash-chain, kv, simulation.',
+      'Starts a node in the foreground and runs a program on it. The program is a class in a .ts or .js file (docs/guides/programs.md explains how to write one), a .wasm module, or one of hash-chain, kv, simulation.',
     )
-    .argument('<file.wasm>', 'the program')
+    .argument('<file>', 'the program')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')
     .option('--seed <number>', 'the seed of the program’s random numbers (default: random)', parseSeed)
+    .option('--upgrade', 'if the durable workload exists with another program, upgrade it to this one')
     .action(async (source: string, flags: RunFlags) => {
-      const { id, seed } = flags
-      await start(flags, 0, { source, ...withoutUndefined({ id, seed, durable: readDurable(flags) }) })
+      const { id, seed, shards, upgrade } = flags
+      if (upgrade && !flags.durable) throw usageError('--upgrade needs --durable')
+      await start(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable: readDurable(flags) }) })
     })
   nodeFlags(program.command('node'))
     .summary('run a node in the foreground that waits for workloads')
@@ -121,6 +125,11 @@ function nodeFlags(command: Command): Command {
       'carry the domains of libvirt, by sockets in this directory; the same path on each host',
       (text) => resolve(text),
     )
+    .option(
+      '--allow-fetch <hosts>',
+      'the hosts that classes may fetch from, such as example.com,*.example.org,127.0.0.1:8080; can be repeated (default: none)',
+      (text, before: readonly string[] = []) => [...before, ...text.split(',').map((host) => host.trim())],
+    )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
     .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
     .option(
@@ -166,6 +175,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
       carriers,
       machines,
       libvirtSockets,
+      allowFetch: flags.allowFetch,
       rights: flags.restrict,
       cluster: flags.group === undefined ? flags.cluster : undefined,
     }),

@@ -25,7 +25,7 @@ export function addDurableCommands(program: Command): void {
       'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/programs.md explains how). If that fails, the old one goes on.',
     )
     .argument('<workload>')
-    .argument('<file.wasm>', 'the new program')
+    .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
     .option('--json', 'print one JSON object')
     .action((workload: string, source: string, flags: Flags) =>
       callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions } from '@dwcp/core'
-import type { Address, Logger, NetworkMode } from '@dwcp/interface'
+import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
+import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import type { Gateways } from '../gateway/gateway-flags.js'
@@ -15,6 +15,13 @@ import { logChanges } from './log-changes.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
 import { loadServices, serveHttp } from './node-services.js'
 
+interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
+  readonly source: string
+  readonly durable?: DurableOptions
+  /** Whether a durable workload that has another program gets this one. */
+  readonly upgrade?: boolean
+}
+
 export interface ForegroundOptions extends Gateways {
   readonly id: string
   readonly directory: string
@@ -24,7 +31,7 @@ export interface ForegroundOptions extends Gateways {
   readonly peers: Readonly<Record<string, string>>
   readonly fleet?: Pick<
     NodeOptions,
-    'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers' | 'rights' | 'machines' | 'libvirtSockets'
+    'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers' | 'rights' | 'machines' | 'libvirtSockets' | 'allowFetch'
   >
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
@@ -34,7 +41,7 @@ export interface ForegroundOptions extends Gateways {
   readonly invitation?: OpenInvitation
   /** The node's group, given by the first members. The list is empty if the members add this node later. */
   readonly group?: NodeGroupOptions
-  readonly program?: { readonly source: string; readonly id?: string; readonly seed?: number; readonly durable?: DurableOptions }
+  readonly program?: Program
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number
   readonly output: Output
@@ -82,10 +89,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   log.open()
   if (options.group) watchGroup(node, signal, (...event) => log.tell('group', ...event))
   if (loaded !== undefined && program !== undefined) {
-    const running = node.run(loaded.module, {
-      id: program.id ?? loaded.name,
-      ...withoutUndefined({ seed: program.seed, durable: program.durable }),
-    })
+    const running = runProgram(node, loaded.module, { ...program, id: program.id ?? loaded.name })
     // In a group a workload starts only when a majority of the members is connected.
     const started = await unlessAborted(signal, running).catch((error: unknown) => {
       if (!signal.aborted) throw error
@@ -108,6 +112,20 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     time: new Date().toISOString(),
     level: 'info',
   })
+}
+
+async function runProgram(node: DwcpNode, module: Uint8Array, program: Program & { readonly id: string }): Promise<StartedWorkload> {
+  const { id, seed, shards, durable, upgrade } = program
+  const run = (): Promise<StartedWorkload> => node.run(module, { id, ...withoutUndefined({ seed, shards, durable }) })
+  try {
+    return await run()
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_CORE_OTHER_PROGRAM') || 'shards' in error.details) throw error
+    // The node ends with this error, so `dwcp upgrade` would find none.
+    if (!upgrade) throw new DwcpError(error.code, `${error.message}; to upgrade it, give the same command with --upgrade`, { cause: error })
+    await node.fleet.upgrade(id, module)
+    return run()
+  }
 }
 
 async function startListening(options: ForegroundOptions, hooks: Pick<NodeOptions, 'logger' | 'onDiskFull' | 'signal'>): Promise<DwcpNode> {

@@ -6,6 +6,8 @@ import { isApi } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { checkNodeId } from '../state-directory.js'
 
+const MAX_SHARDS = 256
+
 /** Adds `--dir` and `--api`, which select the nodes to talk to and may be repeated. The action finds both in `dir`. */
 export function addDirectoryFlag(command: Command): Command {
   const collect = (text: string, before: readonly string[]): readonly string[] => [...before, resolve(text)]
@@ -26,6 +28,14 @@ export function addDirectoryFlag(command: Command): Command {
 export function parseApiUrl(text: string): string {
   if (isApi(text)) return text
   throw usageError(`--api ${text}: write a URL, such as http://127.0.0.1:7480 or https://east.example:7480`)
+}
+
+export function addShardsFlag(command: Command): Command {
+  return command.option('--shards <count>', 'spread the named objects of a class over this many workloads (default: 1)', (text) => {
+    if (!/^[1-9]\d*$/.test(text) || Number(text) > MAX_SHARDS)
+      throw usageError(`--shards ${text}: write a whole number from 1 to ${MAX_SHARDS}`)
+    return Number(text)
+  })
 }
 
 export type Peers = Readonly<Record<string, string>>

@@ -52,8 +52,9 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
   if (workloads.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
-    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind }) => {
-      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (kind ?? ''))
+    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards }) => {
+      const what = shards === undefined ? kind : `one of ${shards} shards`
+      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (what ?? ''))
       const condition = durable === undefined || durable.condition === 'running' ? state : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })

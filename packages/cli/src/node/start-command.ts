@@ -8,10 +8,10 @@ import { reachFleet } from '../fleet/reach-fleet.js'
 import { outputFor } from '../output.js'
 import { defaultName, programArguments } from '../program-source.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, addShardsFlag } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
 
-interface StartFlags extends DurableFlags, Pick<RunOptions, 'on' | 'demand' | 'nodeLabels' | 'domain'> {
+interface StartFlags extends DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly dir: readonly string[]
   readonly id?: string
   readonly machine?: string
@@ -19,12 +19,12 @@ interface StartFlags extends DurableFlags, Pick<RunOptions, 'on' | 'demand' | 'n
 }
 
 export function addStartCommand(program: Command): void {
-  addDurableFlags(addDirectoryFlag(program.command('start')))
-    .summary('start a WebAssembly program or a virtual machine on a running node')
+  addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))
+    .summary('start a program or a virtual machine on a running node')
     .description(
-      'Starts a WebAssembly program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a file, or one of hash-chain, kv, simulation.',
+      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
     )
-    .argument('[file.wasm]', 'the program')
+    .argument('[file]', 'the program')
     .option('--machine <name>', 'start the machine of this definition, such as db for db.json in the --machines of its node')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
     .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
@@ -40,17 +40,21 @@ export function addStartCommand(program: Command): void {
     )
     .option('--json', 'print one JSON object')
     .action(
-      async (source: string | undefined, { dir, id, machine, on, demand, nodeLabels, domain, json = false, ...flags }: StartFlags) => {
+      async (
+        source: string | undefined,
+        { dir, id, machine, shards, on, demand, nodeLabels, domain, json = false, ...flags }: StartFlags,
+      ) => {
         const durable = readDurable(flags)
         if ((source === undefined) === (machine === undefined)) throw usageError('name either a program, or a machine with --machine')
         if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
+        if (shards && machine !== undefined) throw usageError('--shards is for classes')
         const { caller, directory } = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
         try {
           // A node of a former version would ignore the demand, and reports no problems.
           if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
           const given =
             source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
-          const args = { ...given, on, demand, nodeLabels, domain, ...durable }
+          const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
           const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
           const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
           const output = outputFor(json)
@@ -59,6 +63,7 @@ export function addStartCommand(program: Command): void {
             output.line(
               `${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
             )
+          if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
           if (status.placement) output.line(`  ${status.placement.reason}`)
           const node = durable && (await statusOf({ caller }))
           if (node?.id.endsWith(`-${node.pid}`))

@@ -36,7 +36,7 @@ export class ShardOrders {
     const found = first.isNew === false ? await router.count(id, signal ? { signal } : {}) : count
     if (found !== count) {
       const message = `${id} exists with ${found} shard${found === 1 ? '' : 's'}, and that number cannot change: run it so, or end it first`
-      throw new DwcpError('ERR_CORE_OTHER_PROGRAM', message, { details: { workload: id } })
+      throw new DwcpError('ERR_CORE_OTHER_PROGRAM', message, { details: { workload: id, shards: found } })
     }
     const started = [id]
     for (const shard of laterShards(id, count)) {

@@ -1,5 +1,5 @@
 // The commands, on a real QEMU that runs only its firmware.
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost } from '@dwcp/core/machines'
 import { expect, onTestFinished, test } from 'vitest'
@@ -8,22 +8,9 @@ import { outputFor } from '../src/output.ts'
 import { createProgressDisplay } from '../src/progress-display.ts'
 import { lastObject } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
+import { processesIn } from './qemu-processes.ts'
 
 const { problem } = await inspectHost()
-
-/** The QEMUs of this test, which has its folder in their command lines. */
-function processesIn(home: string): readonly number[] {
-  const commandOf = (pid: string): string => {
-    try {
-      return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
-    } catch {
-      return ''
-    }
-  }
-  return readdirSync('/proc').flatMap((pid) =>
-    /^\d+$/.test(pid) && /^[^\0]*qemu-system/.test(commandOf(pid)) && commandOf(pid).includes(home) ? [Number(pid)] : [],
-  )
-}
 
 test.skipIf(problem !== undefined)(
   'a machine starts where its definition is, outlives its node, moves, drains and ends',

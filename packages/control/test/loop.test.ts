@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { WorkloadSpec } from '../src/index.ts'
+import { readSpecs, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, FINISH, GROW, TRAP } from './counter.ts'
 import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
 
@@ -62,7 +64,11 @@ test('a missing spec ends nothing, a finished program stays finished, and one th
   const kv = await control.store
   await control.apply([cart()], { wait: true })
   await ask(a, 'cart')
-  await kv.delete({ prefix: '' })
+  await node.operations.call('kv.put', { key: 'mine' })
+  expect(await node.operations.call('kv.range', { prefix: '' })).toMatchObject({ entries: [{ key: 'mine' }] })
+  await node.operations.call('kv.delete', { prefix: '' })
+  expect([await kv.get('mine'), (await control.get()).specs.length]).toEqual([undefined, 1])
+  await node.operations.call('kv.delete', { prefix: 'dwcp/' })
   await eventually(async () => expect(await stateOf(a, 'cart')).toMatch(/^not declared/))
 
   const job = cart({ name: 'job', durable: false })
@@ -111,12 +117,43 @@ test('an upgrade goes one by one, and halts at a program that refuses the state 
   expect(await ask(a, 'cart-0')).toEqual([4, 2])
 })
 
+test('a class runs in shards, and a trap after its upgrade halts the others although its node revives it', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const read = (version: number): ReturnType<typeof readSpecs> => {
+    writeFileSync(join(members.home, 'room.ts'), `export default class { version() { return ${version} } loop() { for (;;) {} } }`)
+    const common = { kind: 'workload', program: 'room.ts', upgradePause: '1h' }
+    writeFileSync(
+      join(members.home, 'room.json'),
+      JSON.stringify([
+        { ...common, name: 'hall' },
+        { ...common, name: 'room', shards: 2 },
+      ]),
+    )
+    return readSpecs(join(members.home, 'room.json'))
+  }
+  const call = (workload: string, method: string, object = ''): Promise<unknown> => node.programs.call({ workload, object }, method, [])
+  await fails(control.apply([cart({ shards: 2 })]), 'ERR_CONTROL_SPEC', 'only for classes')
+  await control.apply(await read(1), { wait: true })
+  expect(node.workloads()).toContainEqual(expect.objectContaining({ id: 'room~1', shards: 2 }))
+  expect(await call('room', 'version', 'ann')).toBe(1)
+  await control.apply(await read(2))
+  await eventually(async () => expect(await call('hall', 'version')).toBe(2))
+  await expect(call('hall', 'loop')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED' })
+  await fails(control.wait([cart({ name: 'room' })]), 'ERR_CONTROL_FAILED', 'hall has failed after its upgrade')
+  expect(await call('room', 'version')).toBe(1)
+  await control.delete('room', { wait: true })
+  expect(node.workloads().filter(({ state }) => state !== 'ended')).toMatchObject([{ id: 'hall' }])
+})
+
 test('the loop relieves a full node, drains one, and goes on when its leader is gone', LONG, async () => {
   const members = new Members('a', 'b', 'c')
   const all = await members.three()
   const [a] = all
   await a.control.apply([cart({ count: 3, demand: { memory: '1MiB' } })], { wait: true })
   expect([0, 1, 2].map((index) => ownerOf(a, `cart-${index}`))).toEqual(['a', 'b', 'c'])
+
+  const { epoch } = a.node.ownership.known('cart-0') ?? {}
 
   // The demand of cart-0 still fits, and what it really uses does not.
   await a.control.apply([{ kind: 'node', name: 'a', reserved: { memory: '1022MiB' } }])
@@ -127,6 +164,11 @@ test('the loop relieves a full node, drains one, and goes on when its leader is 
   })
   expect((await a.control.explain('cart-0')).records.at(-1)).toMatchObject({ what: 'move', why: 'a is too full, with 3 of 2 MiB' })
   await a.control.delete('a', { kind: 'node' })
+  // An order that was decided before the move is refused, whichever node gives it.
+  for (const { node } of all)
+    await eventually(() =>
+      fails(node.operations.call('end', { workload: 'cart-0', epoch }), 'ERR_OWNERSHIP_EPOCH', 'has moved or begun anew'),
+    )
 
   const { leader = '' } = await a.control.get()
   const [gone, other] = [all.find(({ node }) => node.id === leader), all.find(({ node }) => node.id !== leader)]

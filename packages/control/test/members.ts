@@ -16,7 +16,7 @@ export interface TestMember {
 
 /** Members of one group in this process. The ticks of their control planes come twenty times as often, and `skip` moves their time of day. */
 export class Members {
-  readonly #home = mkdtempSync(join(tmpdir(), 'dwcp-control-'))
+  readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-control-'))
   readonly #started: TestMember[] = []
   readonly #voters: readonly string[]
   #skippedMs = 0
@@ -31,7 +31,7 @@ export class Members {
     onTestFinished(async () => {
       await Promise.all(this.#started.map(({ node }) => node.close()))
       await Promise.all(this.#started.map(({ control }) => control.close()))
-      await rm(this.#home, { recursive: true, force: true })
+      await rm(this.home, { recursive: true, force: true })
     })
   }
 
@@ -43,7 +43,7 @@ export class Members {
     const others = this.#started.map(({ node }) => node).filter((node) => node.id !== id)
     const node = await startNode({
       id,
-      dataDirectory: join(this.#home, id),
+      dataDirectory: join(this.home, id),
       plaintext: true,
       mode: 'datacenter',
       capacity: { cpuMilli: 4000, memoryBytes: 2 ** 30 },

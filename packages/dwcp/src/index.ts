@@ -190,6 +190,8 @@ export {
   kv,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   loadWorkload,
+  type ModuleTraits,
+  moduleTraits,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   simulation,
   /** @deprecated Import it from `@dwcp/core/samples`. */
@@ -370,4 +372,5 @@ export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
 export type { RequestEvent } from './workloads/request-handler.js'
+export { shardedModule } from './workloads/shard-count.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -88,7 +88,7 @@ export class Leader {
     if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)
-      logger.info({ workload: action.subject, node: action.node }, `the loop decides on "${action.action}", since ${action.why}`)
+      logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
       this.#onDecision(action.action)
       if (workload === undefined || !ORDERS.includes(action.action)) continue
       const module = (): Promise<Uint8Array> => this.#module(workload.spec.program ?? '')

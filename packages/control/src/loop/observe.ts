@@ -1,11 +1,13 @@
-import type { FleetMember } from '@dwcp/core'
+import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Plan, StoredSpec } from '../plan/plan-types.js'
 import { NOTHING } from '../plan/rooms.js'
+import { sourceOf } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
 
 /** Who owns what comes from the group's log. Gossip, which may be late, only adds how nodes and workloads do. */
-export function observe({ contents, node }: Pick<Parts, 'contents' | 'node'>): Observed {
+function observe(parts: Parts): Observed {
+  const { contents, node } = parts
   const { members, protocol } = node.group.status()
   const fleet = new Map(node.fleet.nodes().map((member) => [member.id, member]))
   const ids = [...new Set([...members.incoming, ...members.outgoing, ...members.learners])].sort()
@@ -15,15 +17,20 @@ export function observe({ contents, node }: Pick<Parts, 'contents' | 'node'>): O
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
     const said = published.get(`${owner} ${workload}`)
-    const { condition = 'running', program, reason } = said?.durable ?? {}
     // A report of another epoch may be about a former workload of that name.
-    const isFresh = said !== undefined && said.epoch === epoch
-    const report = isFresh
-      ? { condition, reason, program: program?.replace(/^sha-256:(\w+).*/, 'sha256:$1'), movingTo: said.migration?.to, demand: said.demand }
-      : undefined
+    const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, use: usage.get(owner)?.get(workload) })
   }
   return { nodes, workloads, mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined }
+}
+
+function reportOf({ contents, store }: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
+  const { condition = 'running', lastTrap, program = '', reason } = durable ?? {}
+  const [, hash, source] = /^sha-256:(\w+)(?:.*;source=(\w+))?/.exec(program) ?? []
+  const declared = contents.declared.get(id)?.spec.program ?? ''
+  // A class is the same program in each of its shards, and whichever version has built it.
+  const digest = source !== undefined && source === sourceOf(store, declared) ? declared : hash && `sha256:${hash}`
+  return { condition, trap: lastTrap ?? reason, program: digest, movingTo: migration?.to, demand }
 }
 
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {

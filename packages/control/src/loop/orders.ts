@@ -1,4 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
+import { shardedModule } from '@dwcp/core'
 import type { Declared } from '../plan/declared.js'
 import type { Action } from '../plan/plan-types.js'
 import type { Parts } from './parts.js'
@@ -19,17 +20,10 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   const call = (operation: string, args?: object): Promise<unknown> =>
     node.operations.call(operation, { workload: name, epoch, ...args }, caller)
   if (action === 'start') {
-    const { domain = 'trusted', machine, nodeLabels = {}, replicas, whenFewer } = spec
+    const { domain = 'trusted', machine, nodeLabels = {}, replicas, shards = 1, whenFewer } = spec
+    const what = machine !== undefined ? { machine } : shards > 1 ? shardedModule(name, await order.module(), shards) : await order.module()
     const durable = isDurable && withoutUndefined({ replicas, whenFewer })
-    await node.run(machine === undefined ? await order.module() : { machine }, {
-      id: name,
-      on: order.node,
-      demand,
-      nodeLabels,
-      domain,
-      durable,
-      signal,
-    })
+    await node.run(what, { id: name, on: order.node, demand, nodeLabels, domain, durable, signal })
   } else if (action === 'upgrade') await call('upgrade', { module: Buffer.from(await order.module()).toString('base64') })
   // A longer pause is better than staying on a node that is too full or about to stop.
   else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: true })

@@ -59,14 +59,8 @@ export class Status {
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
     const running = reports.filter(({ state }) => state === 'running').length
-    const why =
-      spec.count === undefined
-        ? worst.why
-        : running === reports.length
-          ? 'all run as declared'
-          : worst.why.startsWith(`${worst.name} `) || worst.state === 'halted'
-            ? worst.why
-            : `${worst.name}: ${worst.why}`
+    const isAboutOne = reports.length > 1 && worst.state !== 'halted'
+    const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     return {
       kind,
       name,

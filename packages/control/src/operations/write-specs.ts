@@ -12,7 +12,7 @@ import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
-import { isStored, putPart } from '../store/stored-programs.js'
+import { putPart, sourceOf } from '../store/stored-programs.js'
 
 /** What `apply` has done to a spec, or would do. */
 export interface SpecChange {
@@ -38,7 +38,7 @@ export interface ApplyReport {
 /** Each spec takes two of the 128 steps of a transaction. */
 const BATCH = 60
 /** These travel with a workload from its start on. */
-const FIXED = ['machine', 'durable', 'replicas', 'whenFewer', 'nodeLabels', 'domain'] as const
+const FIXED = ['machine', 'shards', 'durable', 'replicas', 'whenFewer', 'nodeLabels', 'domain'] as const
 
 export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'user'>): string =>
   user ?? (principal ? `node:${principal.nodeId}` : 'local')
@@ -183,13 +183,15 @@ function changesOf(
     const before = former === undefined ? [] : namesOf(former).filter(runs)
     const taken = [...names].find((name) => others.has(name))
     const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
+    const source = sourceOf(store, spec.program ?? '')
     count += names.size
     if (isDeleted) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
     else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
     else if (fixed !== undefined)
       mistakes.push(`${spec.name}: "${fixed}" cannot change while the workload runs; dwcp delete ends it, and deletes its state`)
-    else if (spec.program !== undefined && !dryRun && !isStored(store, spec.program))
+    else if (spec.program !== undefined && !dryRun && source === undefined)
       mistakes.push(`${spec.name}: the program ${spec.program} is not stored: upload it first`)
+    else if (source === '' && (spec.shards ?? 1) > 1) mistakes.push(`${spec.name}: "shards" is only for classes`)
     const left = before.filter((name) => !names.has(name))
     const adopted = former === undefined ? [...names].filter(runs) : []
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
@@ -207,6 +209,7 @@ function changesOf(
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
   const [one, other] = [former, next].map((spec) => ({
     durable: spec.machine === undefined,
+    shards: 1,
     whenFewer: 'go on',
     nodeLabels: {},
     domain: 'trusted',

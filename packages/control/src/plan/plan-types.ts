@@ -35,7 +35,8 @@ export interface ObservedWorkload {
   readonly report?:
     | {
         readonly condition: 'running' | 'recovering' | 'short of copies' | 'held up' | 'failed'
-        readonly reason?: string | undefined
+        /** The last trap of its present program, also if it was revived since. */
+        readonly trap?: string | undefined
         readonly program?: string | undefined
         readonly movingTo?: string | undefined
         readonly demand: NodeResources

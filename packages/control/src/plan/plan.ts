@@ -16,7 +16,7 @@ const TARGET_FULL_RATIO = 0.9
 /** The new node of a workload has measured it by then. */
 const MEASURED_MS = 15_000
 /** With these reasons a workload has ended by no fault of its own. */
-const BLAMELESS = /^lost|with its node|by its operator|dead/
+const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)/
 
 /** A declared workload that has an owner. */
 interface Placed {
@@ -47,6 +47,7 @@ class Planner {
   readonly #since = new Map<string, number>()
   /** The workloads that run, and to which nothing is being done. */
   readonly #idle = new Map<string, Placed>()
+  readonly #failed = new Map<string, Placed>()
   #moves = 0
 
   constructor(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number) {
@@ -62,7 +63,10 @@ class Planner {
     this.#addLoads()
     for (const workload of this.#declared.values()) this.#keepRunning(workload)
     this.#evacuate()
-    this.#upgrade()
+    // An upgrade revives too, and the new program may be the cure.
+    const halted = this.#upgrade()
+    for (const placed of this.#failed.values()) this.#revive(placed)
+    for (const [name, why] of halted) this.#tell(name, 'halted', why)
     this.#relieve()
     this.#replaceVoter()
     return { actions: this.#actions, workloads: this.#reports, since: this.#since, nodesFor: (name) => this.#nodesFor(name) }
@@ -92,8 +96,19 @@ class Planner {
     if (report?.movingTo !== undefined)
       return this.#tell(name, workload.isDeleted ? 'ending' : 'moving', `it is moving to ${report.movingTo}`)
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
-    if (report === undefined) return this.#tell(name, 'starting', `${node} does not say yet that it runs`)
-    if (report.condition === 'failed') return this.#revive(workload, report.reason ?? 'it has failed')
+    if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
+    const { halt, upgradedMs } = this.#memo(workload)
+    if (
+      report.trap !== undefined &&
+      upgradedMs !== undefined &&
+      halt === undefined &&
+      this.#isCurrent(workload) &&
+      this.#isRollingOut(workload)
+    ) {
+      const why = `${name} has failed after its upgrade: ${report.trap}`
+      return void this.#order(workload, 'halt', why, { halt: why })
+    }
+    if (report.condition === 'failed') return void this.#failed.set(name, { workload, seen })
     this.#idle.set(name, { workload, seen })
     if (workload.isDurable && seen.keepers === undefined)
       this.#tell(name, 'degraded', 'it was started before its spec, and is not durable: end it, and it starts anew')
@@ -121,12 +136,9 @@ class Planner {
     this.#act({ action: 'start', subject: name, node: room.node.id, why, memo: { ...memo, ...attempt, epoch } })
   }
 
-  #revive(workload: Declared, reason: string): void {
-    const { gaveUp, halt, upgradedMs } = this.#memo(workload)
-    if (upgradedMs !== undefined && halt === undefined && this.#isCurrent(workload) && this.#isRollingOut(workload)) {
-      const why = `${workload.name} has failed after its upgrade: ${reason}`
-      return void this.#order(workload, 'halt', why, { halt: why })
-    }
+  #revive({ seen, workload }: Placed): void {
+    const { gaveUp } = this.#memo(workload)
+    const reason = seen.report?.trap ?? 'its node does not say why'
     if (gaveUp !== undefined) return this.#tell(workload.name, 'failed', gaveUp)
     const attempt = this.#attempt(workload, reason)
     if (attempt !== undefined) this.#order(workload, 'revive', `it has failed: ${reason}`, attempt)
@@ -162,8 +174,9 @@ class Planner {
     }
   }
 
-  /** All workloads that are to get the same program take turns, whichever specs declare them. */
-  #upgrade(): void {
+  /** All workloads that are to get the same program take turns, whichever specs declare them. @returns those that a halt concerns. */
+  #upgrade(): ReadonlyMap<string, string> {
+    const halted = new Map<string, string>()
     const halts = new Map<unknown, string>()
     const turns = new Map<unknown, string>()
     for (const workload of this.#declared.values()) {
@@ -180,14 +193,15 @@ class Planner {
       const { isDeleted, name, spec } = workload
       const isBehind = !isDeleted && !this.#isCurrent(workload)
       const [halt, turn] = [halts.get(spec.program), turns.get(spec.program)]
-      if (halt !== undefined && !isDeleted && (isBehind || this.#memo(workload).halt !== undefined)) this.#tell(name, 'halted', halt)
-      else if (!isBehind || !this.#idle.has(name) || turn === name) continue
+      if (halt !== undefined && !isDeleted && (isBehind || this.#memo(workload).halt !== undefined)) halted.set(name, halt)
+      else if (!isBehind || !(this.#idle.has(name) || this.#failed.has(name)) || turn === name) continue
       else if (turn !== undefined) this.#tell(name, 'upgrading', `it waits for the upgrade of ${turn}`)
       else if (
         this.#order(workload, 'upgrade', `its spec names another program, ${spec.program?.slice(0, 19)}`, { upgradedMs: this.#nowMs })
       )
         turns.set(spec.program, name)
     }
+    return halted
   }
 
   #relieve(): void {
@@ -250,7 +264,7 @@ class Planner {
 
   #act(action: Action): void {
     this.#actions.push(action)
-    this.#idle.delete(action.subject)
+    for (const untouched of [this.#idle, this.#failed]) untouched.delete(action.subject)
     this.#tell(action.subject, STATE_DURING[action.action], action.why)
   }
 

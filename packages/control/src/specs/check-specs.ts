@@ -76,6 +76,7 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
       machine: v.optional(Name),
       count: v.optional(integer(1, WORKLOADS_MAX)),
+      shards: v.optional(integer(1, 256)),
       durable: Flag,
       replicas: v.optional(integer(0, 8)),
       whenFewer: v.optional(oneOf('go on', 'wait')),
@@ -151,8 +152,12 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
   if (machine !== undefined && program !== undefined) return [{ path: ['machine'], message: 'give "program" or "machine", not both' }]
   if (machine !== undefined && durable) return [{ path: ['durable'], message: 'a machine cannot be durable' }]
-  const unfit = [...(durable ? [] : ['replicas', 'whenFewer', 'upgradePause']), ...(machine === undefined ? [] : ['count'])]
+  if (spec.count !== undefined && spec.shards !== undefined) return [{ path: ['shards'], message: 'give "count" or "shards", not both' }]
+  const unfit = [...(durable ? [] : ['replicas', 'whenFewer', 'upgradePause']), ...(machine === undefined ? [] : ['count', 'shards'])]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)
-    .map(([key]) => ({ path: [key], message: `"${key}" is only for ${key === 'count' ? 'programs' : 'durable programs'}` }))
+    .map(([key]) => ({
+      path: [key],
+      message: `"${key}" is only for ${key === 'count' || key === 'shards' ? 'programs' : 'durable programs'}`,
+    }))
 }

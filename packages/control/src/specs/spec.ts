@@ -14,6 +14,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly machine?: string | undefined
   /** Declares this many workloads, named `<name>-0` and so on. */
   readonly count?: number | undefined
+  /** Spreads the objects of a class over this many workloads, named `<name>`, `<name>~1` and so on. */
+  readonly shards?: number | undefined
   /** @defaultValue true for a program. A machine is never durable. */
   readonly durable?: boolean | undefined
   /** How many other members keep a copy. @defaultValue 1 in a group of three voters or more, otherwise 0 */
@@ -46,8 +48,10 @@ export interface NodeSpec {
 export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | NodeSpec
 
 /** The names of the workloads that a spec declares. */
-export function namesOf({ name, count }: Pick<WorkloadSpec, 'name' | 'count'>): readonly string[] {
-  return count === undefined ? [name] : Array.from({ length: count }, (_, index) => `${name}-${index}`)
+export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {
+  return Array.from({ length: count ?? shards }, (_, index) =>
+    count !== undefined ? `${name}-${index}` : index === 0 ? name : `${name}~${index}`,
+  )
 }
 
 const BYTES = { B: 1, kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }

@@ -1,3 +1,4 @@
+import { moduleTraits } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { controlError } from '../errors.js'
 import { digestOf, type ProgramPart, requireModule } from '../specs/modules.js'
@@ -6,7 +7,8 @@ import { deleteLive, LIVE, NEW_VERSION, putLive, ROOT, type Store } from './stor
 /** A program stays this long after its last upload, so that the spec which names it can follow. */
 const GRACE_MS = 600_000
 
-export const isStored = (store: Store, digest: string): boolean => store.get(`stored/${digest}`) !== undefined
+/** The hash of a stored class's own code, or '' for another program. Undefined if it is not stored. */
+export const sourceOf = (store: Store, digest: string): unknown => store.get(`stored/${digest}`)?.value
 const prefixOf = (digest: string): string => `${ROOT}programs/${digest}/`
 
 /** Stores a part. After the last one the whole is verified, and no part can be changed any more. @returns whether the program is stored. */
@@ -21,8 +23,8 @@ export async function putPart(store: Store, { bytes, digest, part, parts }: Prog
   )
   if (!succeeded) return true
   if (part < parts - 1) return false
-  requireModule(await readProgram(store, digest, signal), digest)
-  await store.use(signal, (kv, options) => kv.txn([putLive(`stored/${digest}`, true), NEW_VERSION], options))
+  const { source = '' } = moduleTraits(requireModule(await readProgram(store, digest, signal), digest))
+  await store.use(signal, (kv, options) => kv.txn([putLive(`stored/${digest}`, source), NEW_VERSION], options))
   return true
 }
 

@@ -83,7 +83,14 @@ export class LoadedWorkloads {
       if (stats.state !== 'running') return stats.state === 'failed' ? 'failed' : 'held up'
       return keepers.length < wanted ? 'short of copies' : 'running'
     }
-    const durable = { condition: condition(), keepers: [...keepers], wanted, unsafeBytes, checkpointAgeMs }
+    const durable = {
+      condition: condition(),
+      keepers: [...keepers],
+      wanted,
+      unsafeBytes,
+      checkpointAgeMs,
+      ...withoutUndefined({ lastTrap: stats?.lastTrap }),
+    }
     const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,

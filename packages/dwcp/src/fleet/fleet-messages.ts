@@ -149,6 +149,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           keepers: v.array(Name),
           wanted: Amount,
           reason: v.exactOptional(v.string()),
+          lastTrap: v.exactOptional(v.string()),
           program: v.exactOptional(Name),
         }),
       ),

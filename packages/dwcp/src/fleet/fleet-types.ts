@@ -52,7 +52,10 @@ export interface FleetWorkload {
   /** The node from which it came last. */
   readonly from?: NodeId
   /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, and `program` is a digest. */
-  readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'wanted'> & { readonly reason?: string; readonly program?: string }
+  readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'lastTrap' | 'wanted'> & {
+    readonly reason?: string
+    readonly program?: string
+  }
   /** The kind of its driver. Absent for a WebAssembly program. */
   readonly kind?: string
   /** Set if it runs on when the process of its node ends. Its name then stays in use, also while that node is gone. */

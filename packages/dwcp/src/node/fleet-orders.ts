@@ -3,14 +3,14 @@ import type { WorkloadId } from '@dwcp/interface'
 import type { FleetOrderOptions, NodeFleet } from '../fleet/fleet-types.js'
 import type { NodeOperations } from './operation-types.js'
 
-/** The typed face of the operations that are forwarded to the owner of a workload. */
-export function fleetOrders(operations: NodeOperations): Pick<NodeFleet, 'end' | 'migrate' | 'revive' | 'upgrade'> {
+/** The typed face of the operations that are forwarded to the owner of a workload. The audit log names `user` as their caller. */
+export function fleetOrders(operations: NodeOperations, user?: string): Pick<NodeFleet, 'end' | 'migrate' | 'revive' | 'upgrade'> {
   /** The dispatcher has checked the result against the operation's schema. */
   function order<Result>(name: string, workload: WorkloadId, options: FleetOrderOptions, args?: object): Promise<Result>
   async function order(name: string, workload: WorkloadId, options: FleetOrderOptions, args?: object): Promise<unknown> {
     checkString('workload', workload)
     checkObject('options', options)
-    return operations.call(name, { ...options, ...args, workload }, { signal: options.signal })
+    return operations.call(name, { ...options, ...args, workload }, { signal: options.signal, user })
   }
   return {
     migrate: (workload, to, options = {}) => order('fleet-migrate', workload, options, { to }),

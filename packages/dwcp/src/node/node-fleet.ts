@@ -153,7 +153,12 @@ function workloadsHere(
 function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): FleetWorkload['durable'] {
   if (durable === undefined) return undefined
   const { condition, keepers, wanted } = durable
-  return { condition, keepers, wanted, ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), program }) }
+  return {
+    condition,
+    keepers,
+    wanted,
+    ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX), program }),
+  }
 }
 
 function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {

@@ -67,7 +67,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     const last = table.location(workload)?.owner ?? view.workloadsOfGone().find((each) => each.id === workload)?.node
     return last !== undefined && !view.isMember(last)
   }
-  const shards = new ShardOrders({ scheduler, router: parts.router, orders, isAway })
+  const shards = new ShardOrders({ scheduler, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)

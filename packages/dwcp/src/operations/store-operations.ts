@@ -10,6 +10,8 @@ import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } f
 const LOCK_TTL_MS = 10_000
 /** The control plane and the API keep their keys here. Only a key or a prefix that begins with this reaches them. */
 const OWN = { from: 'dwcp/', to: 'dwcp0' }
+/** The keys of their elections are not shown either. A candidate whose key is deleted stands again. */
+const OWN_ELECTIONS = 'election/dwcp%2F'
 
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
@@ -29,8 +31,10 @@ export const STORE_OPERATIONS: Operations = {
       const { signal } = context
       const kv = await storeOf(context)
       let range = await kv.range(after === undefined ? selection : { from: `${after}\0` }, { signal, ...withoutUndefined({ revision }) })
-      if (range.isMore && range.entries.every(({ key }) => isHidden(key, prefix)))
-        range = await kv.range({ from: OWN.to }, { signal, revision: range.revision })
+      while (range.isMore && range.entries.every(({ key }) => isHidden(key, prefix))) {
+        const last = range.entries.at(-1)?.key ?? ''
+        range = await kv.range({ from: last < OWN.to ? OWN.to : `${last}\0` }, { signal, revision: range.revision })
+      }
       // With `after` the range has no upper end, so keys after the prefix are filtered out.
       const entries = range.entries.filter(({ key }) => key.startsWith(prefix))
       const shown = entries.filter(({ key }) => !isHidden(key, prefix))
@@ -197,7 +201,7 @@ function selectionOf({ key, prefix }: v.InferOutput<typeof Keys>): { readonly pr
 }
 
 const isHidden = (key: string, prefix: string): boolean =>
-  key.startsWith(OWN.from) && key.startsWith(prefix) && prefix.length < OWN.from.length
+  key.startsWith(prefix) && [OWN.from, OWN_ELECTIONS].some((own) => key.startsWith(own) && prefix.length < own.length)
 
 function toJson({ value, ...entry }: { readonly value?: Uint8Array | undefined }): object {
   return { ...entry, ...(value === undefined ? {} : { value: Buffer.from(value).toString('base64') }) }

@@ -25,6 +25,8 @@ export interface DurableStats {
   readonly state: 'running' | 'failed' | 'disk full'
   /** Why the program has failed. */
   readonly error: DwcpError | undefined
+  /** The last trap of the present program, also if it was revived since. */
+  readonly lastTrap?: string | undefined
   /** Whether the program stands still for the last round and the hand-over of a migration. */
   readonly isStoppedForMove?: boolean
   /** The bytes of the records that not all disks have yet. */

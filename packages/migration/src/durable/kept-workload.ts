@@ -55,6 +55,7 @@ export class KeptWorkload implements DurableWorkload {
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
+  #lastTrap: string | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #instance: Instance
@@ -131,6 +132,7 @@ export class KeptWorkload implements DurableWorkload {
       ...this.#disks.counters,
       state: this.#state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
+      lastTrap: this.#lastTrap,
       isStoppedForMove: this.#move === 'stopped',
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
@@ -191,6 +193,7 @@ export class KeptWorkload implements DurableWorkload {
         next.startIndex = this.#disks.index + 1
         const parts = next.checkpoint(this.#options.epoch)
         await this.#schedule.take(() => this.#disks.checkpoint(parts))
+        this.#lastTrap = undefined
         this.#adopt(next)
         await former.close()
       } catch (error) {
@@ -324,6 +327,7 @@ export class KeptWorkload implements DurableWorkload {
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
+      this.#lastTrap = end.error.message
       this.#revivals.addNote(end.error.details['note'] ?? instance.suspect?.note)
       const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#profile.limits.maxClients)
       const record = failureRecord(end.error.message, shown)

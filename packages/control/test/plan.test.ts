@@ -1,0 +1,217 @@
+import { createWorld, explore, type SimNode, weather } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import {
+  type Action,
+  type History,
+  type Memo,
+  type ObservedNode,
+  type ObservedWorkload,
+  type Plan,
+  plan,
+  type Spec,
+  type StoredSpec,
+} from '../src/index.ts'
+import { memoAfter } from '../src/plan/outcome.ts'
+
+const NOTHING = { cpuMilli: 0, memoryBytes: 0 }
+const node = (id: string, more: Partial<ObservedNode> = {}): ObservedNode => ({
+  id,
+  state: 'alive',
+  isVoter: true,
+  capacity: { cpuMilli: 1000, memoryBytes: 2 ** 30 },
+  labels: {},
+  kinds: ['wasm'],
+  ...more,
+})
+const on = (id: string, more: Partial<ObservedWorkload> = {}): ObservedWorkload => ({
+  node: id,
+  epoch: 1,
+  keepers: [id],
+  report: { condition: 'running', program: 'v1', demand: NOTHING },
+  ...more,
+})
+const shop = (count: number, cpu: number): Spec<string> => ({ kind: 'workload', name: 'w', program: 'v1', count, demand: { cpu } })
+const words = ({ actions }: Plan): readonly string[] => actions.map(({ action, node: id, subject }) => `${action} ${subject} ${id}`)
+
+/** Plans at the time 0, and again after `laterMs`. */
+function planAfter(
+  laterMs: number,
+  specs: Spec<string>[],
+  nodes: ObservedNode[],
+  workloads: ObservedWorkload[],
+  history: Partial<History> = {},
+): Plan {
+  const stored = specs.map((spec) => ({ spec, revision: 1 }))
+  const observed = { nodes, workloads: new Map(workloads.map((one, index) => [`w-${index}`, one])), mayChangeVoters: true }
+  const given = { memos: new Map(), busy: new Map(), since: new Map(), ...history }
+  return plan(stored, observed, { ...given, since: plan(stored, observed, given, 0).since }, laterMs)
+}
+
+test('workloads spread over the nodes that may take them, and the rest say for each node why not', () => {
+  const nodes = [node('a'), node('b'), node('c', { isDraining: true }), node('d', { isUntrusted: true }), node('e', { kinds: [] })]
+  const made = planAfter(0, [shop(4, 0.4), { kind: 'node', name: 'b', reserved: { cpu: 0.5 } }], nodes, [])
+  expect(words(made)).toEqual(['start w-0 a', 'start w-1 b', 'start w-2 a'])
+  expect(made.nodesFor('w-3')).toEqual({
+    a: 'it has too little room: the workload would bring it to 1.2 of 1 cores',
+    b: 'it has too little room: the workload would bring it to 0.8 of 0.5 cores',
+    c: 'it is draining',
+    d: 'it is not in the trusted domain',
+    e: 'its version takes no declared workloads',
+  })
+})
+
+test('a node that refuses a start is left out for a while, which grows', () => {
+  const [first] = planAfter(0, [shop(1, 0)], [node('a'), node('b')], []).actions as [Action]
+  const once = memoAfter(first, new Error('no definition'), 0) as Memo
+  expect(words(planAfter(0, [shop(1, 0)], [node('a'), node('b')], [], { memos: new Map([['w-0', once]]) }))).toEqual(['start w-0 b'])
+  const memos = new Map([['w-0', memoAfter({ ...first, memo: once }, new Error('no definition'), 0) as Memo]])
+  expect(planAfter(1999, [shop(1, 0)], [node('a')], [], { memos }).workloads.get('w-0')?.why).toContain('a: no definition')
+  expect(words(planAfter(2000, [shop(1, 0)], [node('a')], [], { memos }))).toEqual(['start w-0 a'])
+})
+
+test('a full node beside an empty one is relieved, after a moment, by two moves at a time', () => {
+  const five = Array.from({ length: 5 }, () => on('a'))
+  const nodes = [node('a'), node('b'), node('c'), node('d')]
+  expect(words(planAfter(4999, [shop(5, 0.25)], nodes, five))).toEqual([])
+  expect(words(planAfter(5000, [shop(5, 0.25)], nodes, five))).toEqual(['move w-0 b'])
+  expect(words(planAfter(5000, [shop(5, 0.5)], nodes, five))).toEqual(['move w-0 b', 'move w-1 c'])
+  const memos = new Map([['w-0', { revision: 0, movedMs: 0 }]])
+  expect(words(planAfter(599_999, [shop(5, 0.25)], nodes, five, { memos }))).toEqual(['move w-1 b'])
+  expect(words(planAfter(5000, [shop(2, 0.95)], nodes, five))).toEqual([])
+})
+
+test('while a third of the nodes is missing, only the moves go on that a drain needs', () => {
+  const nodes = [node('a'), node('b'), node('c', { state: 'suspect' })]
+  expect(words(planAfter(5000, [shop(2, 0.6)], nodes, [on('a'), on('a')]))).toEqual([])
+  expect(words(planAfter(0, [shop(1, 0.6), { kind: 'node', name: 'a', drain: true }], nodes, [on('a'), on('a')]))).toEqual(['move w-0 b'])
+})
+
+test('a failed workload gets the new program instead of a revival', () => {
+  const failed = on('a', { report: { condition: 'failed', program: 'v0', trap: 'unreachable', demand: NOTHING } })
+  expect(words(planAfter(0, [shop(2, 0)], [node('a')], [failed, failed]))).toEqual(['upgrade w-0 a', 'revive w-1 a'])
+})
+
+test('a voter is replaced only when its spec allows it and it has been gone for that long', () => {
+  const nodes = [node('a'), node('b', { state: 'gone' }), node('c', { isVoter: false })]
+  const allowed: Spec<string> = { kind: 'node', name: 'b', replaceAfter: '10min' }
+  expect([599_999, 600_000].map((ms) => words(planAfter(ms, [allowed], nodes, [])))).toEqual([[], ['replace b c']])
+  expect(words(planAfter(1e9, [{ kind: 'node', name: 'b' }], nodes, []))).toEqual([])
+})
+
+type Message =
+  | { readonly kind: 'report'; readonly copies: ReadonlyMap<string, Copy> }
+  | { readonly kind: 'order'; readonly action: Action; readonly epoch: number | undefined; readonly program: string }
+  | { readonly kind: 'done'; readonly action: Action }
+
+interface Copy {
+  readonly epoch: number
+  readonly program: string
+}
+
+const HOSTS = ['a', 'b', 'c', 'd']
+const JOBS = 8
+
+/**
+ * The loop and its hosts crash, pause and lose each other. `grants`, `memos` and the specs stand for the group's log, and `copies` is what
+ * really runs. The loop hears of that only by messages, and a host that is silent runs on. A crash ends the copies of a host.
+ */
+function simulate(seed: number): void {
+  const world = createWorld<Message>({ seed, ...weather(seed), tickMs: 250 })
+  const copies = new Map(HOSTS.map((id) => [id, new Map<string, Copy>()]))
+  const grants = new Map<string, Pick<ObservedWorkload, 'node' | 'epoch' | 'ended'>>()
+  const memos = new Map<string, Memo>()
+  const job = (program: string, revision: number): StoredSpec => ({
+    spec: { ...shop(JOBS, 0.2), program, durable: false } as Spec<string>,
+    revision,
+  })
+  let specs = [job('v1', 1)]
+  const holders = (name: string): readonly string[] => HOSTS.filter((id) => copies.get(id)?.has(name))
+
+  function carryOut(host: string, { action, epoch, program }: Extract<Message, { kind: 'order' }>): void {
+    const [name, grant] = [action.subject, grants.get(action.subject)]
+    const copy = copies.get(host)?.get(name)
+    if (epoch !== grant?.epoch || (action.action !== 'start' && copy === undefined)) return
+    if (action.action === 'upgrade' && copy) return void copies.get(host)?.set(name, { ...copy, program })
+    if (action.action === 'move') copies.get(host)?.delete(name)
+    const next = (epoch ?? 0) + 1
+    grants.set(name, { node: action.node, epoch: next })
+    copies.get(action.node)?.set(name, { epoch: next, program: copy?.program ?? program })
+    if (holders(name).length > 1) throw new Error(`${name} runs on ${holders(name).join(' and ')}`)
+  }
+
+  for (const id of HOSTS)
+    world.add(id, (host) => {
+      for (const [name, grant] of grants) if (grant.node === id) grants.set(name, { ...grant, ended: 'lost' })
+      copies.get(id)?.clear()
+      return {
+        tick: () => host.send('loop', { kind: 'report', copies: new Map(copies.get(id)) }),
+        receive(_from, message) {
+          if (message.kind !== 'order') return
+          carryOut(id, message)
+          host.send('loop', { kind: 'done', action: message.action })
+        },
+      }
+    })
+
+  let latest: Plan | undefined
+  world.add('loop', (loop: SimNode<Message, never, Record<string, never>>) => {
+    const heard = new Map<string, { readonly atMs: number; readonly copies: ReadonlyMap<string, Copy> }>()
+    const busy = new Map<string, Action>()
+    let since: History['since'] = new Map()
+    const settle = (action: Action, error?: Error): void => {
+      if (busy.get(action.subject) !== action) return
+      busy.delete(action.subject)
+      const memo = memoAfter(action, error, loop.clock.nowMs())
+      if (memo) memos.set(action.subject, memo)
+    }
+    return {
+      receive(from, message) {
+        if (message.kind === 'report') heard.set(from, { atMs: world.nowMs, copies: message.copies })
+        if (message.kind === 'done') settle(message.action)
+      },
+      tick() {
+        const isHeard = (id: string): boolean => world.nowMs - (heard.get(id)?.atMs ?? -1e9) < 600
+        const nodes = HOSTS.map((id) => node(id, { state: isHeard(id) ? 'alive' : 'gone' }))
+        const workloads = new Map<string, ObservedWorkload>([['by hand', on('a')]])
+        for (const [name, grant] of grants) {
+          const copy = isHeard(grant.node) ? heard.get(grant.node)?.copies.get(name) : undefined
+          workloads.set(name, {
+            ...grant,
+            keepers: [],
+            report: copy?.epoch === grant.epoch ? { condition: 'running', program: copy.program, demand: NOTHING } : undefined,
+          })
+        }
+        latest = plan(specs, { nodes, workloads, mayChangeVoters: true }, { busy, memos, since }, loop.clock.nowMs())
+        since = latest.since
+        for (const action of latest.actions) {
+          const { subject } = action
+          if (subject === 'by hand' || !['start', 'move', 'upgrade'].includes(action.action)) throw new Error(`${action.action} ${subject}`)
+          if (action.memo) memos.set(subject, action.memo)
+          busy.set(subject, action)
+          const [grant, { spec } = job('', 0)] = [grants.get(subject), specs[0]]
+          const order = { kind: 'order', action, epoch: grant?.epoch, program: (spec.kind === 'workload' && spec.program) || '' } as const
+          loop.send(action.action === 'start' ? action.node : (grant?.node ?? ''), order)
+          loop.after(1000, () => settle(action, Object.assign(new Error('no answer'), { code: 'ERR_CORE_NO_ANSWER' })))
+        }
+        const count = (kind: string): number => [...busy.values()].filter(({ action }) => action === kind).length
+        if (count('move') > 2 || count('upgrade') > 1) throw new Error(`${count('move')} moves and ${count('upgrade')} upgrades at once`)
+      },
+    }
+  })
+
+  world.run({ forMs: 15_000 })
+  specs = [job('v2', 2), { spec: { kind: 'node', name: 'a', drain: true }, revision: 3 }]
+  world.run({ forMs: 15_000 })
+  world.calm()
+  const isDone = (): boolean =>
+    HOSTS.slice(1)
+      .flatMap((id) => [...(copies.get(id)?.values() ?? [])])
+      .filter(({ program }) => program === 'v2').length === JOBS
+  world.run({ forMs: 400_000, until: isDone })
+  if (!isDone()) throw new Error(`the loop has not settled: ${JSON.stringify([...(latest?.workloads ?? [])])}`)
+}
+
+test('under crashes and partitions no second copy runs, the limits hold, and afterwards all runs as declared', { timeout: 300_000 }, () => {
+  const from = 1 + 1000 * (Number(process.env['DWCP_SEED'] ?? 0) % 1000)
+  expect(explore({ run: simulate, from, seeds: process.env['DWCP_WHOLE'] === '1' ? 1000 : 25 }).failure).toBeUndefined()
+})

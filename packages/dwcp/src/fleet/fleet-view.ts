@@ -124,6 +124,15 @@ export class FleetView implements Disposable {
     return undefined
   }
 
+  /** The durable workloads that only nodes which are not alive have published, also before this node's start. */
+  durableAway(): readonly WorkloadId[] {
+    const published = [...this.#records].flatMap(([node, records]) =>
+      [...records.values()].flatMap((record) => ('workload' in record ? [{ ...record.workload, node }] : [])),
+    )
+    const running = new Set(published.flatMap(({ id, node }) => (this.isAlive(node) ? [id] : [])))
+    return published.flatMap(({ id, durable }) => (durable === undefined || running.has(id) ? [] : [id]))
+  }
+
   /** The other members that are alive. */
   alive(): readonly NodeId[] {
     return this.#parts.membership.members().flatMap(({ id, state }) => (state === 'alive' ? [id] : []))

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
 import { completeLogger, disposable, untilRoom, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, systemClock } from '@dwcp/interface'
+import { type Address, DwcpError, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { createBroadcast } from '../broadcast.js'
@@ -181,8 +181,10 @@ async function openParts(
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)
   await Promise.all([fleet.join(formerContacts), runtime.adopted])
+  // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.
+  const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.
-  own(runtime.table.programs.attend((program) => void runEffects(program, { options, router, closing, clock, logger })))
+  own(runtime.table.programs.attend((program) => void runEffects(program, { options, router, away, closing, clock, logger })))
   if (options.control) own(await operations.listen(dataDirectory))
   return node
 }

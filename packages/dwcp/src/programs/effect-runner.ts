@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type Logger } from '@dwcp/interface'
+import { type Clock, DwcpError, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
 import {
   decodeEffects,
   type Effect,
@@ -22,6 +22,8 @@ import type { ShardRouter } from './shard-router.js'
 export interface EffectParts {
   readonly options: EffectOptions
   readonly router: ShardRouter
+  /** The durable workloads that cannot be found now, since their nodes are away. */
+  readonly away: () => readonly WorkloadId[]
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
   readonly clock: Clock
@@ -41,6 +43,8 @@ export class EffectRunner {
   readonly #isAllowed: (url: URL) => boolean
   /** The effects that wait for a turn, oldest first. */
   readonly #waiting = new Set<() => void>()
+  /** The calls to each of these workloads wait until it is back. */
+  readonly #awaited = new Map<WorkloadId, Promise<void>>()
   #openCount = 0
 
   constructor(program: OwnedProgram, parts: EffectParts) {
@@ -59,15 +63,27 @@ export class EffectRunner {
         const answer = await this.#program.request(encodeEffectsPoll(after))
         // An upgrade gives no bytes, and the new program may count from 1.
         if (answer.length === 0) after = 0
-        else
-          for (const effect of decodeEffects(answer)) {
-            after = effect.id
-            void this.#settle(effect)
-          }
+        const effects = answer.length === 0 ? [] : decodeEffects(answer)
+        if (after === 0) for (const effect of effects) if (effect.kind === 'call') this.#awaitIfAway(effect.workload)
+        for (const effect of effects) {
+          after = effect.id
+          void this.#settle(effect)
+        }
       } catch (error) {
         await this.#pauseAfter(error, 'its effects could not be read')
       }
     }
+  }
+
+  /** A former runner may have made this call. The program must get its answer, and not be told that there is no such workload. */
+  #awaitIfAway(workload: WorkloadId): void {
+    const { signal } = this.#program
+    const isAway = (): boolean => this.#parts.away().some((name) => name === workload || name.startsWith(`${workload}~`))
+    if (this.#awaited.has(workload) || !isAway()) return
+    const wait = async (): Promise<void> => {
+      while (!signal.aborted && isAway()) await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
+    }
+    this.#awaited.set(workload, wait())
   }
 
   async #settle(effect: Effect): Promise<void> {
@@ -92,6 +108,8 @@ export class EffectRunner {
     const { id: workload, signal } = this.#program
     const { clock, logger, options, router } = this.#parts
     if (effect.kind === 'call') {
+      // It is kept when it has resolved, so that no later call overtakes those that have waited.
+      await this.#awaited.get(effect.workload)
       // There is no time limit, since the lane is free again only when the other workload has answered.
       const caller = { name: effect.incarnation, sequence: effect.id, lane: effect.lane }
       return router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity })

@@ -1,4 +1,4 @@
-import { messageOf, readStreamLimited } from '@dwcp/base'
+import { asError, messageOf, readStreamLimited } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { type Effect, type HttpResponse, MAX_MESSAGE_BYTES } from '@dwcp/program/wire'
 
@@ -31,9 +31,7 @@ export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' 
       body: body.length > 0 ? Buffer.from(body) : null,
       redirect: 'manual',
       signal,
-    }).catch((error: unknown) =>
-      Promise.reject(signal.aborted ? error : failed(url, error instanceof Error ? (error.cause ?? error) : error)),
-    )
+    }).catch((error: unknown) => Promise.reject(signal.aborted ? error : failed(url, asError(error).cause ?? error)))
     const location = REDIRECTS.includes(response.status) && effect.redirect !== 'manual' ? response.headers.get('location') : null
     if (location === null) return read(response)
     await response.body?.cancel()

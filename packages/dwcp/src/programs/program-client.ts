@@ -1,3 +1,4 @@
+import { types } from 'node:util'
 import { checkArray, checkNumber, checkObject, checkOneOf, checkSignal, checkString, LinkedAbort, withoutUndefined } from '@dwcp/base'
 import type { Clock, WorkloadId } from '@dwcp/interface'
 import { checkName } from '../client/requester.js'
@@ -115,13 +116,20 @@ function copyOf<Value>(value: Value, copies?: Map<unknown, unknown>): Value
 function copyOf(value: unknown, copies = new Map<unknown, unknown>()): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (copies.has(value)) return copies.get(value)
-  if (value instanceof Date || value instanceof ArrayBuffer || ArrayBuffer.isView(value)) return structuredClone(value)
+  if (types.isDate(value) || types.isAnyArrayBuffer(value) || ArrayBuffer.isView(value)) return structuredClone(value)
   const isPlain = Object.getPrototypeOf(value) === Object.prototype
-  const copy =
-    value instanceof Map ? new Map() : value instanceof Set ? new Set() : Array.isArray(value) ? [...value] : isPlain ? { ...value } : value
+  const copy = types.isMap(value)
+    ? new Map()
+    : types.isSet(value)
+      ? new Set()
+      : Array.isArray(value)
+        ? [...value]
+        : isPlain
+          ? { ...value }
+          : value
   copies.set(value, copy)
-  if (value instanceof Map && copy instanceof Map) for (const [key, item] of value) copy.set(copyOf(key, copies), copyOf(item, copies))
-  else if (value instanceof Set && copy instanceof Set) for (const item of value) copy.add(copyOf(item, copies))
+  if (types.isMap(value) && types.isMap(copy)) for (const [key, item] of value) copy.set(copyOf(key, copies), copyOf(item, copies))
+  else if (types.isSet(value) && types.isSet(copy)) for (const item of value) copy.add(copyOf(item, copies))
   else if (copy !== value) for (const [key, item] of Object.entries(value)) Reflect.set(copy, key, copyOf(item, copies))
   return copy
 }

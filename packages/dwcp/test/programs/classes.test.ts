@@ -119,7 +119,7 @@ test('objects are spread over shards, which run, upgrade and end together, and n
   expect(await Promise.all(NAMES.map((name) => b.program<Shop>('shop', name).sell('tea')))).toEqual(NAMES.map(() => 3))
   await a.migrate('shop~1', b.address)
   await b.close()
-  await expect.poll(() => a.fleet.nodes().find(({ id }) => id === 'b')?.state, WAIT).not.toBe('alive')
+  await expect.poll(() => a.fleet.nodes().find(({ id }) => id === 'b')?.state, WAIT).toBe('gone')
   await expect(a.end('shop')).rejects.toThrow('end shop~1 when those are back')
   expect(running(a)).toEqual([])
   const demand = { cpuMilli: 400 }
@@ -150,6 +150,26 @@ test('calls to another workload count once, also when their caller restarts and 
   expect(await counts()).toEqual([2, 1, 1, 1])
   await buyer.order('nobody', [undefined])
   await expect.poll(async () => (await buyer.look()).outcomes[5], WAIT).toContain('there is no workload nobody')
+})
+
+test('a caller that restarts before the workload which it has called waits for that one, and gets its answer', async () => {
+  const stage = openStage()
+  const b = await stage.node('b')
+  const a = await stage.node('a', { join: [b.address] })
+  await Promise.all([a.run(module, { id: 'buyer', durable: true }), b.run(module, { id: 'seller', durable: true })])
+  await a.program<Shop>('buyer').order('seller', [undefined])
+  await expect.poll(async () => (await b.program<Shop>('seller').look()).count, WAIT).toBe(1)
+  await expect.poll(() => a.fleet.workloads().length, WAIT).toBe(2)
+  await a.close()
+  await b.close()
+  const again = await stage.node('a')
+  const buyer = again.program<Shop>('buyer')
+  await buyer.order('nobody', [undefined])
+  await expect.poll(async () => (await buyer.look()).outcomes, WAIT).toEqual([expect.stringContaining('nobody')])
+  const seller = (await stage.node('b', { join: [again.address] })).program<Shop>('seller')
+  await seller.open()
+  await expect.poll(async () => (await buyer.look()).outcomes[1], WAIT).toBe(1)
+  expect((await seller.look()).count).toBe(1)
 })
 
 async function serve(answer: (request: IncomingMessage, response: ServerResponse) => void): Promise<string> {

@@ -7,7 +7,7 @@ const DOWNLOADS = join(CORPORA_FOLDER, 'packages')
 
 /** Downloads the tarball of `name@version` from the npm registry. */
 export function npmTarball(name: string, version: string): Promise<string> {
-  return download(`${name}-${version}.tgz`, 'npm', ['pack', '--silent', `${name}@${version}`])
+  return download(`${name.replace('/', '-')}-${version}.tgz`, 'npm', ['pack', '--silent', `${name}@${version}`])
 }
 
 /** Downloads a Debian package from apt's sources. Without `version` it takes the newest. */

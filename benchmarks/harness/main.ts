@@ -33,6 +33,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   migration: () => import('../suites/migration.js'),
   machines: () => import('../suites/machines.js'),
   requests: () => import('../suites/requests.js'),
+  programs: () => import('../suites/programs.js'),
   durable: () => import('../suites/durable.js'),
   membership: () => import('../suites/membership.js'),
 }

@@ -1,9 +1,10 @@
 import { Agent, type OutgoingHttpHeaders, request } from 'node:http'
 import { answerParent } from '../../harness/process.js'
 import { quantileOf } from '../../harness/statistics.js'
+import type TextStore from '../programs/classes/store.js'
 
 export interface Load {
-  readonly kind: 'dwcp' | 'dwcp API' | 'dwcp API with keys' | 'node:http'
+  readonly kind: 'class' | 'dwcp' | 'dwcp API' | 'dwcp API with keys' | 'node:http'
   readonly port: number
   readonly token?: string
   readonly clients: number
@@ -23,6 +24,7 @@ const senders: Store[] = []
 const values: Uint8Array[] = []
 /** What was last put under each key. A key belongs to one sender, so that the order of its puts is certain. */
 const written = new Map<string, Uint8Array>()
+const decoder = new TextDecoder()
 let turn = 0
 
 async function dwcpStore(load: Load): Promise<Store> {
@@ -51,6 +53,12 @@ function byApi(load: Load): (payload: Uint8Array) => Promise<Uint8Array> {
     ask('POST', 'v1/workloads/store/requests', payload, load.kind === 'dwcp API' ? headers : { ...headers, 'idempotency-key': ++key })
 }
 
+async function classStore({ port }: Load): Promise<Store> {
+  const { connectClient } = await import('@dwcp/core')
+  const store = (await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })).program<TextStore>('store')
+  return { put: (key, value) => store.put(key, decoder.decode(value)), get: async (key) => Buffer.from((await store.get(key)) ?? '') }
+}
+
 function httpStore(load: Load): Store {
   const ask = httpAsker(load)
   return { put: (key, value) => ask('PUT', key, value), get: (key) => ask('GET', key) }
@@ -74,7 +82,7 @@ answerParent({
   async open(load: Load) {
     for (let at = 0; at < load.values.length; at += load.valueBytes) values.push(load.values.subarray(at, at + load.valueBytes))
     for (let count = 0; count < load.clients; count++) {
-      const store = load.kind === 'node:http' ? httpStore(load) : await dwcpStore(load)
+      const store = load.kind === 'class' ? await classStore(load) : load.kind === 'node:http' ? httpStore(load) : await dwcpStore(load)
       senders.push(...Array.from({ length: load.openEach }, () => store))
     }
   },

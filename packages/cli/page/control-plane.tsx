@@ -118,9 +118,12 @@ export function Declared({ isLive }: { readonly isLive: boolean }): VNode {
 }
 
 /** Shows the flags of the fleet, and the nodes that do not simply run v3. */
-export function FleetFlags({ isLive }: { readonly isLive: boolean }): VNode {
+export function FleetFlags({ isLive, hasGroup }: { readonly isLive: boolean; readonly hasGroup: boolean }): VNode {
   const { value, failure } = usePolled((options) => api.call('flags', {}, options), isLive)
+  const rollout = usePolled((options) => api.call('flags.rollout-status', {}, options), isLive && hasGroup).value?.rollout
+  const step = `step ${(rollout?.step ?? 0) + 1} of ${rollout?.steps.length}`
   const rows = [
+    ...(rollout ? [['rollout', `${rollout.state}, at ${step}${rollout.reason ? `: ${rollout.reason}` : ''}`]] : []),
     ...Object.entries(value?.flags ?? {}).map(([name, setting]) => [name, String(setting)]),
     ...(value?.nodes ?? []).flatMap(({ id, state, v1 = [] }) => {
       if (state !== 'obeys') return [[`node ${id}`, state === 'older' ? 'runs a version without fleet flags' : 'does not answer']]

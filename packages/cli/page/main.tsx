@@ -63,7 +63,7 @@ function Fleet({ state, isLive, isDark }: { readonly state: DashboardState; read
       <Workloads fleet={fleet} isLive={isLive} />
       <Migrations state={state} />
       {fleet.group && <Declared isLive={isLive} />}
-      <FleetFlags isLive={isLive} />
+      <FleetFlags isLive={isLive} hasGroup={fleet.group !== undefined} />
     </main>
   )
 }

@@ -1,5 +1,5 @@
 import { errorRecord, LinkedAbort } from '@dwcp/base'
-import type { WorkloadClient, WorkloadRequestOptions } from '@dwcp/core'
+import type { ProgramCalls, WorkloadClient, WorkloadRequestOptions } from '@dwcp/core'
 import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import type { ControlCaller } from '../control/call.js'
@@ -38,8 +38,13 @@ export async function callApi(url: string): Promise<ControlCaller> {
   return { call, close: () => closed.abort(cliError('ERR_CLI_CONTROL', `the connection to ${url} was closed here`)) }
 }
 
+/** What the commands need of a client. */
+export interface WorkloadCaller extends Pick<WorkloadClient, 'request'>, AsyncDisposable {
+  readonly programs: Pick<ProgramCalls, 'call' | 'follow'>
+}
+
 /** Sends requests to workloads through the API. It does not tell which node has answered, so an answer names the URL. */
-export function workloadsAt(url: string): Pick<WorkloadClient, 'request'> & AsyncDisposable {
+export function workloadsAt(url: string): WorkloadCaller {
   const client = apiClient(url)
   const limited = ({ signal, timeoutMs = 30_000 }: WorkloadRequestOptions = {}): LinkedAbort =>
     new LinkedAbort(signal).abortAfter(systemClock, timeoutMs, () =>
@@ -51,6 +56,13 @@ export function workloadsAt(url: string): Pick<WorkloadClient, 'request'> & Asyn
       const startedMs = performance.now()
       const payload = await client.request(workload, bytes, { signal: limit.signal })
       return { payload, node: url, sends: 1, ms: performance.now() - startedMs }
+    },
+    programs: {
+      async call({ workload, object }, method, args, options) {
+        using limit = limited(options)
+        return await client.invoke(workload, method, args, { object, signal: limit.signal })
+      },
+      follow: ({ workload, object }, feed, options) => client.follow(workload, feed, { ...options, object }),
     },
     [Symbol.asyncDispose]: async () => undefined,
   }

@@ -1,16 +1,18 @@
 import { writeAddress } from '@dwcp/base'
-import type { DwcpClient } from '@dwcp/core'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { cliError } from '../errors.js'
+import type { WorkloadCaller } from '../gateway/api-caller.js'
 import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-flags.js'
 import { reachNodes } from '../state-directory.js'
 import { parseDuration } from '../units.js'
+import { parseApiUrl } from './node-flags.js'
 import { statusOf } from './running-node.js'
 
 /** The flags of the commands that talk to a workload. */
 export interface ClientFlags extends SecurityFlags {
   readonly nodes?: string
+  readonly api?: string
   readonly timeout: number
   readonly json?: boolean
 }
@@ -20,11 +22,17 @@ const DEFAULT_TIMEOUT_MS = 30_000
 export function addClientFlags(command: Command): Command {
   return addSecurityFlags(command)
     .option('--nodes <list>', 'comma-separated host:port of the nodes that may run it (default: all nodes of this user)')
+    .addOption(
+      new Option('--api <url>', 'send it through the HTTP API of a node, with the token in DWCP_TOKEN')
+        .argParser(parseApiUrl)
+        .conflicts('nodes'),
+    )
     .option('--timeout <duration>', 'how long to wait for the answer', (text) => parseDuration(text, '--timeout'), DEFAULT_TIMEOUT_MS)
     .option('--json', 'print one JSON object')
 }
 
-export async function connect(flags: ClientFlags): Promise<DwcpClient> {
+export async function connect(flags: ClientFlags): Promise<WorkloadCaller> {
+  if (flags.api !== undefined) return (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
   const nodes = flags.nodes?.split(',') ?? (await ownAddresses())
   for (const node of nodes) parseAddress(node, '--nodes')
   const { connectClient } = await import('@dwcp/core')

@@ -5,10 +5,8 @@ import { outputFor } from '../output.js'
 import { asText } from '../text-of-bytes.js'
 import { formatDuration } from '../units.js'
 import { addClientFlags, type ClientFlags, connect } from './client-flags.js'
-import { parseApiUrl } from './node-flags.js'
 
 interface RequestFlags extends ClientFlags {
-  readonly api?: string
   readonly hex?: string
   readonly raw?: boolean
 }
@@ -22,19 +20,13 @@ export function addRequestCommand(program: Command): void {
     .argument('<workload>')
     .argument('[text]', 'the request, as UTF-8 (default: no bytes)')
     .option('--hex <bytes>', 'the request in hexadecimal instead, such as 00')
-    .addOption(
-      new Option('--api <url>', 'send it through the HTTP API of a node, with the token in DWCP_TOKEN')
-        .argParser(parseApiUrl)
-        .conflicts('nodes'),
-    )
     .addOption(new Option('--raw', 'write the bytes of the answer as they are, without a line end').conflicts('json'))
     .action(async (workload: string, text: string | undefined, flags: RequestFlags) => {
       using interruption = listenForInterruption()
       const { signal } = interruption
       const output = outputFor(flags.json)
       const payload = readPayload(text, flags.hex)
-      await using client =
-        flags.api === undefined ? await connect(flags) : (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
+      await using client = await connect(flags)
       const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
       const bytes = Buffer.from(answer.payload)
       if (flags.raw) return void process.stdout.write(bytes)

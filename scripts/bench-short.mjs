@@ -6,7 +6,7 @@ import { sideBySide } from './side-by-side.mjs'
 import { capture, root, show } from './workspace.mjs'
 
 /** Suites of more than half a minute. One runs with each commit. They come first, so that no core waits for them. */
-const SLOW = ['wan', 'placement', 'choice', 'forecast', 'consensus', 'migration', 'machines']
+const SLOW = ['wan', 'placement', 'choice', 'forecast', 'consensus', 'migration', 'machines', 'soak', 'flags']
 
 const benchmarks = join(root, 'benchmarks')
 if (show('pnpm', ['--silent', 'run', 'build'], { cwd: benchmarks }) !== 0) process.exit(1)

@@ -35,6 +35,9 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   requests: () => import('../suites/requests.js'),
   programs: () => import('../suites/programs.js'),
   durable: () => import('../suites/durable.js'),
+  telemetry: () => import('../suites/telemetry.js'),
+  flags: () => import('../suites/flags.js'),
+  soak: () => import('../suites/soak.js'),
   membership: () => import('../suites/membership.js'),
 }
 
@@ -45,6 +48,7 @@ pnpm bench report               writes the tables of benchmarks/results/tables.m
   --case TEXT  only the case TEXT, or the cases whose name holds it; kept beside the other cases that were kept
   --resume     only the cases that are not kept yet from this commit and machine
   --runs N     instead of each case's own number; kept from 3 on
+  --for TIME   how long the suite soak lasts, such as 90s, 30min or 12h
   --json FILE  the results as JSON too: an array with one object for each suite, its rows in \`rows\`; - for stdout alone
   --list       the suites
   --help       this
@@ -55,6 +59,7 @@ const options = {
   case: { type: 'string' },
   resume: { type: 'boolean', default: false },
   runs: { type: 'string' },
+  for: { type: 'string' },
   json: { type: 'string' },
   list: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
@@ -76,6 +81,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const runs = values.runs === undefined ? undefined : Number(values.runs)
   if (runs !== undefined && !(Number.isInteger(runs) && runs > 0))
     throw new RangeError(`--runs is ${values.runs}: a whole number from 1 on`)
+  const durationMs = values.for === undefined ? undefined : (await import('@dwcp/cli')).parseDuration(values.for, '--for')
   const results: SuiteResult[] = []
   for (const name of names) {
     const load = SUITES[name]
@@ -88,12 +94,13 @@ async function main(argv: readonly string[]): Promise<number> {
       ...(values.case === undefined ? [] : [`--case ${quoted(values.case)}`]),
       ...(values.resume ? ['--resume'] : []),
       ...(runs === undefined ? [] : [`--runs ${runs}`]),
+      ...(values.for === undefined ? [] : [`--for ${quoted(values.for)}`]),
     ].join(' ')
     const chosen = { ...(runs === undefined ? {} : { runs }), ...(values.case === undefined ? {} : { caseName: values.case }) }
     const part = values.case !== undefined || values.resume
     const keeps = !values.short && (runs ?? 3) >= 3
     const keep = keeps ? await keeping(name, part, values.resume) : {}
-    const result = await runSuite(suite, { short: values.short, command, ...chosen, ...keep, onProgress })
+    const result = await runSuite(suite, { short: values.short, command, durationMs, ...chosen, ...keep, onProgress })
     if (values.case !== undefined && !values.resume && result.rows.length === 0)
       throw new RangeError(`--case ${values.case}: ${name} has no such case, or its data is absent`)
     results.push(result)

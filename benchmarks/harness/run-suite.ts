@@ -47,6 +47,7 @@ export interface RunOptions {
   readonly commit?: string
   /** The number of runs, instead of each case's own. */
   readonly runs?: number
+  readonly durationMs?: number | undefined
   /** How long one run of one contender may take before the suite fails. @defaultValue 180,000; 1,800,000 for slow contenders */
   readonly runTimeoutMs?: number
   readonly onProgress: (text: string) => void
@@ -62,6 +63,7 @@ export async function runSuite(suite: Suite, options: RunOptions): Promise<Suite
   const notes: string[] = []
   const context: SuiteContext = {
     short: options.short,
+    durationMs: options.durationMs,
     wanted: (name) => name.includes(options.caseName ?? '') && options.skips?.(name) !== true,
     note: (text) => {
       if (!notes.includes(text)) notes.push(text)

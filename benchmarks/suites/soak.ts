@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { quantileOf } from '../harness/statistics.js'
 import type { Case, Measurement, Metric, Suite } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
-import { NODES, SETTING, Sites } from './soak/sites.js'
+import { Sites } from './soak/sites.js'
 
 const DURATION_MS = 120_000
 /** These nodes are never killed, so that a leak in them has the whole run to grow. */
@@ -57,9 +57,9 @@ const soakCase: Case = {
     context.note(
       'Memory is resident memory, from the end of the first round to the end. It includes the workloads that a node has taken over.',
     )
-    const sites = await Sites.open()
+    const sites = await Sites.open(context.short)
     return {
-      data: { kind: SETTING, bytes: 0 },
+      data: { kind: sites.setting, bytes: 0 },
       contenders: [
         { name: 'dwcp', ours: true, slow: true, timeoutMs: Math.min(2 ** 31 - 1, wantedMs + 600_000), run: () => soak(sites, wantedMs) },
       ],
@@ -77,14 +77,14 @@ async function soak(sites: Sites, durationMs: number): Promise<Measurement> {
   let turn = 0
   for (; turn < 2 || Date.now() - startMs < durationMs; turn++) {
     const words = SWITCHES[turn % SWITCHES.length] ?? []
-    await sites.dwcp(pick(NODES), 'flags', ...words)
+    await sites.dwcp(pick(sites.nodes), 'flags', ...words)
     await sites.call('a1', 'fleet-migrate', { workload: pick(await sites.safeWorkloads()).id, to: 'auto' })
     await sites.untilHealed(Date.now())
     const fault = turn % 2 === 0 ? 'kill' : 'cut'
     const { seconds, what } = await (fault === 'kill' ? killOne(sites) : cutLink(sites))
     healed[fault].push(seconds)
     await sites.untilWhole()
-    if (turn === 1) early = { all: memory(NODES), spared: memory(SPARED) }
+    if (turn === 1) early = { all: memory(sites.nodes), spared: memory(SPARED) }
     console.error(`${Math.round((Date.now() - startMs) / 1000)} s: flags ${words.join(' ')}; ${what}; healed in ${seconds.toFixed(1)} s`)
   }
   await sites.untilHealed(Date.now())
@@ -99,7 +99,7 @@ async function soak(sites: Sites, durationMs: number): Promise<Measurement> {
     reports.flatMap(({ faults }) => faults).length,
     ...[healed.kill, healed.cut].flatMap((times) => [quantileOf(times, 0.5), Math.max(...times)]),
     ...reports.map(({ callerMs, stalledMs }) => (100 * stalledMs) / callerMs),
-    memory(NODES) - early.all,
+    memory(sites.nodes) - early.all,
     memory(SPARED) - early.spared,
   ]
   return Object.fromEntries(METRICS.map(({ name }, at) => [name, values[at] ?? Number.NaN]))
@@ -112,7 +112,7 @@ interface Healing {
 
 /** The victim owns a workload if any node that may be killed does. It stays dead until the others have healed. */
 async function killOne(sites: Sites): Promise<Healing> {
-  const mortal = NODES.filter((node) => !SPARED.includes(node))
+  const mortal = sites.nodes.filter((node) => !SPARED.includes(node))
   const owners = (await sites.safeWorkloads()).flatMap(({ owner = '' }) => (mortal.includes(owner) ? [owner] : []))
   const victim = pick(owners.length > 0 ? owners : mortal)
   await sites.kill(victim)

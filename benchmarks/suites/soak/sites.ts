@@ -14,35 +14,32 @@ import { type Peer, startPeer } from '../../harness/process.js'
 import { openWanLab, type WanLab } from '../../wanlab/lab.js'
 import type { LoadReport, SiteLoad } from './load-process.js'
 
-export const NODES: readonly string[] = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'b3', 'b4']
-export const WORKLOADS: readonly string[] = Array.from({ length: 12 }, (_, at) => `store-${at}`)
-export const SETTING: string = `five and four nodes on two sites, 20 ms apart; each site raises a counter in each of ${WORKLOADS.length} durable workloads, with pauses of 100 ms`
-
 const DWCP = join(dirname(createRequire(import.meta.url).resolve('@dwcp/cli/package.json')), 'dist', 'main.js')
 const SIDES = ['a', 'b'] as const
 const PATIENCE_MS = 90_000
-/** A third of the workloads is bound to a site. The last one is not durable, so only the loop brings it back. */
-const SPECS = [
-  ...WORKLOADS.map((name, at) => ({ name, replicas: 1, ...(at % 3 === 0 && { nodeLabels: { site: SIDES[at % 2] } }) })),
-  { name: 'scratch', durable: false },
-].map((spec) => ({ kind: 'workload', program: 'kv', demand: { cpu: 0.25, memory: '64MiB' }, ...spec }))
+const PAUSE_MS = 250
 
 const sideOf = (node: string): 'a' | 'b' => (node.startsWith('a') ? 'a' : 'b')
 
 /** Nine processes of `dwcp node` in one group, with declared workloads, and callers on both sites that check each answer. */
 export class Sites implements AsyncDisposable {
   readonly lab: WanLab
+  readonly nodes: readonly string[]
+  readonly #workloads: readonly string[]
   readonly #home = mkdtempSync(join(tmpdir(), 'dwcp-soak-'))
   readonly #running = new Map<string, ChildProcess>()
   readonly #loads: Peer[] = []
   #keepsHome = false
 
-  private constructor(lab: WanLab) {
+  private constructor(lab: WanLab, isSmall: boolean) {
     this.lab = lab
+    this.nodes = isSmall ? ['a1', 'a2', 'a3', 'b1'] : ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'b3', 'b4']
+    this.#workloads = Array.from({ length: isSmall ? 3 : 12 }, (_, at) => `store-${at}`)
   }
 
-  static async open(): Promise<Sites> {
-    const sites = new Sites(await openWanLab({ rttMs: 20, rateBitsPerSecond: 200e6, queueMs: 50 }))
+  /** Nine nodes need most of two cores, so the short form, which runs beside other suites, has four. */
+  static async open(isSmall: boolean): Promise<Sites> {
+    const sites = new Sites(await openWanLab({ rttMs: 20, rateBitsPerSecond: 200e6, queueMs: 50 }), isSmall)
     await sites.#begin().catch(async (error: unknown) => {
       await sites[Symbol.asyncDispose]()
       throw error
@@ -50,16 +47,26 @@ export class Sites implements AsyncDisposable {
     return sites
   }
 
+  get setting(): string {
+    const load = `each site raises a counter in each of ${this.#workloads.length} durable workloads, with pauses of ${PAUSE_MS} ms`
+    return `${this.nodes.length} nodes on two sites, 20 ms apart; ${load}`
+  }
+
   async #begin(): Promise<void> {
-    await Promise.all(NODES.map((node) => this.start(node)))
+    // A third of the workloads is bound to a site. The last one is not durable, so only the loop brings it back.
+    const specs = [
+      ...this.#workloads.map((name, at) => ({ name, replicas: 1, ...(at % 3 === 0 && { nodeLabels: { site: SIDES[at % 2] } }) })),
+      { name: 'scratch', durable: false },
+    ].map((spec) => ({ kind: 'workload', program: 'kv', demand: { cpu: 0.25, memory: '64MiB' }, ...spec }))
+    await Promise.all(this.nodes.map((node) => this.start(node)))
     await this.untilWhole()
-    writeFileSync(join(this.#home, 'specs.json'), JSON.stringify(SPECS))
+    writeFileSync(join(this.#home, 'specs.json'), JSON.stringify(specs))
     await this.dwcp('a1', 'apply', join(this.#home, 'specs.json'), '--wait')
     for (const site of SIDES) {
       const load = startPeer(new URL('./load-process.js', import.meta.url), (command) => this.lab.command(site, command))
       this.#loads.push(load)
-      const nodes = NODES.filter((node) => sideOf(node) === site).map((node) => this.#addressOf(node))
-      await load.ask({ method: 'start', argument: { site, nodes, workloads: WORKLOADS, pauseMs: 100 } satisfies SiteLoad })
+      const nodes = this.nodes.filter((node) => sideOf(node) === site).map((node) => this.#addressOf(node))
+      await load.ask({ method: 'start', argument: { site, nodes, workloads: this.#workloads, pauseMs: PAUSE_MS } satisfies SiteLoad })
     }
     await this.untilHealed(Date.now())
   }
@@ -76,7 +83,7 @@ export class Sites implements AsyncDisposable {
       '--labels',
       `site=${sideOf(node)}`,
     ]
-    const options = ['--group', NODES.join(','), '--plaintext', 'trusted-network', '--capacity', 'cpu=1,memory=1GiB', '--log', 'json']
+    const options = ['--group', this.nodes.join(','), '--plaintext', 'trusted-network', '--capacity', 'cpu=2,memory=1GiB', '--log', 'json']
     const log = openSync(join(this.#home, `${node}.log`), 'a')
     const env = { ...process.env, XDG_STATE_HOME: this.#home, XDG_CONFIG_HOME: this.#home }
     const command = [process.execPath, DWCP, 'node', ...place, ...joins, ...options]
@@ -133,22 +140,22 @@ export class Sites implements AsyncDisposable {
   untilHealed(sinceMs: number): Promise<void> {
     return this.until('all workloads answer with all their copies', async () => {
       const isAnswered = (await this.reports()).every(({ answeredSinceMs }) => answeredSinceMs >= sinceMs)
-      return isAnswered && new Set((await this.safeWorkloads()).map(({ id }) => id)).size === WORKLOADS.length
+      return isAnswered && new Set((await this.safeWorkloads()).map(({ id }) => id)).size === this.#workloads.length
     })
   }
 
-  /** Waits until a node of each site sees all nine and no problem, and everything runs as it is declared. */
+  /** Waits until a node of each site sees all nodes and no problem, and everything runs as it is declared. */
   untilWhole(): Promise<void> {
     const isWhole = async (node: string): Promise<boolean> => {
       const { nodes, problems } = await this.call<{ nodes: { state: string }[]; problems: unknown[] }>(node, 'fleet')
-      if (problems.length > 0 || nodes.filter(({ state }) => state === 'alive').length < NODES.length) return false
+      if (problems.length > 0 || nodes.filter(({ state }) => state === 'alive').length < this.nodes.length) return false
       return (await this.call<{ specs: { state: string }[] }>(node, 'spec.list')).specs.every(({ state }) => state === 'running')
     }
     return this.until('the fleet is whole', async () => (await isWhole('a1')) && isWhole('b1'))
   }
 
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    for (const endMs = Date.now() + PATIENCE_MS; !(await holds()); await sleep(200)) {
+    for (const endMs = Date.now() + PATIENCE_MS; !(await holds()); await sleep(250)) {
       const [ended] = [...this.#running].find(([, child]) => child.exitCode !== null || child.signalCode !== null) ?? []
       if (ended !== undefined) throw this.#failure(`${ended} has ended by itself`)
       if (Date.now() < endMs) continue
@@ -168,7 +175,7 @@ export class Sites implements AsyncDisposable {
   }
 
   #addressOf(node: string): string {
-    return `${this.lab.address(sideOf(node))}:${7400 + NODES.indexOf(node)}`
+    return `${this.lab.address(sideOf(node))}:${7400 + this.nodes.indexOf(node)}`
   }
 
   #failure(message: string): Error {

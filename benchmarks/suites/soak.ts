@@ -23,7 +23,7 @@ const MIB = 2 ** 20
 const metric = (name: string, unit: string, better: Metric['better'] = 'lower'): Metric => ({ name, unit, better, exact: false })
 const METRICS = [
   metric('duration', 's', 'higher'),
-  ...['kills', 'cuts', 'switches of flags', 'answers checked'].map((name) => metric(name, 'times', 'higher')),
+  ...['kills', 'cuts', 'switches of flags', 'migrations', 'answers checked'].map((name) => metric(name, 'times', 'higher')),
   metric('lost answers', 'times'),
   ...['kill', 'cut'].flatMap((fault) => ['median', 'longest'].map((which) => metric(`time to heal after a ${fault}, ${which}`, 's'))),
   ...['larger', 'smaller'].map((site) => metric(`time without answers on the ${site} site`, '%')),
@@ -74,20 +74,22 @@ async function soak(sites: Sites, durationMs: number): Promise<Measurement> {
   const healed = { kill: new Array<number>(), cut: new Array<number>() }
   const memory = (nodes: readonly string[]): number => nodes.reduce((sum, node) => sum + sites.residentBytes(node), 0) / MIB
   let early = { all: 0, spared: 0 }
-  let turn = 0
+  let [turn, migrations] = [0, 0]
   for (; turn < 2 || Date.now() - startMs < durationMs; turn++) {
     const words = SWITCHES[turn % SWITCHES.length] ?? []
-    await sites.dwcp(pick(sites.nodes), 'flags', ...words)
-    await sites.call('a1', 'fleet-migrate', { workload: pick(await sites.safeWorkloads()).id, to: 'auto' })
+    // The command fails while a node is silent, and an order may be repeated.
+    await sites.until('all nodes obey the flags', () => sites.dwcp(pick(sites.nodes), 'flags', ...words).then(Boolean, complain))
+    const { id: workload, owner = 'a1' } = pick(await sites.safeWorkloads())
+    if (await sites.call(owner, 'fleet-migrate', { workload, to: 'auto' }).then(Boolean, complain)) migrations++
     await sites.untilHealed(Date.now())
     const fault = turn % 2 === 0 ? 'kill' : 'cut'
     const { seconds, what } = await (fault === 'kill' ? killOne(sites) : cutLink(sites))
     healed[fault].push(seconds)
     await sites.untilWhole()
+    await sites.untilHealed(Date.now())
     if (turn === 1) early = { all: memory(sites.nodes), spared: memory(SPARED) }
     console.error(`${Math.round((Date.now() - startMs) / 1000)} s: flags ${words.join(' ')}; ${what}; healed in ${seconds.toFixed(1)} s`)
   }
-  await sites.untilHealed(Date.now())
   await sites.dwcp('a1', 'audit', 'verify')
   const reports = await sites.reports()
   const values = [
@@ -95,6 +97,7 @@ async function soak(sites: Sites, durationMs: number): Promise<Measurement> {
     healed.kill.length,
     healed.cut.length,
     turn,
+    migrations,
     reports.reduce((sum, { answers }) => sum + answers, 0),
     reports.flatMap(({ faults }) => faults).length,
     ...[healed.kill, healed.cut].flatMap((times) => [quantileOf(times, 0.5), Math.max(...times)]),
@@ -132,6 +135,11 @@ async function timeToHeal(sites: Sites): Promise<number> {
   const sinceMs = Date.now()
   await sites.untilHealed(sinceMs)
   return (Date.now() - sinceMs) / 1000
+}
+
+function complain(error: unknown): false {
+  console.error(String(error))
+  return false
 }
 
 function pick<T>(choices: readonly T[]): T {

@@ -15,10 +15,10 @@ const costCase: Case = {
     { name: 'CPU of the node', unit: 'µs', better: 'lower', exact: false },
   ],
   // The difference is smaller than that between two runs, so there are many short ones.
-  runs: 61,
+  runs: 51,
   warmups: 5,
   async open(context) {
-    context.note('One process is the node of both contenders. With metrics, it is scraped once in each run of 0.4 s.')
+    context.note('One process is the node of both contenders. With metrics, it is scraped once in each run of 0.3 s.')
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-bench-telemetry-'))
     const values = randomBytes(SEED, KEYS * VALUE_BYTES)
     const server = startPeer(new URL('./telemetry/node-process.js', import.meta.url))
@@ -33,7 +33,7 @@ const costCase: Case = {
       ours,
       async run() {
         await server.ask({ method: 'begin', argument: ours })
-        const { count = 0, answers = 0 } = await load.ask<Measurement>({ method: 'put', argument: context.short ? 50 : 400 })
+        const { count = 0, answers = 0 } = await load.ask<Measurement>({ method: 'put', argument: context.short ? 50 : 300 })
         const { counted, cpuUs } = await server.ask<{ counted: number; cpuUs: number }>({ method: 'end' })
         if (counted !== (ours ? count : 0)) throw new Error(`the metrics show ${counted} of ${count} requests`)
         return { answers, 'CPU of the node': cpuUs / count }

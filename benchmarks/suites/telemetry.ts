@@ -13,12 +13,13 @@ const costCase: Case = {
   metrics: [
     { name: 'answers', unit: '1/s', better: 'higher', exact: false },
     { name: 'CPU of the node', unit: 'µs', better: 'lower', exact: false },
+    { name: 'one scrape', unit: 'ms', better: 'lower', exact: false },
   ],
-  // The difference is smaller than that between two runs, so there are many short ones.
-  runs: 51,
-  warmups: 5,
+  // The speed of a host drifts by more than metrics cost, so the contenders take very short turns.
+  runs: 401,
+  warmups: 40,
   async open(context) {
-    context.note('One process is the node of both contenders. With metrics, it is scraped once in each run of 0.3 s.')
+    context.note('One process is the node of both contenders. A run lasts 30 ms. The scrape follows it, and is timed by itself.')
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-bench-telemetry-'))
     const values = randomBytes(SEED, KEYS * VALUE_BYTES)
     const server = startPeer(new URL('./telemetry/node-process.js', import.meta.url))
@@ -33,10 +34,10 @@ const costCase: Case = {
       ours,
       async run() {
         await server.ask({ method: 'begin', argument: ours })
-        const { count = 0, answers = 0 } = await load.ask<Measurement>({ method: 'put', argument: context.short ? 50 : 300 })
-        const { counted, cpuUs } = await server.ask<{ counted: number; cpuUs: number }>({ method: 'end' })
+        const { count = 0, answers = 0 } = await load.ask<Measurement>({ method: 'put', argument: 30 })
+        const { counted, cpuUs, scrapeMs } = await server.ask<{ counted: number; cpuUs: number; scrapeMs: number }>({ method: 'end' })
         if (counted !== (ours ? count : 0)) throw new Error(`the metrics show ${counted} of ${count} requests`)
-        return { answers, 'CPU of the node': cpuUs / count }
+        return { answers, 'CPU of the node': cpuUs / count, ...(ours && { 'one scrape': scrapeMs }) }
       },
     })
     return {

@@ -13,14 +13,14 @@ answerParent({
     return node.address.port
   },
   async begin(hasMetrics: boolean) {
-    began = process.cpuUsage()
     monitor = hasMetrics ? openMonitor(node) : undefined
-    setTimeout(() => void monitor?.pages['/metrics'](), 25)
+    began = process.cpuUsage()
   },
   async end() {
     const { system, user } = process.cpuUsage(began)
     using ended = monitor
+    const startMs = performance.now()
     const [, counted = 0] = /^dwcp_requests_total\{outcome="answered"\} (\d+)/m.exec((await ended?.pages['/metrics']())?.body ?? '') ?? []
-    return { counted: Number(counted), cpuUs: system + user }
+    return { counted: Number(counted), cpuUs: system + user, scrapeMs: performance.now() - startMs }
   },
 })

@@ -32,6 +32,8 @@ test('counts the requests and migrations of its own node, and not those of anoth
       'dwcp_workloads 0',
     ]),
   )
+  const sum = (await linesOf(here)).find((line) => line.startsWith('dwcp_request_duration_seconds_sum'))
+  expect(Number(sum?.split(' ')[1])).toBeGreaterThan(0)
   expect(await linesOf(there)).toEqual(expect.arrayContaining(['dwcp_requests_total{outcome="answered"} 0', 'dwcp_workloads 1']))
 })
 

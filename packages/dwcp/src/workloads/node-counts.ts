@@ -45,6 +45,18 @@ const answers = channel('dwcp:answer')
 const arrivals = channel('dwcp:arrival')
 const migrations = tracingChannel<unknown, MigrationTrace>('dwcp:migration')
 
+let readMs = 0
+const forgetTime = (): void => void (readMs = 0)
+
+/** Requests and answers come in batches, for each of which the clock is read once. */
+function nowMs(): number {
+  if (readMs === 0) {
+    readMs = performance.now()
+    process.nextTick(forgetTime)
+  }
+  return readMs
+}
+
 /** Counts what a node does, and publishes it for metrics and traces. */
 export class NodeCounter {
   readonly counts = { requests: 0, failedRequests: 0, migrations: 0, failedMigrations: 0 }
@@ -56,13 +68,13 @@ export class NodeCounter {
 
   /** Returns what {@link NodeCounter.endRequest} takes. The clock is read only if somebody listens. */
   beginRequest(): number {
-    return answers.hasSubscribers ? performance.now() : 0
+    return answers.hasSubscribers ? nowMs() : 0
   }
 
   endRequest(startMs: number, hasFailed: boolean): void {
     this.counts.requests++
     if (hasFailed) this.counts.failedRequests++
-    if (startMs > 0) answers.publish({ node: this.#node, durationMs: performance.now() - startMs, hasFailed } satisfies AnswerEvent)
+    if (startMs > 0) answers.publish({ node: this.#node, durationMs: nowMs() - startMs, hasFailed } satisfies AnswerEvent)
   }
 
   async migration(

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { isNativeError } from 'node:util/types'
 import { checkFunction, checkObject, checkOneOf, checkString, codeOf, messageOf } from '@dwcp/base'
 import type { Logger } from '@dwcp/interface'
 
@@ -43,7 +44,7 @@ export function createJsonLogger(node: string, options: JsonLoggerOptions = {}):
 /** JSON would print an error as `{}`, and throws at a bigint or a circle. It also leaves in characters that a terminal obeys. */
 function lineOf(head: object, fields: object): string {
   const plain = (_key: string, value: unknown): unknown =>
-    typeof value === 'bigint' ? String(value) : value instanceof Error ? value.message : value
+    typeof value === 'bigint' ? String(value) : isNativeError(value) ? value.message : value
   let line: string
   try {
     line = JSON.stringify({ ...head, dwcp: fields }, plain)

@@ -26,16 +26,43 @@ const WITHOUT_BODY = new Set([204, 205, 304])
 const NOTHING = new Uint8Array(0)
 const isStream = (value: unknown): value is ReadableStream<Uint8Array> => 'ReadableStream' in globalThis && value instanceof ReadableStream
 
+/** What has come from the node. Nobody else has it, so it needs no copy. */
+export class Received {
+  readonly pairs: Pairs
+  readonly bytes: Uint8Array | null
+
+  constructor(pairs: Pairs, bytes: Uint8Array | null) {
+    this.pairs = pairs
+    this.bytes = bytes
+  }
+}
+
 class Body {
-  readonly headers: Headers
+  /** Headers are made when they are first read, which most calls never do. Until then this has their pairs. */
+  #headers: Headers | Pairs
   #source: Source
   #isUsed = false
 
   constructor(body: unknown, headers: Pairs) {
-    this.headers = new Headers(headers)
+    if (body instanceof Received) {
+      this.#headers = body.pairs
+      this.#source = body.bytes
+      return
+    }
+    const given = headers === undefined ? undefined : new Headers(headers)
     const [source, type] = body instanceof Body ? [body.#take()] : sourceOf(body)
     this.#source = source
-    if (type && !this.headers.has('content-type')) this.headers.set('content-type', type)
+    this.#headers = given ?? (type ? [['content-type', type]] : [])
+    if (type && given?.has('content-type') === false) given.set('content-type', type)
+  }
+
+  get headers(): Headers {
+    if (!(this.#headers instanceof Headers)) this.#headers = new Headers(this.#headers)
+    return this.#headers
+  }
+
+  static pairsOf(body: Body): Pairs {
+    return body.#headers instanceof Headers ? [...body.#headers] : body.#headers
   }
 
   /** A program that names no stream has none. It can still pass the body on, and read it with `for await`. */
@@ -113,7 +140,7 @@ export class Request extends Body {
     this.method = (options.method ?? former?.method ?? 'GET').toUpperCase()
     this.redirect = options.redirect ?? former?.redirect ?? 'follow'
     this.#signal = options.signal ?? (former && former.#signal)
-    if (body !== former && (this.method === 'GET' || this.method === 'HEAD'))
+    if (body !== former && !(body instanceof Received) && (this.method === 'GET' || this.method === 'HEAD'))
       throw new TypeError(`a ${this.method} request cannot have a body`)
   }
 

@@ -4,7 +4,7 @@ import { textOf } from './bytes.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from './calls.js'
 import { log } from './console.js'
 import { readFeed } from './feeds.js'
-import { Request, Response } from './http.js'
+import { Received, Request, Response } from './http.js'
 import { callMethod, feedOf, objectNamed } from './objects.js'
 import { dropEffect, pollEffects, settleEffect } from './outbox.js'
 import { dropTimer } from './timers.js'
@@ -52,10 +52,11 @@ function serveHttp(held: Held, [name, method, url, pairs]: unknown[], body: Uint
   const { fetch } = object
   if (typeof fetch !== 'function') throw new Refusal('ERR_PROGRAM_NO_MEMBER', 'the program has no method fetch(request)', { what: 'fetch' })
   const hasBody = method !== 'GET' && method !== 'HEAD'
-  const request = new Request(url, { method: String(method), headers: Array.isArray(pairs) ? pairs : [], body: hasBody ? body : null })
+  const received = new Received(Array.isArray(pairs) ? pairs : [], (hasBody && body) || null)
+  const request = new Request(url, { method: String(method), body: received })
   whenDone(held, Reflect.apply(fetch, object, [request]), (response) => {
     if (!(response instanceof Response)) throw new TypeError('fetch(request) must return a Response')
-    const head = `H${JSON.stringify([response.status, response.statusText, [...response.headers], ''])}`
+    const head = `H${JSON.stringify([response.status, response.statusText, Response.pairsOf(response), ''])}`
     const bytes = Response.read(response)
     if (bytes instanceof Uint8Array) answer(held, head, bytes)
     else

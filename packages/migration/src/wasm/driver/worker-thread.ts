@@ -5,7 +5,7 @@ import type { DwcpError, Logger } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { Hatch } from '../worker/hatch.js'
-import { BATCH_BYTES, readAnswers, writeRequest } from '../worker/request-batches.js'
+import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
@@ -25,6 +25,8 @@ export type WorkloadEnd =
  * whose frames differ in size from node to node. Stack that is not used takes no memory.
  */
 export const STACK_MB = 32
+/** A worker's objects die young. With V8's default, the garbage from checking a large module would keep 4 MiB more for a long time. */
+const YOUNG_HEAP_MB = 3
 
 export interface WorkerThreadOptions {
   readonly workload: string
@@ -83,7 +85,7 @@ export class WorkerThread {
       name: `dwcp ${options.workload}`,
       execArgv: [],
       workerData: this.#hatch.buffer,
-      resourceLimits: { stackSizeMb: options.stackSizeMb ?? STACK_MB },
+      resourceLimits: { stackSizeMb: options.stackSizeMb ?? STACK_MB, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
     this.#exited = new Promise((resolve) => {
@@ -92,7 +94,11 @@ export class WorkerThread {
         resolve()
       })
     })
-    this.#worker.on('message', (message) => (isUint8Array(message) ? readAnswers(message, this.#answer) : this.#take(message)))
+    this.#worker.on('message', (message) => {
+      if (isUint8Array(message)) readAnswers(message, this.#answer)
+      else this.#take(message)
+      this.#hatch.countReply()
+    })
     this.#worker.on('error', (cause) => {
       this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${options.workload}" died: ${messageOf(cause)}`, {}, cause))
     })
@@ -175,7 +181,11 @@ export class WorkerThread {
     this.#hatch.countMessage()
   }
 
-  readonly #answer = (id: number, payload: Uint8Array): void => this.#settle(id)?.resolve(payload)
+  readonly #answer = (id: number, payload: Uint8Array): void => {
+    if (id !== RECORD_CALL) return this.#settle(id)?.resolve(payload)
+    const { data, busyMs } = readRecord(payload)
+    this.onRecord?.(data, busyMs)
+  }
 
   #take(message: WorkerMessage): void {
     switch (message.kind) {

@@ -47,7 +47,7 @@ export function patchModule(module: CheckedModule, options: { readonly restore: 
     exports.push(exported(patchedSetter(position), FUNCTION, firstFunction + 2 * position + 1))
   }
   const signatures = [I32, I64].flatMap((type) => [Uint8Array.of(0x60, 0, 1, type), Uint8Array.of(0x60, 1, type, 0)])
-  const sections: Uint8Array[] = [Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0)]
+  const sections: Uint8Array[][] = [[Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0)]]
   for (const section of layout.sections) {
     if (section.id === SECTION.start) continue
     if (section.id === SECTION.type) sections.push(extended(section, layout.signatures.length, signatures))
@@ -59,7 +59,7 @@ export function patchModule(module: CheckedModule, options: { readonly restore: 
     else if (section.id === SECTION.data && options.restore) sections.push(framed(SECTION.data, emptied(module)))
     else sections.push(framed(section.id, [section.bytes]))
   }
-  return concat(sections)
+  return concat(sections.flat())
 }
 
 /**
@@ -74,7 +74,7 @@ function emptied({ layout }: CheckedModule): Uint8Array[] {
   return [leb128(layout.data.length), ...segments]
 }
 
-function extended(section: Section, count: number, items: readonly Uint8Array[]): Uint8Array {
+function extended(section: Section, count: number, items: readonly Uint8Array[]): Uint8Array[] {
   let countBytes = 1
   while ((section.bytes[countBytes - 1] ?? 0) >= 0x80) countBytes++
   return framed(section.id, [leb128(count + items.length), section.bytes.subarray(countBytes), ...items])
@@ -88,9 +88,13 @@ function body(code: readonly number[]): Uint8Array {
   return concat([leb128(code.length + 1), Uint8Array.of(0), Uint8Array.from(code)])
 }
 
-function framed(id: number, parts: readonly Uint8Array[]): Uint8Array {
-  const content = concat(parts)
-  return concat([Uint8Array.of(id), leb128(content.length), content])
+/** Returns the pieces of a section, which are copied only once, into the whole module. */
+function framed(id: number, parts: readonly Uint8Array[]): Uint8Array[] {
+  return [Uint8Array.of(id), leb128(lengthOf(parts)), ...parts]
+}
+
+function lengthOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0)
 }
 
 function leb128(value: number): Uint8Array {
@@ -98,7 +102,7 @@ function leb128(value: number): Uint8Array {
 }
 
 function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+  const bytes = new Uint8Array(lengthOf(parts))
   let offset = 0
   for (const part of parts) {
     bytes.set(part, offset)

@@ -4,8 +4,8 @@ import { availableParallelism } from 'node:os'
 const CLOSED = 0
 const FULL = -1
 const ANSWER = { unwanted: 0, wanted: 1, ready: 2 } as const
-const CELL = { request: 0, requestBytes: 1, answer: 2, answerBytes: 3 } as const
-const HEAD_BYTES = 16
+const CELL = { request: 0, requestBytes: 1, answer: 2, answerBytes: 3, replies: 4 } as const
+const HEAD_BYTES = 20
 const ROOM_BYTES = 4096
 /** How long the worker waits for the next request. A timer of its program may be this late. */
 const OPEN_MS = 1
@@ -41,6 +41,16 @@ export class Hatch {
   countMessage(): void {
     if (this.#turn(CELL.request, this.#messages, CLOSED)) Atomics.notify(this.#cells, CELL.request)
     this.#messages = (this.#messages % 2 ** 30) + 1
+  }
+
+  /** The main thread calls this when it has handled a message of the worker. */
+  countReply(): void {
+    Atomics.add(this.#cells, CELL.replies, 1)
+  }
+
+  /** On the worker: whether the main thread has handled all that was posted to it, so that the hatch overtakes nothing. */
+  hasHandled(replies: number): boolean {
+    return Atomics.load(this.#cells, CELL.replies) === (replies | 0)
   }
 
   /** @returns the answers that came in time, valid until the next call; undefined if the request has to go as a message. */

@@ -6,6 +6,9 @@ import type { WorkloadRequest } from './client-requests.js'
 /** A batch is sent without waiting for more once it has this many bytes. */
 export const BATCH_BYTES: number = 256 << 10
 
+/** No call has this number. In a batch of answers it marks a record, which comes before the answers that depend on it. */
+export const RECORD_CALL = 0
+
 const readerOf = (batch: Uint8Array): ByteReader => new ByteReader(batch, (reason) => new RangeError(reason))
 
 export function writeRequest(batch: ByteWriter, call: number, { client, sequence, after = -1, payload }: WorkloadRequest): void {
@@ -32,6 +35,19 @@ export function readRequests(batch: Uint8Array, take: (call: number, request: Wo
 
 export function writeAnswer(batch: ByteWriter, call: number, payload: Uint8Array): void {
   batch.varint(call).varint(payload.length).raw(payload)
+}
+
+export function writeRecord(batch: ByteWriter, data: Uint8Array, busyMs: number): void {
+  batch
+    .varint(RECORD_CALL)
+    .varint(8 + data.length)
+    .float64(busyMs)
+    .raw(data)
+}
+
+export function readRecord(payload: Uint8Array): { readonly busyMs: number; readonly data: Uint8Array } {
+  const from = readerOf(payload)
+  return { busyMs: from.float64(), data: from.rest() }
 }
 
 /** Each payload has a buffer of its own. */

@@ -54,9 +54,9 @@ export class WorkerWorkload {
     this.#events = events
   }
 
-  /** The run loop, unless answers have to wait for a record. */
+  /** The run loop, unless answers have to wait for the message with their slice's input. */
   get directLoop(): Pick<RunLoop, 'isIdle' | 'runDue'> | undefined {
-    return this.#recorder === undefined && !this.#setup?.recording ? this.#loop : undefined
+    return this.#setup?.recording ? undefined : this.#loop
   }
 
   readonly handlers: Handlers = {

@@ -6,7 +6,7 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import { WORKLOAD_ERROR_CODES } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
 import { Hatch } from './hatch.js'
-import { BATCH_BYTES, readRequests, writeAnswer } from './request-batches.js'
+import { BATCH_BYTES, readRequests, writeAnswer, writeRecord } from './request-batches.js'
 import { WorkerWorkload } from './worker-commands.js'
 import { type Command, type CommandName, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
 
@@ -22,14 +22,19 @@ async function serve(port: MessagePort): Promise<void> {
   let answers: ByteWriter | undefined
   /** Whether the main thread waits at the hatch. That ends when anything else is posted, which answers must not overtake. */
   let isAtHatch = false
+  let posted = 0
+  const send = (message: WorkerMessage | Uint8Array, transfer: readonly ArrayBuffer[] = []): void => {
+    posted++
+    port.postMessage(message, transfer)
+  }
   const postAnswers = (): void => {
-    if (answers !== undefined && answers.length > 0) port.postMessage(answers.finish(), [])
+    if (answers !== undefined && answers.length > 0) send(answers.finish())
     answers = undefined
     isAtHatch = false
   }
   const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => {
     postAnswers()
-    port.postMessage(message, transfer)
+    send(message, transfer)
   }
   const workload = new WorkerWorkload(await loadHash(), {
     answered: (id, payload, isLast) => {
@@ -42,9 +47,12 @@ async function serve(port: MessagePort): Promise<void> {
     held: (ids) => post({ kind: 'held', ids }),
     recorded: (input) => post({ kind: 'record', input: { ...input, requests: input.requests.map(withOwnPayload) } }),
     sliced: ({ data, busyMs, replies }) => {
-      const batch = new ByteWriter()
+      // Records must reach the log in their order.
+      const isDirect = isAtHatch && hatch.hasHandled(posted)
+      const batch = isDirect ? (answers ??= new ByteWriter()) : new ByteWriter()
+      if (isDirect) writeRecord(batch, data, busyMs)
       for (const [id, payload] of replies) writeAnswer(batch, id, payload)
-      post({ kind: 'slices', data, busyMs, answers: batch.finish() })
+      if (!isDirect) post({ kind: 'slices', data, busyMs, answers: batch.finish() })
     },
     logged: (text) => post({ kind: 'log', text }),
     finished: () => post({ kind: 'finished' }),
@@ -75,7 +83,7 @@ async function serve(port: MessagePort): Promise<void> {
       const isIdle = workload.directLoop?.runDue()
       const given = isAtHatch ? answers?.drain() : undefined
       const isTaken = hatch.give(given ?? NOTHING)
-      if (!isTaken && given !== undefined) port.postMessage(given.slice(), [])
+      if (!isTaken && given !== undefined) send(given.slice())
       if (!isTaken || !given?.length || !isIdle || last.times === 0) break
     }
     hatch.close()

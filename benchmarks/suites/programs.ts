@@ -12,8 +12,8 @@ export const suite: Suite = {
     typedCase,
     moveCase,
     workloadCase,
-    objectsCase,
     computeCase('sorting and JSON', 'sort', 50_000),
     computeCase('arithmetic', 'mix', 3_000_000),
+    objectsCase,
   ],
 }

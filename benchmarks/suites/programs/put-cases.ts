@@ -97,15 +97,15 @@ export const moveCase: Case = {
 }
 
 /** The short form downloads nothing. */
-async function canRunWorkerd({ short, note }: SuiteContext): Promise<boolean> {
+async function canRunWorkerd(context: SuiteContext): Promise<boolean> {
   try {
-    if (short && !(await hasWorkerd())) throw new CorpusAbsent('the short form does not download it')
+    if (context.short && !(await hasWorkerd())) throw new CorpusAbsent('the short form does not download it')
     await workerdProgram()
-    note(`workerd has the version ${WORKERD_VERSION}`)
+    context.note(`workerd has the version ${WORKERD_VERSION}`)
     return true
   } catch (error) {
     if (!(error instanceof CorpusAbsent)) throw error
-    note(`workerd is left out: ${error.message}`)
+    context.note(`workerd is left out: ${error.message}`)
     return false
   }
 }

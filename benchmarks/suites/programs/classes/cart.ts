@@ -1,4 +1,5 @@
 /** A small object, of which a workload has many. */
+// oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
 export default class Cart {
   readonly items: Map<string, number> = new Map()
   readonly since: Date = new Date()

@@ -1,6 +1,7 @@
 const nextRandom = (former: number): number => (former * 48_271) % 2_147_483_647
 
 /** Computes without waiting. Node runs the same file, and both must get the same results. */
+// oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
 export default class Computer {
   /** Makes objects, sorts them, and writes and reads them as JSON. */
   sort(count: number): string | undefined {

@@ -1,6 +1,7 @@
 import Cart from './cart.js'
 
 /** The version to which carts are upgraded. */
+// oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
 export default class NextCart extends Cart {
   total(): number {
     return [...this.items.values()].reduce((sum, count) => sum + count, 0)

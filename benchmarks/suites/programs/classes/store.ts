@@ -1,4 +1,5 @@
 /** Keeps text by key, for the typed client and over HTTP. */
+// oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
 export default class Store {
   readonly entries: Map<string, string> = new Map()
 

@@ -63,6 +63,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/security',
     '@dwcp/core/transfer',
     '@dwcp/control',
+    '@dwcp/control/client',
     '@dwcp/gateway',
     '@dwcp/gateway/client',
     '@dwcp/telemetry',

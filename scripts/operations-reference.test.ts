@@ -1,9 +1,11 @@
 // Tests that the reference of operations says what their table does. `npm test -- scripts/operations-reference -u` writes it again.
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema'
-import { expect, test } from 'vitest'
-import { OPERATIONS } from '../packages/dwcp/src/operations/table.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { startControl } from '../packages/control/src/index.ts'
+import { type OperationDescription, startNode } from '../packages/dwcp/src/index.ts'
 import { root } from './workspace.mjs'
 
 const PAGE = join(root, 'docs/reference/node-operations.md')
@@ -27,12 +29,22 @@ function cellOf(schema: JsonSchema): string {
   return (schema.description === undefined ? fieldsOf(schema) : [schema.description]).map((field) => `\`${field}\``).join(', ')
 }
 
-test('each operation converts to JSON Schema, and the reference lists it as it is', async () => {
-  const rows = [...OPERATIONS].map(([name, { args, forwarding, result, right, role = '', summary }]) => {
-    const what = `${summary}${forwarding ? ' It is forwarded to the owner.' : ''}`
-    return `| \`${name}\` | ${what} | ${right} | ${role} | ${cellOf(toJsonSchema(args))} | ${cellOf(toJsonSchema(result))} |\n`
+function tableOf(operations: readonly OperationDescription[]): string {
+  const rows = operations.map(({ args, isForwarded, name, result, right, role = '', summary }) => {
+    const what = `${summary}${isForwarded ? ' It is forwarded to the owner.' : ''}`
+    const cells = [args, result].map((schema) => cellOf(toJsonSchema(schema as Parameters<typeof toJsonSchema>[0])))
+    return `| \`${name}\` | ${what} | ${right} | ${role} | ${cells.join(' | ')} |\n`
   })
+  return `| operation | what it does | right | role | arguments | result |\n| --- | --- | --- | --- | --- | --- |\n${rows.join('')}`
+}
+
+test('each operation converts to JSON Schema, and the reference lists it as it is', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-operations-'))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  await using node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
+  const own = node.operations.list()
+  await using _control = startControl(node)
+  const added = `## The control plane\nA node has these while [@dwcp/control](../../packages/control/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(own.length))}`
   const [introduction] = readFileSync(PAGE, 'utf8').split(MARK)
-  const head = '| operation | what it does | right | role | arguments | result |\n| --- | --- | --- | --- | --- | --- |\n'
-  await expect(`${introduction}${MARK}\n${head}${rows.join('')}`).toMatchFileSnapshot(PAGE)
+  await expect(`${introduction}${MARK}\n${tableOf(own)}\n${added}`).toMatchFileSnapshot(PAGE)
 })

@@ -3,7 +3,7 @@ import { checkFunction, checkInteger, checkObject, checkString, codeOf, complete
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
-import { ControlClient } from './client.js'
+import { ControlClient } from './control-client.js'
 import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'

@@ -1,5 +1,5 @@
-export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './client.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
+export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './control-client.js'
 export type { ControlErrorCode } from './errors.js'
 export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'

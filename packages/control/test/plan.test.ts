@@ -91,6 +91,27 @@ test('a failed workload gets the new program instead of a revival', () => {
   expect(words(planAfter(0, [shop(2, 0)], [node('a')], [failed, failed]))).toEqual(['upgrade w-0 a', 'revive w-1 a'])
 })
 
+test('the first shard ends last, and a workload that was lost with its node has not failed', () => {
+  const planOf = (
+    stored: StoredSpec,
+    workloads: Record<string, ObservedWorkload>,
+    memos: History['memos'] = new Map(),
+  ): readonly string[] =>
+    words(
+      plan(
+        [stored],
+        { nodes: [node('a')], workloads: new Map(Object.entries(workloads)), mayChangeVoters: true },
+        { memos, busy: new Map(), since: new Map() },
+        0,
+      ),
+    )
+  const stored = { spec: { kind: 'workload', name: 'w', program: 'v1' }, revision: 1 } as const
+  expect(planOf({ ...stored, spec: { ...stored.spec, shards: 2 }, isDeleted: true }, { w: on('a'), 'w~1': on('a') })).toEqual(['end w~1 a'])
+  const memos = new Map([['w', { revision: 1, epoch: 0, attempts: 5, attemptedMs: 0 }]])
+  const ends = ['"b" was declared dead by "a"', 'lost: the process that ran it ended', 'failed: unreachable']
+  expect(ends.flatMap((ended) => planOf(stored, { w: on('b', { ended }) }, memos))).toEqual(['start w a', 'start w a', 'give up w b'])
+})
+
 test('a voter is replaced only when its spec allows it and it has been gone for that long', () => {
   const nodes = [node('a'), node('b', { state: 'gone' }), node('c', { isVoter: false })]
   const allowed: Spec<string> = { kind: 'node', name: 'b', replaceAfter: '10min' }

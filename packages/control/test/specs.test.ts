@@ -56,6 +56,7 @@ test.for<[string, string]>([
   ['\nkind: node', ':2: "name" is missing'],
   ['name: a\nkind: Nodes', ':2: there is no kind "Nodes": did you mean "node"?'],
   ['[\n{"kind": "node", "name": "a"},\n{"kind": "node", "name": "b",\n"drian": true}]', ':4: "drian" is unknown: did you mean "drain"?'],
+  [`// the shop\n${CART}`, ':1: Implicit keys need to be on a single line; write "key: value"'],
   ['hello', ':1: a spec must be a mapping'],
   ['a: *nowhere', ':1: Unresolved alias'],
   ['# nothing\n', ' has no spec'],

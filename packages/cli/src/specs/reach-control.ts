@@ -14,7 +14,7 @@ export async function withControl(
   { dir, json }: ControlFlags,
   run: (control: ControlClient, output: Output) => Promise<void>,
 ): Promise<void> {
-  const { ControlClient } = await import('@dwcp/control')
+  const { ControlClient } = await import('@dwcp/control/client')
   const { caller, view } = await reachFleet(dir)
   try {
     await run(new ControlClient((...call) => caller.call(...call)), outputFor(json))

@@ -80,7 +80,7 @@ export function addSpecCommands(program: Command): void {
 
 async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
   const { dryRun = false, retry, wait } = flags
-  const specs = await (await import('@dwcp/control')).readSpecs(file)
+  const specs = await (await import('@dwcp/control/client')).readSpecs(file)
   await withControl(flags, async (control, output) => {
     const { changes, plan } = await control.apply(specs, { dryRun, retry })
     for (const { change, kind, name, note } of changes) {

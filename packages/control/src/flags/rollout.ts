@@ -78,7 +78,7 @@ export function rolloutOperations({ audit, node, store }: Parts): Readonly<Recor
       ...ordering,
       args: v.object({
         steps: v.pipe(v.array(Percentage), v.minLength(1), v.maxLength(100)),
-        waitMs: v.pipe(v.number(), v.minValue(0), v.finite()),
+        waitMs: v.pipe(v.number(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER)),
       }),
       async handle({ steps, waitMs }, call) {
         const { flags: fleet, nodes, orders } = await callFlags(node, 'flags', { withCounts: true }, { signal: call.signal })

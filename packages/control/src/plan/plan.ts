@@ -1,6 +1,6 @@
 import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
-import { millisecondsIn } from '../specs/spec.js'
+import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
 import type { Action, History, Memo, Observed, ObservedWorkload, Plan, StoredSpec, WorkloadReport, WorkloadState } from './plan-types.js'
 import { bestRoom, type Claim, greater, NOTHING, Room } from './rooms.js'
@@ -16,7 +16,7 @@ const TARGET_FULL_RATIO = 0.9
 /** The new node of a workload has measured it by then. */
 const MEASURED_MS = 15_000
 /** With these reasons a workload has ended by no fault of its own. */
-const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)/
+const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)| was declared dead /
 
 /** A declared workload that has an owner. */
 interface Placed {
@@ -95,6 +95,9 @@ class Planner {
     if (state !== 'alive') return this.#tell(name, trouble, `${node} is ${state}, and ${whyWait(seen, this.#rooms)}`)
     if (report?.movingTo !== undefined)
       return this.#tell(name, workload.isDeleted ? 'ending' : 'moving', `it is moving to ${report.movingTo}`)
+    // Ending the first shard would end the others a second time.
+    if (workload.isDeleted && name === workload.spec.name && namesOf(workload.spec).some((one) => one !== name && this.#live(one)))
+      return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
     if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
     const { halt, upgradedMs } = this.#memo(workload)
@@ -354,5 +357,5 @@ const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
 function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
   const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
   if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
-  return `it may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
+  return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
 }

@@ -52,7 +52,7 @@ const Flag = v.optional(v.boolean(must('true or false')))
 const Duration = v.optional(textThat((text) => millisecondsIn(text) >= 0, 'a duration such as 30s or 10min'))
 const Resources = v.optional(
   fields({
-    cpu: v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5')),
+    cpu: v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5, without quotes')),
     memory: v.optional(textThat((text) => bytesIn(text) >= 0, 'an amount such as 256MiB or 2GiB')),
   }),
 )

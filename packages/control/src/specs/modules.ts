@@ -8,6 +8,7 @@ export const PART_BYTES: number = 512 << 10
 const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const
 
 export const DIGEST: RegExp = /^sha256:[0-9a-f]{64}$/
+export const isBundled = (text: string): boolean => BUNDLED.some((name) => name === text)
 export const isDigest = (text: string): boolean => DIGEST.test(text)
 export const digestOf = (bytes: Uint8Array | string): string => `sha256:${createHash('sha256').update(bytes).digest('hex')}`
 

@@ -3,10 +3,15 @@ import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
 import { decodeText } from '@dwcp/interface'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
-import { isDigest, loadBundled, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
+import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import type { Spec } from './spec.js'
 
 const LIMIT = { maxBytes: 2 ** 20 }
+/** The usual causes of two errors of the parser. */
+const HINTS: Readonly<Record<string, string>> = {
+  DUPLICATE_KEY: '; write --- between two specs',
+  MULTILINE_IMPLICIT_KEY: '; write "key: value" with a plain space, and begin a comment with #',
+}
 
 /**
  * Reads the specs of a YAML or JSON file, or of the standard input for `-`. The programs that it names are read or built, with paths
@@ -27,13 +32,13 @@ export async function readSpecs(file: string): Promise<readonly Spec[]> {
   const modules = new Map<string, Uint8Array>()
   const specs: Spec[] = []
   for (const [index, spec] of checkSpecs(values, placeOf).entries()) {
-    if (spec.kind !== 'workload' || typeof spec.program !== 'string' || isDigest(spec.program)) {
+    if (spec.kind !== 'workload' || typeof spec.program !== 'string' || isDigest(spec.program) || isBundled(spec.program)) {
       specs.push(spec)
       continue
     }
     const source = spec.program
     try {
-      const program = modules.get(source) ?? (await loadBundled(source)) ?? (await load(resolve(dirname(file), source)))
+      const program = modules.get(source) ?? (await load(resolve(dirname(file), source)))
       modules.set(source, program)
       specs.push({ ...spec, program })
     } catch (error) {
@@ -47,8 +52,9 @@ export async function readSpecs(file: string): Promise<readonly Spec[]> {
 }
 
 async function load(path: string): Promise<Uint8Array> {
-  const { buildProgram, isProgramSource } = await import('@dwcp/program')
-  if (isProgramSource(path)) return access(path).then(() => buildProgram(path))
+  await access(path)
+  const builder = path.endsWith('.wasm') ? undefined : await import('@dwcp/program')
+  if (builder?.isProgramSource(path)) return builder.buildProgram(path)
   return requireModule(await readFileLimited(path, { maxBytes: PROGRAM_BYTES_MAX }), path)
 }
 
@@ -66,8 +72,7 @@ async function parse(
   for (const document of parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' })) {
     // One mistake of syntax causes further ones, which would only mislead.
     const [error] = [...document.errors, ...document.warnings]
-    if (error !== undefined)
-      throw refusal([`${at(error.pos[0])}: ${error.message}${error.code === 'DUPLICATE_KEY' ? '; write --- between two specs' : ''}`])
+    if (error !== undefined) throw refusal([`${at(error.pos[0])}: ${error.message}${HINTS[error.code] ?? ''}`])
     const { contents } = document
     try {
       const value: unknown = document.toJS()

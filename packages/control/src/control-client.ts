@@ -1,0 +1,131 @@
+import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString } from '@dwcp/base'
+import type { Explanation, SpecStatus } from './operations/read-status.js'
+import type { ApplyReport } from './operations/write-specs.js'
+import { checkSpecs, refusal } from './specs/check-specs.js'
+import { digestOf, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
+import type { Spec } from './specs/spec.js'
+import type { AuditRecord, AuditReport } from './store/audit-log.js'
+
+/** Calls an operation of a node, as `node.operations.call` does. */
+export type CallOperation = (
+  name: string,
+  args: Readonly<Record<string, unknown>>,
+  options: { readonly signal?: AbortSignal; readonly onEvent?: (event: object) => void },
+) => Promise<unknown>
+
+/** How to wait for the loop. */
+export interface WaitOptions {
+  /** Waits until the specs are fulfilled. It rejects with `ERR_CONTROL_FAILED` if the loop halts or gives up. @defaultValue false */
+  readonly wait?: boolean | undefined
+  /** Gets each change of a state while the call waits. */
+  readonly onProgress?: ((status: Omit<SpecStatus, 'spec'>) => void) | undefined
+  /** Ends the wait. The loop goes on. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options of `apply`. */
+export interface ApplyOptions extends WaitOptions {
+  /** Only says what would happen. @defaultValue false */
+  readonly dryRun?: boolean | undefined
+  /** Lets the loop try again where it has halted or given up, although the spec is the same. @defaultValue false */
+  readonly retry?: boolean | undefined
+}
+
+/** The specs, the node that leads the loop, and whether that is paused. */
+export interface SpecList {
+  readonly specs: readonly SpecStatus[]
+  readonly leader?: string | undefined
+  readonly isPaused: boolean
+}
+
+/** The typed face of the control plane's operations, over any way to call them. */
+export class ControlClient {
+  readonly #operations: CallOperation
+
+  constructor(call: CallOperation) {
+    checkFunction('call', call)
+    this.#operations = call
+  }
+
+  /** Uploads the programs and stores the specs. One mistake refuses them all. @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_NO_STORE` */
+  async apply(given: readonly Spec[], options: ApplyOptions = {}): Promise<ApplyReport> {
+    checkArray('specs', given)
+    checkOptions(options)
+    const { dryRun, retry, signal } = options
+    const digests = new Map<unknown, string>()
+    const checked = checkSpecs(given)
+    for (const spec of checked) {
+      const module = spec.kind === 'workload' ? spec.program : undefined
+      if (typeof module !== 'object' || digests.has(module)) continue
+      if (module.length > PROGRAM_BYTES_MAX) throw refusal([`the program of ${spec.name} is larger than ${PROGRAM_BYTES_MAX >> 20} MiB`])
+      digests.set(module, digestOf(requireModule(module, `the program of ${spec.name}`)))
+      if (dryRun) continue
+      await sendParts(module, async ({ bytes, ...part }) => {
+        const args = { ...part, bytes: Buffer.from(bytes).toString('base64') }
+        return (await this.#call<{ readonly isStored: boolean }>('program.put', args, { signal })).isStored
+      })
+    }
+    const specs = checked.map((spec) => (spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec))
+    const report = await this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal })
+    if (options.wait && !dryRun) await this.wait(checked, options)
+    return report
+  }
+
+  /** Deletes a spec. The loop then ends its workloads, and deletes their state. @throws `ERR_CONTROL_UNKNOWN` */
+  async delete(name: string, options: WaitOptions & { readonly kind?: string } = {}): Promise<void> {
+    checkString('name', name)
+    checkOptions(options)
+    const { kind = 'workload', signal } = options
+    await this.#call('spec.delete', { kind, name }, { signal })
+    if (options.wait) await this.wait([{ kind, name }], options)
+  }
+
+  /** Waits until these specs are fulfilled or gone. @throws `ERR_CONTROL_FAILED` */
+  async wait(specs: readonly { readonly kind: string; readonly name: string }[], options: Omit<WaitOptions, 'wait'> = {}): Promise<void> {
+    checkArray('specs', specs)
+    checkOptions(options)
+    await this.#call('spec.wait', { specs: specs.map(({ kind, name }) => ({ kind, name })) }, options)
+  }
+
+  /** Lists the specs, or those of a kind or a name. */
+  get(filter: { readonly kind?: string | undefined; readonly name?: string | undefined } = {}): Promise<SpecList> {
+    return this.#call('spec.list', filter)
+  }
+
+  /** Explains a workload, a spec or a node. @throws `ERR_CONTROL_UNKNOWN` */
+  explain(name: string): Promise<Explanation> {
+    return this.#call('explain', { name })
+  }
+
+  /** The newest records of the audit log, oldest first. `limit` is 50 by default. */
+  async records(
+    filter: { readonly subject?: string | undefined; readonly limit?: number | undefined } = {},
+  ): Promise<readonly AuditRecord[]> {
+    return (await this.#call<{ readonly records: readonly AuditRecord[] }>('audit.list', filter)).records
+  }
+
+  /** Checks the chain of the audit log. With the `head` of an earlier report, it also finds a log that was cut or written anew. */
+  verify(head?: string): Promise<AuditReport> {
+    return this.#call('audit.verify', { head })
+  }
+
+  /** Stops the loop of the whole group, or lets it go on. Orders that are under way are finished. */
+  async setPaused(isPaused: boolean): Promise<void> {
+    await this.#call('control.pause', { isPaused })
+  }
+
+  #call<Result>(name: string, args: object, options?: WaitOptions): Promise<Result>
+  async #call(name: string, args: object, { onProgress, signal }: WaitOptions = {}): Promise<unknown> {
+    checkObject('filter', args)
+    return this.#operations(name, { ...args }, { ...(signal && { signal }), onEvent: (event) => isStatus(event) && onProgress?.(event) })
+  }
+}
+
+const isStatus = (event: object): event is SpecStatus => 'state' in event
+
+function checkOptions(options: ApplyOptions): void {
+  checkObject('options', options)
+  checkSignal(options.signal)
+  if (options.onProgress !== undefined) checkFunction('onProgress', options.onProgress)
+  for (const flag of ['wait', 'dryRun', 'retry'] as const) checkBoolean(flag, options[flag] ?? false)
+}

@@ -9,7 +9,8 @@ import { answer, blame, checkStarted, countUnderWay, type Held, tooLong, turn } 
 export type Outcome = readonly [head: string, body: Uint8Array]
 
 interface Effect {
-  readonly head: string
+  id: number
+  readonly fields: string
   readonly body: Uint8Array
   readonly lengthBytes: number
   readonly call: Held | undefined
@@ -19,6 +20,8 @@ interface Effect {
 
 /** The rest of an answer is for the incarnation and the brackets. */
 const MAX_EFFECT_BYTES = MAX_MESSAGE_BYTES - 64
+/** Is room for an effect's id and the length of its body. */
+const NUMBERS_BYTES = 32
 const ERRORS: Readonly<Record<string, ErrorConstructor>> = { TypeError, RangeError, SyntaxError }
 
 /** Is carried through an upgrade, so that no key is used twice. */
@@ -35,20 +38,19 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   checkStarted('an effect')
   signal?.throwIfAborted()
   const { stack } = new Error()
-  const id = numbering.lastId + 1
   const lane = 'workload' in fields ? (freeLanes.at(-1) ?? numbering.lastLane + 1) : undefined
-  const head = JSON.stringify([id, body.length, { ...fields, lane }])
-  const lengthBytes = utf8(head).length + 1 + body.length
+  const text = JSON.stringify({ ...fields, lane })
+  const lengthBytes = utf8(text).length + NUMBERS_BYTES + body.length
   if (lengthBytes > MAX_EFFECT_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
-  numbering.lastId = id
   if (lane !== undefined && freeLanes.pop() === undefined) numbering.lastLane = lane
   countUnderWay(1)
   queueMicrotask(servePoll)
   let abort = (): void => {}
   const outcome = await new Promise<Outcome>((resolve, reject) => {
-    outbox.set(id, { head, body, lengthBytes, call: turn.call, lane, resolve })
+    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call: turn.call, lane, resolve }
+    outbox.set(effect.id, effect)
     abort = () => {
-      dropEffect(id)
+      dropEffect(effect.id)
       reject(signal?.reason)
     }
     signal?.addEventListener('abort', abort)
@@ -59,6 +61,17 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   const error = new (Object.hasOwn(ERRORS, name) ? (ERRORS[name] ?? Error) : Error)(message)
   Object.defineProperties(error, { name: { value: name, writable: true }, stack: { value: stack, writable: true } })
   throw Object.assign(error, code === 'ERR_PROGRAM_THREW' ? details['thrown'] : { code })
+}
+
+/** After an upgrade, what the new constructor has begun already comes after the former program's effects. */
+export function continueNumbering(incarnation: string, lastId: number): void {
+  const begun = [...outbox.values()]
+  outbox.clear()
+  Object.assign(numbering, { incarnation, lastId })
+  for (const effect of begun) {
+    effect.id = ++numbering.lastId
+    outbox.set(effect.id, effect)
+  }
 }
 
 export function pollEffects(held: Held, after: number): void {
@@ -129,6 +142,10 @@ function servePoll(): void {
     fresh.push(effect)
   }
   if (fresh.length === 0) return
-  answer(poll.held, `X["${numbering.incarnation}",[${fresh.map(({ head }) => head).join()}]]`, joinBytes(fresh.map(({ body }) => body)))
+  answer(
+    poll.held,
+    `X["${numbering.incarnation}",[${fresh.map(({ id, body, fields }) => `[${id},${body.length},${fields}]`).join()}]]`,
+    joinBytes(fresh.map(({ body }) => body)),
+  )
   poll = undefined
 }

@@ -2,7 +2,7 @@ import { Feed } from '../../src/feed.js'
 import { log } from '../console.js'
 import { host, NEXT_PART } from '../host.js'
 import { type Class, classes, type Fields, objectNamed, objects } from '../objects.js'
-import { numbering } from '../outbox.js'
+import { continueNumbering } from '../outbox.js'
 import { isTimer } from '../timers.js'
 import {
   AGAIN,
@@ -95,7 +95,7 @@ export function enter(): void {
 
   const header: Header = next()
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
-  Object.assign(numbering, { incarnation: header.incarnation, lastId: header.lastId })
+  continueNumbering(header.incarnation, header.lastId)
   const main = objectNamed('')
   const takesOver = typeof main['upgraded'] === 'function'
   const rootPlans: Plan[] = []

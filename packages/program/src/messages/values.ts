@@ -74,7 +74,7 @@ function fieldsOf(value: object): object {
 }
 
 function isInstance(value: unknown): value is object {
-  if (Object.prototype.toString.call(value) !== '[object Object]' || value instanceof URL || value instanceof URLSearchParams) return false
+  if (Object.prototype.toString.call(value) !== '[object Object]') return false
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype !== null && prototype !== Object.prototype
 }

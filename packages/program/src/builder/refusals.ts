@@ -1,0 +1,90 @@
+import { readFile } from 'node:fs/promises'
+import { isBuiltin } from 'node:module'
+import { relative } from 'node:path'
+import { originalPositionFor, TraceMap } from '@jridgewell/trace-mapping'
+import type { Message, PartialMessage, Plugin, PluginBuild } from 'esbuild'
+
+/** What a program uses instead of a module of Node. */
+const INSTEAD: readonly (readonly [RegExp, string])[] = [
+  [/^(fs|sqlite)/, "keep data in the class's fields, which are durable, or import a .txt or .json file"],
+  [/^crypto/, 'use the global `crypto`, which has `randomUUID`, `getRandomValues` and `subtle`'],
+  [/^http/, 'use `fetch` to call out, and a method `fetch(request)` to serve'],
+  [/^(buffer|string_decoder)/, 'use `Uint8Array`, `TextEncoder` and `TextDecoder`'],
+  [/^(url|querystring)/, 'use the globals `URL` and `URLSearchParams`'],
+  [/^timers/, 'use the globals `setTimeout` and `setInterval`'],
+  [/^events/, 'use a `Feed` or an `EventTarget`, or install the npm package "events" and import that'],
+  [/^stream/, 'use the globals `ReadableStream` and `TransformStream`'],
+]
+const IN_APPLICATION = 'do that work in a function of the application, `startNode({ effects })`, and call it through `effects()`'
+/** Packages that do nothing but load a native module. */
+const NATIVE = /\.node$|^(bindings|node-gyp-build|node-gyp-build-optional-packages|(@mapbox\/)?node-pre-gyp)$/
+/** What a program uses instead of a global that it lacks. */
+const GLOBALS: Readonly<Record<string, string>> = {
+  process: `pass settings in a call, and for secrets ${IN_APPLICATION}`,
+  Buffer: 'use `Uint8Array`, `TextEncoder` and `TextDecoder`',
+  Intl: 'format in the client, or use a library such as date-fns',
+  WebSocket: 'use a `Feed` to push, and `fetch` to call out',
+  WebAssembly: 'run that module as a workload of its own',
+  setImmediate: 'use `setTimeout` or `queueMicrotask`',
+  __dirname: 'import a .txt, .html or .json file to have its content',
+}
+
+/** Refuses what would only fail later, on the node. */
+export const refusals: Plugin = {
+  name: 'refusals',
+  setup(build) {
+    build.onLoad({ filter: /\.([cm]?[jt]s|[jt]sx)$/i }, async ({ path }) => {
+      if (/[\\/]node_modules[\\/]/.test(path)) return undefined
+      const bytes = await readFile(path)
+      // Windows' tools write UTF-16, with a mark in front.
+      const contents = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8').decode(bytes)
+      return { contents, loader: 'default', errors: await missingGlobals(build, path, contents) }
+    })
+    build.onResolve({ filter: /^@dwcp\// }, ({ path }) => {
+      const text = `"${path}" runs beside a program, and not in one: a class imports only Feed, effects and program from "@dwcp/program"`
+      return { errors: [{ text: `${text}. Put the class into a file of its own, or use \`import type\`` }] }
+    })
+    build.onResolve({ filter: new RegExp(NATIVE.source) }, ({ path }) => ({
+      errors: [
+        { text: `"${path}" loads a native module, which cannot run in a program: use a library in JavaScript, or ${IN_APPLICATION}` },
+      ],
+    }))
+  },
+}
+
+/** An error of the bundler, with its place and what to do instead. */
+export function inWords({ text, location }: Message): string {
+  const place = location === null || location.file === '<stdin>' ? '' : `${location.file}:${location.line}:${location.column + 1}: `
+  return `${place}${explained(text)}${place === '' ? '' : `\n    ${location?.lineText.trim().slice(0, 160)}`}`
+}
+
+function explained(text: string): string {
+  if (text.startsWith('Top-level await')) return 'the top level cannot `await`, since it runs when the program is built: do it in a method'
+  const missing = /^Could not resolve "(.*)"$/.exec(text)?.[1]
+  if (missing === undefined) return text
+  if (missing.startsWith('.') || missing.startsWith('/')) return `there is no file "${missing}"`
+  if (!isBuiltin(missing) && !missing.startsWith('node:')) return `the package "${missing}" is not installed: install it with npm`
+  const instead = INSTEAD.find(([pattern]) => pattern.test(missing.replace('node:', '')))?.[1] ?? 'use a library that runs in browsers'
+  return `a program has no "${missing}", since its whole state must be able to move: ${instead}. Or ${IN_APPLICATION}`
+}
+
+/** The bundler marks each use of such a global, and no variable of its name. A file that asks `typeof` knows what it does. */
+async function missingGlobals(build: PluginBuild, path: string, contents: string): Promise<PartialMessage[]> {
+  const names = Object.keys(GLOBALS).filter((name) => contents.includes(name) && !contents.includes(`typeof ${name}`))
+  if (names.length === 0) return []
+  const define = { ...Object.fromEntries(names.map((name) => [name, `$lacks_${name}`])), ...build.initialOptions.define }
+  const loader = /x$/i.test(path) ? 'tsx' : 'ts'
+  // The build itself reports a syntax error.
+  const marked = await build.esbuild.transform(contents, { define, loader, sourcemap: true }).catch(() => undefined)
+  if (marked === undefined) return []
+  const [map, file] = [new TraceMap(marked.map), relative(build.initialOptions.absWorkingDir ?? '', path)]
+  return marked.code.split('\n').flatMap((text, index) => {
+    const { index: at, 1: name = '' } = /\$lacks_(\w+)/.exec(text) ?? { index: -1, 1: '' }
+    const { line, column } = originalPositionFor(map, { line: index + 1, column: Math.max(0, at) })
+    if (at < 0 || line === null) return []
+    return {
+      text: `a program has no \`${name}\`: ${GLOBALS[name]}`,
+      location: { file, line, column, lineText: contents.split('\n')[line - 1] ?? '' },
+    }
+  })
+}

@@ -1,0 +1,238 @@
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { effects, program } from '../src/index.ts'
+import * as wire from '../src/wire.ts'
+import { buildClass, Host } from './host.ts'
+
+const module = await buildClass('everything', { maxSteps: 500_000, maxHeapBytes: 16 << 20 })
+const lines = readFileSync(new URL('classes/everything.ts', import.meta.url), 'utf8').split('\n')
+const placeOf = (comment: string): string => `everything.ts:${lines.findIndex((line) => line.endsWith(`// ${comment}`)) + 1}:`
+const failing = (fields: object) => expect.objectContaining(fields)
+const NOTHING = new Uint8Array(0)
+
+describe('a call', () => {
+  test('carries values with their types, both ways', () => {
+    const cycle: Record<string, unknown> = {}
+    cycle['self'] = cycle
+    const typed = [
+      new Date(5),
+      new Map([[1n, new Set([undefined])]]),
+      Uint8Array.of(0, 255),
+      -0,
+      Number.NaN,
+      cycle,
+      /a/g,
+      new URL('http://a/'),
+    ]
+    const host = new Host(module)
+    for (const value of [undefined, null, 'ä\0😀\ud800', { a: [1.5] }, 'x'.repeat(100_000), ...typed])
+      expect(host.call('echo', value)).toEqual(value)
+    expect(host.call('member')).toStrictEqual({ name: 'ann' })
+    expect(host.call('echo', new TypeError('as a value'))).toMatchObject({ name: 'TypeError', message: 'as a value' })
+  })
+
+  test('sends no more of a buffer than its view', () => {
+    expect(wire.encodeCall({ method: 'echo', args: [Buffer.from('a')] }).length).toBeLessThan(100)
+  })
+
+  test('in JSON gives a Map, a Set and bytes in a form that JSON has', () => {
+    const answer = new Host(module).ask(wire.encodeCall({ method: 'echo', args: [new Map([['a', new Set([1n])]])], encoding: 'json' }))
+    expect(wire.decodeResult(answer)).toEqual({ a: ['1'] })
+    const others = [undefined, Uint8Array.of(1), new ArrayBuffer(1), new Map([[{}, 1]]), new Error('a')]
+    expect(wire.toJson(others)).toBe('[null,[1],[0],[[{},1]],{"name":"Error","message":"a"}]')
+  })
+
+  test('that throws gives the error with the line of the source, and undoes nothing', () => {
+    const host = new Host(module)
+    const error = { code: 'ERR_PROGRAM_THREW', name: 'RangeError', message: 'too much', details: { thrown: { code: 'E_MUCH' } } }
+    expect(() => host.call('fail')).toThrow(failing({ ...error, stack: expect.stringContaining(placeOf('throws')) }))
+    expect(() => host.call('reachInto', {})).toThrow(failing({ stack: expect.stringContaining(`at reachInto (${placeOf('reaches')}`) }))
+    expect(() => host.call('recurse')).toThrow(failing({ name: 'RangeError' }))
+    expect(host.call('add')).toEqual(['', 3])
+  })
+
+  test('is refused if its result is too long or is not data', () => {
+    const host = new Host(module)
+    expect(host.call('repeat', 'x', (1 << 20) - 3)).toHaveLength((1 << 20) - 3)
+    expect(() => host.call('repeat', 'x', (1 << 20) - 2)).toThrow(/1048577 bytes/)
+    expect(() => host.call('giveFunction')).toThrow(/only data can be sent.*\.list\[0\]/)
+  })
+
+  test.each(['_hidden', 'constructor', 'toString', '__proto__', 'count', 'fetch', 'ad'])('cannot reach %s', (name) => {
+    const message = expect.stringContaining('it has echo, add')
+    expect(() => new Host(module).call(name)).toThrow(failing({ code: 'ERR_PROGRAM_NO_MEMBER', message }))
+  })
+
+  test('in other bytes is refused, as is an answer of another kind of workload', () => {
+    const host = new Host(module)
+    for (const text of ['', 'hello', 'J{', 'J{}', 'J[1,"add"]', '\xff', '!["new"]', 'F["","said",0.5]'])
+      expect(() => wire.decodeResult(host.ask(Buffer.from(text, 'latin1')))).toThrow(failing({ code: 'ERR_PROGRAM_BAD_REQUEST' }))
+    for (const text of ['', 'Jx', 'E{}', 'other'])
+      expect(() => wire.decodeResult(Buffer.from(text))).toThrow(failing({ code: 'ERR_PROGRAM_BAD_ANSWER' }))
+  })
+
+  test('that waits lets others pass, and counts as under way', () => {
+    const host = new Host(module)
+    const slept = host.begin('sleep', 100)
+    host.pass(99)
+    expect([host.call('add'), slept(), host.exports.busy()]).toEqual([['', 1], 'waiting', 1])
+    host.pass(1)
+    expect([slept(), host.exports.busy()]).toEqual([100, 0])
+  })
+
+  test('makes the object that it names', () => {
+    const host = new Host(module)
+    expect(['a', '__proto__', 'a'].map((name) => host.callOf(name, 'add'))).toEqual([
+      ['a', 1],
+      ['__proto__', 1],
+      ['a', 2],
+    ])
+  })
+
+  test.each([
+    ['loop', /endless loop/, placeOf('loops')],
+    ['chain', /endless loop/, ''],
+    ['hog', /out of memory/, placeOf('hogs')],
+    ['double', /out of memory/, 'at double'],
+  ])('traps in %s, whatever it catches', (method, reason, place) => {
+    expect(() => new Host(module).call(method)).toThrow(new RegExp(`^trap: .*${reason.source}.*${place.replace('.', '\\.')}`, 's'))
+  })
+})
+
+test('timers fire in order, and one that throws is logged', () => {
+  const host = new Host(module)
+  host.call('setTimers')
+  for (let ms = 0; ms < 100; ms += 5) host.pass(5)
+  expect(host.call('firedSoFar')).toEqual(['early', 'again', 'late', 'again'])
+  expect(host.logged).toEqual([expect.stringMatching(/^uncaught: SyntaxError.*everything\.ts/s)])
+})
+
+test('the log has what console gets, and rejections that nobody handles', () => {
+  const host = new Host(module)
+  host.call('chatter')
+  expect(host.logged).toEqual([
+    'ann has {"a":"1"} undefined',
+    expect.stringMatching(`^unhandled rejection: Error: nobody waits\n.*${placeOf('rejects')}`),
+  ])
+})
+
+test('two workloads of one module have different randomness', () => {
+  const values = [1, 2].flatMap(() => new Host(module).call('secrets'))
+  expect(new Set(values).size).toBe(4)
+})
+
+describe('a feed', () => {
+  const read = (host: Host, from: wire.FeedRead['from'], feed = 'said') => host.send(wire.encodeFeedRead({ feed, from }))
+  const eventsOf = (answer: () => Uint8Array | undefined) => wire.decodeFeedEvents(answer() ?? NOTHING)
+
+  test('holds a reader until there are events, or for 20 s', () => {
+    const host = new Host(module)
+    const first = read(host, 0)
+    expect([first(), host.exports.busy()]).toEqual([undefined, 0])
+    host.call('say', 'a', new Date(1))
+    expect(eventsOf(first)).toEqual({ from: 0, events: ['a', new Date(1)] })
+    const second = read(host, 2)
+    host.pass(20_000)
+    expect(eventsOf(second)).toEqual({ from: 2, events: [] })
+  })
+
+  test('tells a reader that has fallen behind, even while it waited', () => {
+    const host = new Host(module)
+    const waiting = read(host, 0)
+    host.call('say', 0, 1, 2, 3)
+    for (const late of [waiting, read(host, 0), read(host, 5)])
+      expect(() => eventsOf(late)).toThrow(failing({ code: 'ERR_PROGRAM_FEED_GAP', details: { oldest: 1, next: 4 } }))
+    expect([read(host, 'oldest'), read(host, 'next')].map(eventsOf)).toEqual([
+      { from: 1, events: [1, 2, 3] },
+      { from: 4, events: [] },
+    ])
+    expect(() => eventsOf(read(host, 0, 'count'))).toThrow(/no feed "count"; it has said/)
+  })
+
+  test('gives large events in several answers', () => {
+    const host = new Host(module)
+    for (const _ of [1, 2]) host.call('say', '€'.repeat(260_000))
+    expect(eventsOf(read(host, 0)).events).toHaveLength(1)
+    expect(() => host.call('say', 'x'.repeat(262_144))).toThrow(/262144 are allowed/)
+  })
+})
+
+describe('an effect', () => {
+  const poll = (host: Host, after = 0) => wire.decodeEffects(host.ask(wire.encodeEffectsPoll(after)))
+
+  test('is given to each new runner with the same key, and its result is taken once', () => {
+    const host = new Host(module)
+    const [replaced, waiting] = [host.send(wire.encodeEffectsPoll(0)), host.send(wire.encodeEffectsPoll(0))]
+    const posted = host.begin('post', 'https://bücher.example', 'ä')
+    expect(wire.decodeEffects(replaced() ?? NOTHING)).toEqual([])
+    const given = wire.decodeEffects(waiting() ?? NOTHING)
+    const headers = [
+      ['content-type', 'text/plain;charset=UTF-8'],
+      ['x-a', '1'],
+    ]
+    expect(given).toMatchObject([
+      { id: 1, kind: 'fetch', method: 'POST', url: 'https://xn--bcher-kva.example/', headers, body: Buffer.from('ä') },
+    ])
+    expect([poll(host), host.exports.busy()]).toEqual([given, 2])
+    for (const text of ['1', '2'])
+      host.ask(wire.encodeEffectResult(1, wire.encodeHttpResponse({ status: 202, headers: [['x-b', 'b']], body: Buffer.from(text) })))
+    expect([posted(), host.call('add'), host.exports.busy()]).toEqual([[202, 'b', 1, 1], ['', 2], 0])
+  })
+
+  test('that fails rejects with the line that began it', () => {
+    const host = new Host(module)
+    const [posted, mailed] = [host.begin('post', 'http://a/', ''), host.begin('mail', new Set(['ann']))]
+    expect(poll(host, 1)).toMatchObject([{ id: 2, kind: 'function', name: 'sendMail', args: [new Set(['ann'])] }])
+    for (const id of [1, 2]) host.ask(wire.encodeEffectResult(id, wire.encodeError(Object.assign(new TypeError('no'), { code: 'E_NO' }))))
+    expect(mailed()).toEqual([true, 'no', 'E_NO'])
+    expect(posted).toThrow(failing({ name: 'TypeError', stack: expect.stringContaining(placeOf('posts')) }))
+  })
+
+  test('is refused if it cannot fit into an answer, and large ones come one by one', () => {
+    const host = new Host(module)
+    expect(() => host.call('post', 'http://a/', 'x'.repeat((1 << 20) - 50))).toThrow(/send it in parts/)
+    for (const _ of [1, 2]) host.begin('post', 'http://a/', 'x'.repeat(600_000))
+    expect([poll(host), poll(host, 1)].map((list) => list.map(({ id }) => id))).toEqual([[1], [2]])
+  })
+
+  test('calls another workload on a lane that no unfinished call has', () => {
+    const host = new Host(module)
+    const [paid] = [host.begin('pay'), host.begin('pay')]
+    host.ask(wire.encodeEffectResult(1, wire.encodeResult(new Date(7))))
+    host.begin('pay')
+    const request = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })
+    expect(poll(host)).toMatchObject([{ kind: 'call', workload: 'bank', object: 'ann', lane: 2, request }, { lane: 1 }])
+    expect(paid()).toEqual(new Date(7))
+  })
+
+  test('has keys after an upgrade that it had not before', () => {
+    const host = new Host(module)
+    host.begin('pay')
+    const [first] = poll(host)
+    expect(() => host.upgrade(module)).toThrow('2 calls and effects are under way')
+    host.ask(wire.encodeEffectResult(1, wire.encodeResult(1)))
+    const next = host.upgrade(module)
+    next.begin('pay')
+    expect(poll(next)).toMatchObject([{ key: `${first?.incarnation}-2`, workload: 'bank', object: 'ann' }])
+  })
+
+  test('exists only inside a program', () => {
+    for (const make of [effects, () => program('a')]) expect(make).toThrow('works only inside a program')
+  })
+})
+
+test('fetch(request) takes and gives whole bodies', () => {
+  const host = new Host(module)
+  const ask = (request: Partial<wire.HttpRequest>) =>
+    wire.decodeHttpResponse(host.ask(wire.encodeHttpRequest({ method: 'GET', url: 'http://a/b?c', headers: [['X-A', '1']], ...request })))
+  expect(ask({})).toMatchObject({ status: 201, headers: [['content-type', 'application/json']], body: Buffer.from('["http://a/b?c","1"]') })
+  const body = Buffer.from([0, 255, 0])
+  expect(ask({ method: 'PUT', body })).toMatchObject({
+    status: 200,
+    headers: [
+      ['set-cookie', 'a=1'],
+      ['set-cookie', 'b=2'],
+    ],
+    body,
+  })
+})

@@ -7,7 +7,7 @@ import { fetch, Request, Response } from './http.js'
 import { classes, isClass, objectNamed } from './objects.js'
 import { effects, numbering, program } from './outbox.js'
 import { type Note, serveRequest } from './requests.js'
-import { errorText, framesOf } from './stack.js'
+import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
@@ -52,7 +52,7 @@ function start(): void {
   objectNamed('')
 }
 
-function stop(reason: number, error: unknown = new Error()): void {
+function stop(reason: number, error: unknown = lastError()): void {
   const [message, stack] = [REASONS[reason] ?? '', framesOf(error)]
   const note: Note = { ...turn.cause, message, stack }
   host(FAIL, `${message}\n${stack}`.trimEnd() + (turn.cause === undefined ? '' : `\0${JSON.stringify(note)}`))

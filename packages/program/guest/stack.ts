@@ -1,7 +1,7 @@
 // Turns places in the bundle into places in the user's source, so that no caller and no log needs a source map.
 import { shared } from './host.js'
 
-const FRAME = /^\s*at (.*) \((?:program\.js:(\d+):(\d+)|missing)\)$/gm
+const FRAME = /^\s*at (.*) \(program\.js:(\d+):(\d+)\)$/gm
 /** Line and column in the bundle, file, and line and column in it. */
 const WORDS = 5
 
@@ -9,13 +9,24 @@ const WORDS = 5
 export function framesOf(error: unknown): string {
   const stack = error instanceof Error ? String(error.stack) : ''
   const frames = [...stack.matchAll(FRAME)].flatMap(([, name, line, column]) => {
-    // The engine knows no line for a function that has called nothing yet.
-    if (line === undefined) return `    at ${name}`
     const place = placeOf(Number(line) - 1, Number(column) - 1)
     if (place === undefined) return []
     return name === '<anonymous>' ? `    at ${place}` : `    at ${name} (${place})`
   })
   return frames.join('\n')
+}
+
+/**
+ * An error with the present stack, for a program that is about to trap. The engine knows no line for a function that has called nothing
+ * yet, as in a tight loop, so that frame gets the line where the function begins.
+ */
+export function lastError(): Error {
+  const frames = String(new Error().stack).split('\n')
+  Error.prepareStackTrace = (_error, sites) => {
+    const startOf = (run: unknown): string => ['fileName', 'lineNumber', 'columnNumber'].map((key) => Object(run)[key]).join(':')
+    return frames.map((frame, index) => frame.replace('(missing)', `(${startOf(sites[index]?.getFunction())})`)).join('\n')
+  }
+  return new Error()
 }
 
 /** An error as a log shows it. */

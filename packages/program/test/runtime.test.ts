@@ -91,11 +91,12 @@ describe('a call', () => {
 
   test.each([
     ['loop', /endless loop/, placeOf('loops')],
+    ['spin', /endless loop/, `at spin (everything.ts:${lines.indexOf('  spin(): void {') + 1}:`],
     ['chain', /endless loop/, ''],
     ['hog', /out of memory/, placeOf('hogs')],
     ['double', /out of memory/, 'at double'],
   ])('traps in %s, whatever it catches', (method, reason, place) => {
-    expect(() => new Host(module).call(method)).toThrow(new RegExp(`^trap: .*${reason.source}.*${place.replace('.', '\\.')}`, 's'))
+    expect(() => new Host(module).call(method)).toThrow(new RegExp(`^trap: .*${reason.source}.*${place.replaceAll(/[.(]/g, '\\$&')}`, 's'))
   })
 })
 

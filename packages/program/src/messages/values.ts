@@ -20,7 +20,7 @@ const REVIVERS = {
 }
 
 /** Whether JSON carries the value as it is. An object that occurs twice arrives as two. */
-export function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
+function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0)
   if (typeof value !== 'object' || depth === 0) return false

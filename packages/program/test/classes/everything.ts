@@ -1,4 +1,4 @@
-import { effects, Feed, program } from '@dwcp/program'
+import { effects, Feed, type Methods, program } from '@dwcp/program'
 
 class Member {
   name = 'ann'
@@ -7,8 +7,8 @@ class Member {
 export default class Everything {
   count = 0
   fired: string[] = []
-  said = new Feed<unknown>({ keep: 3 })
-  bank = program<{ pay(cents: number): Date }>('bank', 'ann')
+  said: Feed = new Feed({ keep: 3 })
+  bank: Methods<{ pay(cents: number): Date }> = program('bank', 'ann')
   name: string
 
   constructor(name: string) {
@@ -91,6 +91,9 @@ export default class Everything {
   }
   loop(): void {
     for (;;) this.add() // loops
+  }
+  spin(): void {
+    for (this.count++; ; );
   }
   async chain(): Promise<void> {
     for (;;) await Promise.resolve()

@@ -202,9 +202,9 @@ importers:
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp
-      assemblyscript:
-        specifier: 0.28.20
-        version: 0.28.20
+      '@dwcp/gateway':
+        specifier: workspace:*
+        version: link:../packages/gateway
 
   packages/acp:
     dependencies:

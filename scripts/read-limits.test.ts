@@ -15,6 +15,7 @@ const LIMITED_BY = {
     'ass/documents/bounded-automerge.ts',
     'cli/run-command-line.ts',
     'migration/wasm/driver/bundled-programs.ts',
+    'program/builder/build-program.ts',
   ],
   'the kernel, which makes the file': ['cli/doctor/host-command.ts'],
   'its length, which is checked first': ['cli/dashboard/routes.ts', 'security/record-file.ts'],

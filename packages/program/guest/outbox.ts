@@ -57,7 +57,9 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   })
   signal?.removeEventListener('abort', abort)
   if (!outcome[0].startsWith('E')) return outcome
-  const { code, name, message, details }: Failure = JSON.parse(outcome[0].slice(1))
+  const { code, name: given, message, details }: Failure = JSON.parse(outcome[0].slice(1))
+  // Libraries know a fetch that was refused or has failed by this name.
+  const name = 'url' in fields && given === 'DwcpError' ? 'TypeError' : given
   const error = new (Object.hasOwn(ERRORS, name) ? (ERRORS[name] ?? Error) : Error)(message)
   Object.defineProperties(error, { name: { value: name, writable: true }, stack: { value: stack, writable: true } })
   throw Object.assign(error, code === 'ERR_PROGRAM_THREW' ? details['thrown'] : { code })

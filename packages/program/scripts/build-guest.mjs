@@ -9,6 +9,8 @@ import { link } from './link.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const require = createRequire(import.meta.url)
+/** These end up in users' modules. */
+const CONTAINED = ['quickjs-wasi', 'devalue', 'tinyqueue', 'event-target-shim', 'formdata-node', 'web-streams-polyfill']
 const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']
 
 async function buildGuest() {
@@ -29,6 +31,7 @@ async function buildGuest() {
     write: false,
   })
   for (const { path, contents } of outputFiles) replace(path, contents)
+  replace(join(root, 'dist', 'guest', 'LICENSES.txt'), CONTAINED.map(licenseOf).join('\n\n'))
   const engine = readFileSync(require.resolve('quickjs-wasi/quickjs.wasm'))
   const extensions = EXTENSIONS.map((name) => readFileSync(require.resolve(`quickjs-wasi/${name}.so`)))
   replace(join(root, 'dist', 'guest', 'engine.wasm'), link({ engine, extensions, glue: await compileGlue() }))
@@ -47,6 +50,12 @@ async function compileGlue() {
   const { error } = await asc.main([source, ...flags], { stderr: process.stderr, writeFile: (_name, bytes) => replace(kept, bytes) })
   if (error) throw error
   return readFileSync(kept)
+}
+
+function licenseOf(name) {
+  const folder = join(root, 'node_modules', name)
+  const file = readdirSync(folder).find((one) => /^license/i.test(one))
+  return `${name}\n\n${readFileSync(join(folder, file), 'utf8')}`
 }
 
 function replace(file, bytes) {

@@ -51,6 +51,7 @@ export class Host {
       random: Math.random,
       now: () => this.nowMs,
       wake: () => {},
+      note: () => {},
       hold: () => ++this.#tickets,
       reply: (at: number, length: number) => this.#replies.push(Buffer.from(view(at, length))),
       answer: (ticket: number, at: number, length: number) => this.#answers.set(ticket, Buffer.from(view(at, length))),

@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { basename, dirname, resolve } from 'node:path'
 import type { BuildFailure, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
-import { inWords, refusals } from './refusals.js'
+import { inWords, readSource, refusals } from './refusals.js'
 
 /** The user's code with its libraries, as one script. */
 export interface Bundle {
@@ -45,7 +44,7 @@ export async function bundle(file: string): Promise<Bundle> {
   })
   const inputs = Object.keys(metafile.inputs).filter((name) => !/^(<stdin>|dwcp:|\(disabled\):|<data:)/.test(name))
   const hashes: string[] = []
-  for (const name of inputs) hashes.push(sha256(await readFile(resolve(folder, name.replace(/ with \{.*\}$/, '')))))
+  for (const name of inputs) hashes.push(sha256(await readSource(resolve(folder, name.replace(/ with \{.*\}$/, '')))))
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)
   return { code, map, source: sha256(hashes.toSorted().join()) }
 }

@@ -1,8 +1,10 @@
-import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { relative } from 'node:path'
+import { readFileLimited } from '@dwcp/base'
+import { decodeText } from '@dwcp/interface'
 import { originalPositionFor, TraceMap } from '@jridgewell/trace-mapping'
 import type { Message, PartialMessage, Plugin, PluginBuild } from 'esbuild'
+import { ProgramError } from '../messages/program-error.js'
 
 /** What a program uses instead of a module of Node. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
@@ -29,15 +31,18 @@ const GLOBALS: Readonly<Record<string, string>> = {
   __dirname: 'import a .txt, .html or .json file to have its content',
 }
 
+/** Reads a file of the program. A larger one could not fit into a module that a node takes. */
+export function readSource(path: string): Promise<Buffer> {
+  return readFileLimited(path, { maxBytes: 64 << 20, refuse: (message) => new ProgramError('ERR_PROGRAM_BUILD', message) })
+}
+
 /** Refuses what would only fail later, on the node. */
 export const refusals: Plugin = {
   name: 'refusals',
   setup(build) {
     build.onLoad({ filter: /\.([cm]?[jt]s|[jt]sx)$/i }, async ({ path }) => {
       if (/[\\/]node_modules[\\/]/.test(path)) return undefined
-      const bytes = await readFile(path)
-      // Windows' tools write UTF-16, with a mark in front.
-      const contents = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8').decode(bytes)
+      const contents = decodeText(await readSource(path))
       return { contents, loader: 'default', errors: await missingGlobals(build, path, contents) }
     })
     build.onResolve({ filter: /^@dwcp\// }, ({ path }) => {

@@ -27,7 +27,7 @@ export function failureOf(thrown: unknown, stack: string): Failure {
   const message = isObject && 'message' in thrown ? thrown.message : isObject ? JSON.stringify(Object.fromEntries(fields)) : thrown
   return {
     code: 'ERR_PROGRAM_THREW',
-    name: thrown instanceof Error ? thrown.name : 'Error',
+    name: isObject && 'name' in thrown && 'stack' in thrown ? String(thrown.name) : 'Error',
     message: String(message).slice(0, MAX_MESSAGE_LENGTH),
     stack,
     details: { thrown: Object.fromEntries(fields.slice(0, 32)) },

@@ -4,13 +4,24 @@ import { parse, stringify } from 'devalue'
 /** A request or an answer has at most this many bytes, head and body together. @public */
 export const MAX_MESSAGE_BYTES: number = 1 << 20
 
+interface Kinds {
+  ArrayBuffer: ArrayBuffer
+  DataView: DataView
+  DOMException: Error
+  Error: Error
+  Map: Map<unknown, unknown>
+  Object: object
+  Set: Set<unknown>
+  Uint8Array: Uint8Array
+}
+
 /** Deeper values take the slower encoding, which also finds cycles. */
 const PLAIN_DEPTH = 8
 
 const REDUCERS = {
   // A view must not take along the rest of its buffer, which in Node holds other people's data.
-  Bytes: (value: unknown) => value instanceof Uint8Array && new Uint8Array(value).buffer,
-  Error: (value: unknown) => value instanceof Error && { ...fieldsOf(value), name: value.name, message: value.message },
+  Bytes: (value: unknown) => isKind(value, 'Uint8Array') && new Uint8Array(value).buffer,
+  Error: (value: unknown) => isError(value) && { ...fieldsOf(value), name: value.name, message: value.message },
   Fields: (value: unknown) => isInstance(value) && fieldsOf(value),
 }
 const REVIVERS = {
@@ -37,9 +48,9 @@ export function writeValue(value: unknown): string {
   try {
     return `D${stringify(value, REDUCERS)}`
   } catch (cause) {
-    if (!(cause instanceof Error && 'path' in cause)) throw cause
+    if (!(isError(cause) && 'path' in cause)) throw cause
     const where = cause.path === '' ? '' : ` (at ${String(cause.path)})`
-    throw new TypeError(`only data can be sent, and no function, symbol or promise${where}: ${cause.message}`, { cause })
+    throw new TypeError(`only data can be sent, and no function, symbol, promise or object of a Web API${where}`, { cause })
   }
 }
 
@@ -62,11 +73,20 @@ export function toJson(value: unknown): string {
 
 function forJson(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
-  if (value instanceof Map) return [...value.keys()].some((key) => typeof key === 'object') ? [...value] : Object.fromEntries(value)
-  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)]
-  if (value instanceof Error) return { ...fieldsOf(value), name: value.name, message: value.message }
-  if (value instanceof Set) return [...value]
-  return ArrayBuffer.isView(value) && !(value instanceof DataView) ? Object.values(value) : value
+  if (isKind(value, 'Map')) return [...value.keys()].some((key) => typeof key === 'object') ? [...value] : Object.fromEntries(value)
+  if (isKind(value, 'ArrayBuffer')) return [...new Uint8Array(value)]
+  if (isError(value)) return REDUCERS.Error(value)
+  if (isKind(value, 'Set')) return [...value]
+  return ArrayBuffer.isView(value) && !isKind(value, 'DataView') ? Object.values(value) : value
+}
+
+function isError(value: unknown): value is Error {
+  return isKind(value, 'Error') || isKind(value, 'DOMException')
+}
+
+/** Unlike `instanceof`, it knows the values of another realm, such as the sandbox of a test. */
+function isKind<Name extends keyof Kinds>(value: unknown, name: Name): value is Kinds[Name] {
+  return typeof value === 'object' && Object.prototype.toString.call(value) === `[object ${name}]`
 }
 
 function fieldsOf(value: object): object {
@@ -74,7 +94,7 @@ function fieldsOf(value: object): object {
 }
 
 function isInstance(value: unknown): value is object {
-  if (Object.prototype.toString.call(value) !== '[object Object]') return false
+  if (!isKind(value, 'Object')) return false
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype !== null && prototype !== Object.prototype
 }

@@ -20,6 +20,7 @@ const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
 const LARGE_DISK = { suite: 'machines', case: 'disk with 10 GiB' } as const
+const OBJECTS = { suite: 'programs', case: '100,000 small objects' } as const
 const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
 const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
 const RELEASE = { suite: 'delta', metric: 'bytes' } as const
@@ -75,6 +76,18 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     case: name,
     metric: 'answers',
   })),
+  programs: [
+    { what: 'Puts over HTTP, 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
+    { what: 'Puts over HTTP, one client', suite: 'programs', case: 'HTTP, one client', metric: 'answers' },
+    { what: 'Puts by the typed client, 64 calls open', suite: 'programs', case: 'typed client, 64 calls open', metric: 'answers' },
+    { what: 'Pause of a move with 10,000 keys', suite: 'programs', case: 'move', metric: 'pause' },
+    { what: 'Memory of a workload without libraries', suite: 'programs', case: 'a workload without libraries', metric: 'memory' },
+    { what: "Each of 100,000 small objects takes of the workload's memory", ...OBJECTS, metric: "workload's memory for each" },
+    { what: "… and of the node's", ...OBJECTS, metric: "node's memory for each" },
+    { what: 'An upgrade of these objects', ...OBJECTS, metric: 'upgrade' },
+    { what: 'Making and sorting 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
+    { what: '3 million steps of integer arithmetic', suite: 'programs', case: 'arithmetic', metric: 'time' },
+  ],
   machines: [
     { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… put on the link', ...MACHINE, metric: 'first move: bytes' },
@@ -210,7 +223,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {

@@ -132,6 +132,9 @@ importers:
       '@dwcp/cli':
         specifier: workspace:*
         version: link:../packages/cli
+      '@dwcp/control':
+        specifier: workspace:*
+        version: link:../packages/control
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp

@@ -38,6 +38,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   telemetry: () => import('../suites/telemetry.js'),
   flags: () => import('../suites/flags.js'),
   soak: () => import('../suites/soak.js'),
+  control: () => import('../suites/control.js'),
   membership: () => import('../suites/membership.js'),
 }
 

@@ -117,34 +117,38 @@ test('an upgrade goes one by one, and halts at a program that refuses the state 
   expect(await ask(a, 'cart-0')).toEqual([4, 2])
 })
 
-test('a class runs in shards, and a trap after its upgrade halts the others although its node revives it', LONG, async () => {
-  const members = new Members('a')
-  const { control, node } = await members.start('a')
-  const read = (version: number): ReturnType<typeof readSpecs> => {
-    writeFileSync(join(members.home, 'room.ts'), `export default class { version() { return ${version} } loop() { for (;;) {} } }`)
-    const common = { kind: 'workload', program: 'room.ts', upgradePause: '1h' }
-    writeFileSync(
-      join(members.home, 'room.json'),
-      JSON.stringify([
-        { ...common, name: 'hall' },
-        { ...common, name: 'room', shards: 2 },
-      ]),
-    )
-    return readSpecs(join(members.home, 'room.json'))
-  }
-  const call = (workload: string, method: string, object = ''): Promise<unknown> => node.programs.call({ workload, object }, method, [])
-  await fails(control.apply([cart({ shards: 2 })]), 'ERR_CONTROL_SPEC', 'only for classes')
-  await control.apply(await read(1), { wait: true })
-  expect(node.workloads()).toContainEqual(expect.objectContaining({ id: 'room~1', shards: 2 }))
-  expect(await call('room', 'version', 'ann')).toBe(1)
-  await control.apply(await read(2))
-  await eventually(async () => expect(await call('hall', 'version')).toBe(2))
-  await expect(call('hall', 'loop')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED' })
-  await fails(control.wait([cart({ name: 'room' })]), 'ERR_CONTROL_FAILED', 'hall has failed after its upgrade')
-  expect(await call('room', 'version')).toBe(1)
-  await control.delete('room', { wait: true })
-  expect(node.workloads().filter(({ state }) => state !== 'ended')).toMatchObject([{ id: 'hall' }])
-})
+test.runIf(process.env['DWCP_WHOLE'] === '1')(
+  'a class runs in shards, and a trap after its upgrade halts the others although its node revives it',
+  LONG,
+  async () => {
+    const members = new Members('a')
+    const { control, node } = await members.start('a')
+    const read = (version: number): ReturnType<typeof readSpecs> => {
+      writeFileSync(join(members.home, 'room.ts'), `export default class { version() { return ${version} } loop() { for (;;) {} } }`)
+      const common = { kind: 'workload', program: 'room.ts', upgradePause: '1h' }
+      writeFileSync(
+        join(members.home, 'room.json'),
+        JSON.stringify([
+          { ...common, name: 'hall' },
+          { ...common, name: 'room', shards: 2 },
+        ]),
+      )
+      return readSpecs(join(members.home, 'room.json'))
+    }
+    const call = (workload: string, method: string, object = ''): Promise<unknown> => node.programs.call({ workload, object }, method, [])
+    await fails(control.apply([cart({ shards: 2 })]), 'ERR_CONTROL_SPEC', 'only for classes')
+    await control.apply(await read(1), { wait: true })
+    expect(node.workloads()).toContainEqual(expect.objectContaining({ id: 'room~1', shards: 2 }))
+    expect(await call('room', 'version', 'ann')).toBe(1)
+    await control.apply(await read(2))
+    await eventually(async () => expect(await call('hall', 'version')).toBe(2))
+    await expect(call('hall', 'loop')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED' })
+    await fails(control.wait([cart({ name: 'room' })]), 'ERR_CONTROL_FAILED', 'hall has failed after its upgrade')
+    expect(await call('room', 'version')).toBe(1)
+    await control.delete('room', { wait: true })
+    expect(node.workloads().filter(({ state }) => state !== 'ended')).toMatchObject([{ id: 'hall' }])
+  },
+)
 
 test('the loop relieves a full node, drains one, and goes on when its leader is gone', LONG, async () => {
   const members = new Members('a', 'b', 'c')

@@ -33,7 +33,7 @@ test.each([
   ],
   ['a syntax error', 'export default class {\n  a( {\n}', /^main\.ts:3:\d+: Expected/],
   ['await at the top level', `await 1\n${CLASS}`, /^main\.ts:1:1: the top level cannot `await`/],
-  ['no class', 'export default {}', /export default class/],
+  ['no class', 'export default {}', /^main\.ts: .*export default class/],
   ['an error at the top level', `\n\nthrow new TypeError('no')\n${CLASS}`, /^main\.ts:3:\d+: TypeError: no/],
   ['a loop at the top level', `for (;;);\n${CLASS}`, /endless loop/],
   ['a timer at the top level', `setTimeout(() => {})\n${CLASS}`, /^main\.ts:1:\d+: a timer cannot be used at the top level/],

@@ -51,6 +51,16 @@ test('what was shared stays shared, and a long chain needs no stack', () => {
   expect(next.call('run', code)).toEqual([true, true, ['__proto__'], null, 5000])
 })
 
+test('an array keeps its holes', () => {
+  const next = after(`this.byId = ['a']; this.byId[1e9] = undefined; this.byId[5] = 'b'; this.byId.length = 2e9; this.last = 1`)
+  const entries = [
+    ['0', 'a'],
+    ['5', 'b'],
+    ['1000000000', undefined],
+  ]
+  expect(next.call('run', 'return [Object.entries(this.byId), this.byId.length, this.last]')).toEqual([entries, 2e9, 1])
+})
+
 test('instances keep their class and their #private fields', () => {
   const host = new Host(first)
   host.call('count')

@@ -9,6 +9,7 @@ import {
   BIG_INT,
   FEED,
   type Header,
+  HOLES,
   type Kind,
   LEAF,
   LOST,
@@ -34,6 +35,14 @@ interface Plan {
   readonly keys: readonly (Key | undefined)[]
   /** Whether the class's constructor has run, so that the node has values already. */
   readonly isConstructed: boolean
+}
+
+class Holes {
+  readonly pairs: number
+
+  constructor(pairs: number) {
+    this.pairs = pairs
+  }
 }
 
 const SHELLS: Readonly<Record<Kind, () => object>> = {
@@ -80,6 +89,7 @@ export function enter(): void {
       return made
     }
     if (token === SHAPE) return shapes.push(tokens[at++]) && read()
+    if (token === HOLES) return new Holes(tokens[at++])
     if (token === ODD_NUMBER) return Number(tokens[at++])
     if (token === BIG_INT) return BigInt(tokens[at++])
     hasLost ||= token === LOST
@@ -153,7 +163,15 @@ function nextPart(): unknown[] {
 function fillItems(node: object, { isConstructed }: Plan, count: number, read: () => unknown): void {
   if (Array.isArray(node)) {
     if (isConstructed) node.length = 0
-    for (let i = 0; i < count; i++) node[i] = read()
+    for (let i = 0; i < count; i++) {
+      const item = read()
+      if (item instanceof Holes) {
+        for (let left = item.pairs; left > 0; left--) node[Number(read())] = read()
+        node.length = count
+        return
+      }
+      node[i] = item
+    }
   } else if (node instanceof Map) {
     if (isConstructed) Map.prototype.clear.call(node)
     for (let i = 0; i < count; i++) Map.prototype.set.call(node, read(), read())

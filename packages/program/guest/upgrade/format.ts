@@ -11,6 +11,8 @@ import type { Fields } from '../objects.js'
 
 export const VERSION = 1
 
+/** In an array, at its first hole: a count, and as many pairs of an index and a value, in place of the remaining items. */
+export const HOLES = -1
 export const NUMBER = 0
 export const UNDEFINED = 1
 /** NaN, the infinities and -0, as text. */

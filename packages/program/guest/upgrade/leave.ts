@@ -9,6 +9,7 @@ import {
   BIG_INT,
   FEED,
   type Header,
+  HOLES,
   type Kind,
   LEAF,
   LOST,
@@ -61,7 +62,7 @@ export function leave(): void {
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
   const layouts: Layout[] = []
-  let shapes = 0
+  let [shapes, mentioned] = [0, 0]
   let tokens: unknown[] = []
 
   function flush(): void {
@@ -75,12 +76,13 @@ export function leave(): void {
     }
   }
 
-  function write(value: unknown): void {
+  // oxlint-disable-next-line typescript/no-explicit-any -- A type guard would be one more call for each object.
+  function write(value: any): void {
     if (typeof value === 'string' || typeof value === 'boolean' || value === null) tokens.push(value)
     else if (typeof value === 'number') {
       if (value - value === 0 && (value !== 0 || 1 / value > 0)) tokens.push(NUMBER, value)
       else tokens.push(ODD_NUMBER, value === 0 ? '-0' : String(value))
-    } else if (isObject(value)) {
+    } else if (typeof value === 'object') {
       const index = seen.get(value)
       if (index === undefined) mention(value)
       else tokens.push(AGAIN, index)
@@ -88,6 +90,22 @@ export function leave(): void {
     else if (typeof value === 'bigint') tokens.push(BIG_INT, String(value))
     else tokens.push(LOST, `a ${typeof value}`)
     if (tokens.length > PART_TOKENS) flush()
+  }
+
+  function writeItems(items: unknown[]): void {
+    tokens.push(items.length)
+    for (let i = 0; i < items.length; i++) {
+      const item = items[i]
+      if (item === undefined && !(i in items)) {
+        const rest = Object.keys(items)
+          .map(Number)
+          .filter((index) => index > i)
+        tokens.push(HOLES, rest.length)
+        for (const index of rest) for (const value of [index, items[index]]) write(value)
+        return
+      }
+      write(item)
+    }
   }
 
   function mention(value: Fields): void {
@@ -98,20 +116,19 @@ export function leave(): void {
       const parts: unknown[] = Reflect.apply(LEAVES.get(family.leaf)?.split ?? Array, undefined, [value])
       tokens.push(LEAF, family.leaf, parts.length)
       for (let i = 0; i < parts.length; i++) write(parts[i])
-      seen.set(value, seen.size)
+      seen.set(value, mentioned++)
       return
     }
-    const layout = family.lost === undefined ? layoutOf(value, family) : undefined
+    const layout = family.lost === undefined ? (!family.hasKeys && family.last) || layoutOf(value, family) : undefined
     if (layout === undefined) return void tokens.push(LOST, family.lost ?? 'an object with a symbol as a key')
     tokens.push(layout.token)
-    seen.set(value, seen.size)
+    seen.set(value, mentioned++)
     nodes.push(value)
     layouts.push(layout)
   }
 
   function layoutOf(value: Fields, family: Family): Layout | undefined {
     const { last } = family
-    if (last !== undefined && !family.hasKeys) return last
     let own = family.hasKeys ? Reflect.ownKeys(value) : []
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
     if (last?.own.length === own.length) {
@@ -144,9 +161,8 @@ export function leave(): void {
     if (node === undefined || layout === undefined) break
     if (layout.kind === 'Object') {
       // It has nothing but keys.
-    } else if (Array.isArray(node)) {
-      tokens.push(node.length)
-      for (let i = 0; i < node.length; i++) write(node[i])
+    } else if (layout.kind === 'Array' && Array.isArray(node)) {
+      writeItems(node)
     } else if (node instanceof Map) {
       tokens.push(node.size)
       Map.prototype.forEach.call(node, (item: unknown, key: unknown) => {
@@ -161,10 +177,6 @@ export function leave(): void {
     for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
   }
   flush()
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object'
 }
 
 function familyOf(value: Fields, prototype: object | null): Family {

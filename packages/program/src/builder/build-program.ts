@@ -62,7 +62,11 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const scripts = await Promise.all(['runtime', ...parts].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
-  return writeModule(engine, await snapshot(engine, { scripts, ...withLineTable(code, map), maxHeapBytes, maxSteps }), source)
+  return writeModule(
+    engine,
+    await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps }),
+    source,
+  )
 }
 
 function guestFile(name: string): Promise<Buffer> {

@@ -7,6 +7,8 @@ import type { LineTable } from './line-table.js'
 export interface SnapshotOptions {
   /** The runtime and the optional parts. */
   readonly scripts: readonly string[]
+  /** The name of the user's file, for errors that have no place. */
+  readonly name: string
   readonly code: string
   readonly table: LineTable
   readonly maxHeapBytes: number
@@ -30,6 +32,7 @@ const WITHOUT_SOURCE_TEXT = 16
 /** @throws `ERR_PROGRAM_BUILD` if the top level of the user's code throws. */
 export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Promise<Buffer> {
   const random = seededRandom(1)
+  const refused = (text: string): ProgramError => refusedIn(options.name, text)
   let shared = 0
   let isWatching = false
   /** What the top level sees here would be the same in every workload, for ever. */
@@ -119,7 +122,7 @@ export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Pr
 }
 
 /** Puts the place first, as a compiler does. */
-function refused(text: string): ProgramError {
+function refusedIn(name: string, text: string): ProgramError {
   const place = /^ +at (?:.* \()?((?!node_modules\/)[^(\n]+:\d+:\d+)\)?$/m.exec(text)?.[1]
-  return new ProgramError('ERR_PROGRAM_BUILD', `${place === undefined ? '' : `${place}: `}${text.replace(/^Error: /, '')}`)
+  return new ProgramError('ERR_PROGRAM_BUILD', `${place ?? name}: ${text.replace(/^Error: /, '')}`)
 }

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { library } from '../../tsup.shared.ts'
 
-const licence = readFileSync(new URL('../program/node_modules/devalue/LICENSE', import.meta.url), 'utf8')
+const licenceOf = (name: string): string => readFileSync(new URL(`../program/node_modules/${name}/LICENSE`, import.meta.url), 'utf8')
 
 /** The messages of classes are bundled with devalue, so that an application does not have to install the builder. */
 const noticeOfDevalue = {
   name: 'notice-of-devalue',
   renderChunk: (code: string): { code: string } | undefined =>
-    code.includes('DevalueError') ? { code: `${code}\n/*! devalue\n${licence}*/\n` } : undefined,
+    code.includes('DevalueError') ? { code: `${code}\n/*! devalue\n${licenceOf('devalue')}*/\n` } : undefined,
 }
 
 const entries = [

@@ -1,5 +1,5 @@
 // This file runs in browsers too, so it uses only what they have.
-import { DwcpError } from '@dwcp/interface'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import type { ApiOperations } from './api-operations.js'
 
@@ -61,9 +61,10 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
   const base = `${origin}${pathname.replace(/\/?$/, '/')}v1/`
 
   function failureOf(cause: unknown, signal: AbortSignal | null | undefined): unknown {
-    if (cause instanceof DwcpError) return cause
+    if (isDwcpError(cause)) return cause
     if (signal?.aborted) return signal.reason
-    const why = cause instanceof Error ? (cause.cause instanceof Error && cause.cause.message) || cause.message : String(cause)
+    const failure: Partial<Error> & { readonly cause?: Partial<Error> } = Object(cause)
+    const why = failure.cause?.message || (failure.message ?? String(cause))
     return gatewayError('ERR_GATEWAY_UNREACHABLE', `the API at ${origin} has given no answer: ${why}`, cause)
   }
 

@@ -91,7 +91,8 @@ function reachedFrom(promised, checker, resolve, own) {
 
 function isTopLevel(declaration) {
   const statement = ts.isVariableDeclaration(declaration) ? declaration.parent.parent : declaration
-  return ts.isSourceFile(statement.parent)
+  // `import * as` names a whole file, which has no parent.
+  return statement.parent !== undefined && ts.isSourceFile(statement.parent)
 }
 
 /** Returns a declaration as the emitted file has it, without its comments. */

@@ -13,7 +13,7 @@ export default class Board {
     this.news.push({ pid })
   }
 
-  async fetch({ method, url }: Request) {
+  async fetch({ method, url }: Request): Promise<Response> {
     const route = `${method} ${new URL(url).pathname}`
     const [, cell = -1, colour = 0] = /^PUT \/cells\/(\d+)\/([0-7])$/.exec(route)?.map(Number) ?? []
     if (route === 'GET /') return new Response(page, { headers: { 'content-type': 'text/html; charset=utf-8' } })

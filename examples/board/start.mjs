@@ -7,9 +7,12 @@ import { parseArgs } from 'node:util'
 import { connectClient } from '@dwcp/core'
 import { serveProgram } from '@dwcp/gateway'
 
-const text = (value) => ({ type: 'string', default: value })
 const { values: flags } = parseArgs({
-  options: { dir: text(join(import.meta.dirname, 'data')), port: text('0'), 'node-port': text('7420') },
+  options: {
+    dir: { type: 'string', default: join(import.meta.dirname, 'data') },
+    port: { type: 'string', default: '0' },
+    'node-port': { type: 'string', default: '7420' },
+  },
 })
 
 /** Starts the node, and starts it again when it is killed, as systemd would. */

@@ -83,6 +83,7 @@ test('no command writes past the output', () => {
     'group/kv-command.ts',
     'node/request-command.ts',
     'output.ts',
+    'telemetry-command.ts',
     'transfer/ssh/agent.ts',
   ])
 })

@@ -61,6 +61,12 @@ test('an array keeps its holes', () => {
   expect(next.call('run', 'return [Object.entries(this.byId), this.byId.length, this.last]')).toEqual([entries, 2e9, 1])
 })
 
+test('an array, a Map and a Set keep the properties that they were given', () => {
+  const next = after(`this.all = [[1], /b/.exec('ab'), Object.assign(new Map(), { hits: 2 }), Object.assign(new Set([3]), { name: 's' })]`)
+  const code = 'const [plain, match, map, set] = this.all; return [Object.keys(plain), match.index, map.hits, set.name, set.has(3)]'
+  expect(next.call('run', code)).toEqual([['0'], 1, 2, 's', true])
+})
+
 test('instances keep their class and their #private fields', () => {
   const host = new Host(first)
   host.call('count')

@@ -33,8 +33,6 @@ interface Family {
   readonly name: string | null
   readonly leaf: string | undefined
   readonly lost: string | undefined
-  /** Is false for a plain array, `Map` or `Set`, whose keys would cost more than its items. */
-  readonly hasKeys: boolean
   readonly privateKeys: readonly symbol[]
   readonly transient: ReadonlySet<unknown>
   readonly layouts: Map<string, Layout>
@@ -119,7 +117,7 @@ export function leave(): void {
       seen.set(value, mentioned++)
       return
     }
-    const layout = family.lost === undefined ? (!family.hasKeys && family.last) || layoutOf(value, family) : undefined
+    const layout = family.lost === undefined ? layoutOf(value, family) : undefined
     if (layout === undefined) return void tokens.push(LOST, family.lost ?? 'an object with a symbol as a key')
     tokens.push(layout.token)
     seen.set(value, mentioned++)
@@ -129,7 +127,7 @@ export function leave(): void {
 
   function layoutOf(value: Fields, family: Family): Layout | undefined {
     const { last } = family
-    let own = family.hasKeys ? Reflect.ownKeys(value) : []
+    let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
     if (last?.own.length === own.length) {
       let same = 0
@@ -191,7 +189,6 @@ function familyOf(value: Fields, prototype: object | null): Family {
     name: name ?? null,
     leaf: LEAF_NAMES.get(prototype),
     lost: name === undefined ? 'an object whose prototype belongs to no class' : isOrdinary ? undefined : `a ${name}`,
-    hasKeys: !isOwn || kind === 'Object' || kind === 'Error',
     privateKeys: privateKeysOf(value),
     transient: transientOf(prototype),
     layouts: new Map(),

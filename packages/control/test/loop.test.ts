@@ -222,3 +222,14 @@ test('a duty runs on the leader while its key exists and the loop is not paused'
   await eventually(() => expect([signals[1]?.aborted, control.stats().isLeader]).toEqual([true, false]))
   expect((await control.records()).map(({ what }) => what)).toEqual(['began', 'counted', 'pause', 'resume', 'counted'])
 })
+
+test('a large program is applied while a member is away', LONG, async () => {
+  const [a, b] = await new Members('a', 'b', 'c').three()
+  // The first durable workload of a group needs all members.
+  await a.control.apply([cart({ name: 'first' })], { wait: true })
+  await b.node.close()
+  // A custom section of 1 MiB with an empty name.
+  const program = Buffer.concat([counter(1), Uint8Array.of(0, 0x80, 0x80, 0x40), Buffer.alloc(1 << 20)])
+  await a.control.apply([cart({ program })], { wait: true })
+  expect(await ask(a, 'cart')).toEqual([1, 1])
+})

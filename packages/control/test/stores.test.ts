@@ -62,7 +62,7 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
     await control.apply(cart(first))
     expect(await node.operations.call('program.put', wrongPart)).toEqual({ isStored: true })
     const parts = await partsOf(first)
-    expect(parts).toHaveLength(5)
+    expect(parts).toHaveLength(9)
     await kv.put(parts[2] ?? '', 'damaged')
     await control.setPaused(false)
     await expect(control.wait(cart(first))).rejects.toThrow('incomplete or damaged')

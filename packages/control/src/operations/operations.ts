@@ -36,7 +36,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
   const deploying = { right: 'deploy', role: 'deployer', isChange: false } as const
   return {
     'program.put': defineOperation({
-      summary: 'Uploads a part of a program, of 512 KiB unless it is the last. Send the parts in order, until the program is stored.',
+      summary: 'Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored.',
       ...deploying,
       args: v.object({
         digest: v.pipe(v.string(), v.regex(DIGEST)),

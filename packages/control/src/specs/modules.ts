@@ -3,8 +3,8 @@ import { controlError } from '../errors.js'
 
 /** The largest module that a node runs by default. */
 export const PROGRAM_BYTES_MAX: number = 64 << 20
-/** A value of the store holds 1 MiB, and a request to etcd 1.5 MiB. */
-export const PART_BYTES: number = 512 << 10
+/** A write of 512 KiB takes several entries of the log, and the first such write waits for every member. */
+export const PART_BYTES: number = 256 << 10
 const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const
 
 export const DIGEST: RegExp = /^sha256:[0-9a-f]{64}$/

@@ -78,7 +78,7 @@ export interface ApiOperations {
   'state.conflicts': { args: { map: string; key: string }; result: { conflicts: ReadonlyArray<unknown> } }
   /** Says which consistency a map has, or changes it. */
   'state.consistency': { args: { map: string; to?: "eventual" | "strong" }; result: { consistency: "eventual" | "strong" } }
-  /** Uploads a part of a program, of 512 KiB unless it is the last. Send the parts in order, until the program is stored. */
+  /** Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. */
   'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
   'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }

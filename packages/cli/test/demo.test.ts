@@ -114,7 +114,8 @@ test('a demo that is killed takes its nodes and its client with it', { timeout: 
     pids = readFileSync(`/proc/${demo.pid}/task/${demo.pid}/children`, 'utf8').trim().split(' ').map(Number)
     demo.kill('SIGKILL')
   }
-  expect(pids).toHaveLength(3)
+  // These are two nodes, the client, and esbuild, which has built the class.
+  expect(pids).toHaveLength(4)
   await expect.poll(() => pids.filter(isAlive), { timeout: 10_000 }).toEqual([])
   await rm(directory, { recursive: true })
 })

@@ -73,8 +73,10 @@ test.skipIf(!isInstalled && process.env['CI'] !== 'true')('Prometheus answers th
   await expect.poll(async () => (await fetch(`http://${apiA}/readyz`)).status, WAIT).toBe(200)
   writeFileSync(join(home, 'specs.json'), JSON.stringify({ kind: 'workload', name: 'store', program: 'kv', replicas: 2 }))
   expect(await a.dwcp('apply', join(home, 'specs.json'), '--wait')).toMatchObject({ status: 0 })
-  await a.dwcp('migrate', 'store', '--to', 'b')
-  expect(await a.dwcp('migrate', 'store', '--to', 'a')).toMatchObject({ status: 0 })
+  const moveTo = async (node: string): Promise<number> => (await a.dwcp('migrate', 'store', '--to', node, '--downtime', '5s')).status
+  // This is refused if the workload has started there.
+  await moveTo('b')
+  await expect.poll(() => moveTo('a'), WAIT).toBe(0)
   const request = [
     'request',
     'store',

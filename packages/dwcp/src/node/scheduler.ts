@@ -162,7 +162,7 @@ export class Scheduler {
       if (others.length === 0 || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
       return moveExcept([])
     })
-    await this.#awaitNews(workload, report.to)
+    await this.awaitNews(workload, report.to)
     return report
   }
 
@@ -281,7 +281,7 @@ export class Scheduler {
         throw error
       })
     const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: view.metadata(node)?.kinds === undefined, signal }, call))
-    await this.#awaitNews(workload, node)
+    await this.awaitNews(workload, node)
     const address = network.peers.lookup(node)[0]
     return { id: workload, state: 'running', epoch, owner: node, ...withoutUndefined({ address, kind: needs.kind }) }
   }
@@ -347,7 +347,8 @@ export class Scheduler {
     })
   }
 
-  async #awaitNews(workload: WorkloadId, node: NodeId): Promise<void> {
+  /** Waits a moment for the fleet's news that a workload runs on a node. */
+  async awaitNews(workload: WorkloadId, node: NodeId): Promise<void> {
     const { view } = this.#parts
     await view.until(() => !view.isMember(node) || view.holders(workload).some((holder) => holder.node === node), NEWS_WAIT_MS)
   }

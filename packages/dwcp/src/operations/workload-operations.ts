@@ -107,12 +107,16 @@ export const WORKLOAD_OPERATIONS: Operations = {
     role: 'admin',
     args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
     result: Described('NodeMigrationReport'),
-    handle: async ({ workload, to, ...options }, { emit, node, signal }) =>
-      node.migrate(workload, to.includes(':') ? parseAddress(to) : to, {
+    async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
+      const report = await node.migrate(workload, to.includes(':') ? parseAddress(to) : to, {
         ...withoutUndefined(options),
         signal,
         onProgress: throttle(emit, ({ phase }) => phase),
-      }),
+      })
+      // The next command looks for the workload in this node's view of the fleet.
+      await fleet.scheduler.awaitNews(workload, report.to)
+      return report
+    },
   }),
 
   'carry-libvirt': operation({

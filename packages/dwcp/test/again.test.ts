@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -21,12 +21,13 @@ test('the program of the README runs again in the same directories, also after i
   const root = await mkdtemp(join(tmpdir(), 'dwcp-again-'))
   try {
     const readme = await readFile(join(core, '../../README.md'), 'utf8')
-    const program = (/```js[^\n]*\n(.*?)```/s.exec(readme)?.[1] ?? '').replaceAll("'data/", `'${root}/`)
-    expect(program).toContain(`${root}/a`)
+    await writeFile(join(root, 'counter.ts'), /```ts[^\n]*\n(.*?)```/s.exec(readme)?.[1] ?? '')
+    const program = (/```js[^\n]*\n(.*?)```/s.exec(readme)?.[1] ?? '').replace(/'(?=data\/|counter\.ts)/g, `'${root}/`)
+    expect(program).toContain(`${root}/data/a`)
     const die = 'process.kill(process.pid, "SIGKILL")\n'
     const killed = program.replace(/^for .*$/m, die)
     expect(killed).toContain(die)
-    const good = { ended: 0, said: expect.stringMatching(/^chain runs on b, /) }
+    const good = { ended: 0, said: expect.stringMatching(/^2 on b, /) }
     expect(await runs(program)).toEqual(good)
     expect(await runs(program)).toEqual(good)
     expect((await runs(killed)).ended).toBe('SIGKILL')

@@ -76,9 +76,13 @@ test.runIf(hasTurn('old copy'))('a workload that waits for a keeper names it to 
   const keeper = await vi.waitUntil(() => others.find(({ id }) => keepersOn(first).includes(id)), { timeout: 30_000 })
   const third = others.filter((other) => other !== keeper)
   const counter = await Counter.connect(all.map(({ address }) => formatAddress(address)))
+  // The copy of the owner's disk must have all that the group commits without the third member, or the keeper would not join again.
+  for (const node of third) await node.close()
+  await eventually(async () => (await first.kv).put('settled', ''))
+  await keeper.group.close()
   // The owner must not remember that it saw the keeper leave.
   const restore = snapshotOfA(nodes)
-  for (const node of [...third, keeper, first]) await node.close()
+  for (const node of [keeper, first]) await node.close()
   restore()
   let skippedMs = 0
   const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs }

@@ -39,10 +39,12 @@ test.skipIf(!hasChromium)('the page of the example goes on after kill -9 of its 
   process.kill(Number(/kill -9 (\d+)/.exec(printed)?.[1]), 'SIGKILL')
   await cell(300).click()
   await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('2')
-  expect(await page.textContent('#status')).not.toBe(before)
+  // The stroke may be answered before the new process has told its number.
+  const processOr = async (former: string | null) => /process \d+/.exec(String(await page.textContent('#status')))?.input ?? former
+  await expect.poll(() => processOr(before), WAIT).not.toBe(before)
   const restarted = await page.textContent('#status')
   await page.click('#kill')
-  await expect.poll(async () => /process \d+/.exec(String(await page.textContent('#status')))?.input ?? restarted, WAIT).not.toBe(restarted)
+  await expect.poll(() => processOr(restarted), WAIT).not.toBe(restarted)
   await page.reload()
   await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('2')
   const [first, second, empty] = await Promise.all([40, 300, 0].map((index) => cell(index).getAttribute('style')))

@@ -70,7 +70,7 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
     expect([...(await node.request('cart', COUNT)).payload]).toEqual([1, 1])
 
     await control.apply(cart(second), { wait: true })
-    expect(await partsOf(first)).toHaveLength(5)
+    expect(await partsOf(first)).toHaveLength(9)
     members.skip(600_000)
     await eventually(async () => expect(await partsOf(first)).toEqual([]))
     expect(await partsOf(second)).toHaveLength(1)

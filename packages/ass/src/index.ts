@@ -3,7 +3,7 @@ export type { AssErrorCode } from './errors.js'
 export { Replica } from './replica/replica.js'
 export type { ReplicaLimits } from './replica/replica-types.js'
 export { openState } from './store/open-state.js'
-export type { OpenedState, StateOptions, SystemState } from './store/state-options.js'
+export type { OpenedState, StateDump, StateOptions, SystemState } from './store/state-options.js'
 export type {
   Consistency,
   EventualOptions,

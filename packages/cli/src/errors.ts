@@ -27,6 +27,7 @@ const EXIT_BY_CODE: Readonly<Partial<Record<string, number>>> = {
   ERR_CLI_NO_LAB: EXIT.notHere,
   ERR_CLI_NO_GUEST: EXIT.notHere,
   ERR_CLI_NOT_VERIFIED: EXIT.notVerified,
+  ERR_CONTROL_BACKUP_DAMAGED: EXIT.notVerified,
   ERR_CLI_INTERRUPTED: EXIT.interrupted,
 }
 

@@ -25,6 +25,7 @@ import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
 import { addAuditCommand } from './specs/audit-command.js'
+import { addBackupCommand } from './specs/backup-command.js'
 import { addSpecCommands } from './specs/spec-commands.js'
 import { addStateCommand } from './state/state-command.js'
 import { addTelemetryCommand } from './telemetry-command.js'
@@ -58,6 +59,7 @@ export function createProgram(version: string): Command {
   addDurableCommands(program)
   addSpecCommands(program)
   addAuditCommand(program)
+  addBackupCommand(program)
   addClusterCommand(program)
   addKvCommand(program)
   addStateCommand(program)

@@ -3,6 +3,7 @@ import { checkFunction, checkInteger, checkObject, checkString, codeOf, complete
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
+import { Backups } from './backup/backups.js'
 import { ControlClient } from './control-client.js'
 import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
@@ -13,6 +14,7 @@ import { controlOperations } from './operations/operations.js'
 import { Status } from './operations/read-status.js'
 import { whoIs } from './operations/write-specs.js'
 import { type AuditEntry, AuditLog } from './store/audit-log.js'
+import { type BackupStats, backupStats } from './store/backup-outcomes.js'
 import { Contents } from './store/contents.js'
 import { Store } from './store/store.js'
 
@@ -36,6 +38,7 @@ export interface ControlStats {
   readonly decisions: Readonly<Record<string, number>>
   /** The records that wait in this node's memory for the store. */
   readonly unwrittenRecords: number
+  readonly backups: readonly BackupStats[]
 }
 
 /** An error that repeats is logged this often. */
@@ -71,7 +74,9 @@ export class Control extends ControlClient implements AsyncDisposable {
     }
     this.#election = new Election(this.#parts)
     this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
+    const backups = new Backups(this.#parts)
     this.#added = [
+      node.operations.add(backups.operations()),
       node.operations.add({ ...controlOperations(this.#parts, this.#election), ...rolloutOperations(this.#parts) }),
       node.operations.onChange((change) => this.#onChange(change)),
     ]
@@ -85,6 +90,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       this.#election.run(),
       new Member(this.#parts).run(),
       recordOrders(this.#parts),
+      backups.schedule(this.#election),
     ])
   }
 
@@ -130,6 +136,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       states,
       decisions: Object.fromEntries(decisions),
       unwrittenRecords: audit.unwritten,
+      backups: backupStats(this.#parts.store),
     }
   }
 

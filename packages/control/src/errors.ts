@@ -8,6 +8,8 @@ export type ControlErrorCode =
   | 'ERR_CONTROL_NO_STORE'
   | 'ERR_CONTROL_FAILED'
   | 'ERR_CONTROL_ROLLOUT'
+  | 'ERR_CONTROL_BACKUP'
+  | 'ERR_CONTROL_BACKUP_DAMAGED'
 
 export function controlError(code: ControlErrorCode, message: string): DwcpError<ControlErrorCode> {
   return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE' })

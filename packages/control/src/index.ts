@@ -1,3 +1,5 @@
+export { type RestoreAuthorityOptions, restoreAuthority } from './backup/authority.js'
+export type { BackupReport } from './backup/backups.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
 export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './control-client.js'
 export type { ControlErrorCode } from './errors.js'
@@ -19,5 +21,6 @@ export type {
   WorkloadState,
 } from './plan/plan-types.js'
 export { readSpecs } from './specs/read-specs.js'
-export type { NodeSpec, Spec, SpecResources, WorkloadSpec } from './specs/spec.js'
+export type { BackupSpec, NodeSpec, Spec, SpecResources, WorkloadSpec } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
+export type { BackupStats } from './store/backup-outcomes.js'

@@ -1,8 +1,10 @@
+export { inspectCheckpoint } from './durable/checkpoint-copies.js'
 export { programDigest } from './durable/checkpoint-format.js'
 export { durableSettings, settingsOf } from './durable/durable-settings.js'
 export { type DurableStoreOptions, openDurableStore } from './durable/durable-store.js'
 export type {
   AddDiskOptions,
+  CheckpointSummary,
   DurableSettings,
   DurableStats,
   DurableStore,

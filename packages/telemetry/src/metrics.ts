@@ -343,6 +343,40 @@ export const METRICS: readonly Metric[] = [
     read: ({ control }) => control?.unwrittenRecords,
   },
   {
+    name: 'dwcp_backup_failed',
+    type: 'gauge',
+    help: 'Is 1 if the last backup or the last drill has failed. The tenant is empty for the whole cluster.',
+    labels: ['kind', 'tenant'],
+    read: ({ control }) => control?.backups?.map(({ hasFailed, kind, tenant }) => [hasFailed, kind, tenant]),
+    alerts: [
+      {
+        name: 'DwcpBackupFailed',
+        query: 'max by (job, kind, tenant) (dwcp_backup_failed) > 0',
+        for: '10m',
+        severity: 'warning',
+        summary: 'The last {{ $labels.kind }} has failed.',
+        section: 'Back up',
+      },
+    ],
+  },
+  {
+    name: 'dwcp_backup_last_success_timestamp_seconds',
+    type: 'gauge',
+    help: 'When a backup or a drill has last succeeded, or 0.',
+    labels: ['kind', 'tenant'],
+    read: ({ control }) => control?.backups?.map(({ kind, succeededMs, tenant }) => [succeededMs / 1000, kind, tenant]),
+    alerts: [
+      {
+        name: 'DwcpBackupOld',
+        query: 'time() - max by (job, tenant) (dwcp_backup_last_success_timestamp_seconds{kind="backup"}) > 2 * 86400',
+        for: '10m',
+        severity: 'warning',
+        summary: 'No backup has succeeded for two days.',
+        section: 'Back up',
+      },
+    ],
+  },
+  {
     name: 'process_cpu_seconds_total',
     type: 'counter',
     help: 'The CPU time of the node’s process, including its programs.',

@@ -9,6 +9,12 @@ export interface ControlFigures {
   readonly states: Readonly<Record<string, number>>
   readonly decisions: Readonly<Record<string, number>>
   readonly unwrittenRecords: number
+  readonly backups?: readonly {
+    readonly kind: string
+    readonly tenant: string
+    readonly hasFailed: boolean
+    readonly succeededMs: number
+  }[]
 }
 
 /** All that one scrape reads. */

@@ -113,6 +113,11 @@ export class Maps {
     return replica.get(spaceOf('map', map), key, rulesOf(replica, map))
   }
 
+  /** Whether the value of a key was written through the log. */
+  isLogged(map: string, key: string): boolean {
+    return this.#precedence(map, key).entry !== undefined
+  }
+
   conflicts(map: string, key: string): readonly WrittenValue<unknown>[] {
     const { replica } = this.#store
     const { entry } = this.#precedence(map, key)

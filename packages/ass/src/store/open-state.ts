@@ -101,7 +101,7 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
       await disk?.close()
     }
   }
-  return {
+  const state: OpenedState = {
     map(name, mapOptions = {}) {
       checkName(name)
       checkObject('options', mapOptions)
@@ -134,10 +134,13 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
         sync.use((loaded) => loaded.setHeartbeat(copy))
       },
       heartbeats: () => sync.loaded?.heartbeats() ?? new Map(),
+      dump: async (signal) => (await import('./dump.js')).dumpState({ state, replica, maps }, signal),
+      load: async (dump, signal) => (await import('./dump.js')).loadState({ state, replica, maps }, dump, signal),
     },
     close: () => (closed ??= close()),
     [Symbol.asyncDispose]: () => (closed ??= close()),
   }
+  return state
 }
 
 function checkName(name: string): string {

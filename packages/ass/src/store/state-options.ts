@@ -41,6 +41,17 @@ export interface SystemState {
   /** Tells the nodes of this region up to 512 bytes, which are never stored. */
   setHeartbeat(bytes: Uint8Array): void
   heartbeats(): ReadonlyMap<NodeId, Uint8Array>
+  /** Gives the application's values, with all strong writes that have resolved and all that `flush` has confirmed. It needs a group. */
+  dump(signal?: AbortSignal): Promise<StateDump>
+  /** Writes the values of a dump as this node's own, and flushes them. @throws `ERR_ASS_FULL` if they are more than its share. */
+  load(dump: Uint8Array, signal?: AbortSignal): Promise<void>
+}
+
+/** The values of a state. */
+export interface StateDump {
+  readonly bytes: Uint8Array
+  /** The names of the owned maps. Their entries are left out, since no other node can write them. */
+  readonly ownedMaps: readonly string[]
 }
 
 /** The state, as whoever has opened it holds it. */

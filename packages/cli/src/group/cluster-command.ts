@@ -14,6 +14,7 @@ import { addStatusCommand } from './status-command.js'
 
 /** The timeout is long, because a store may contain a gigabyte. */
 const BACKUP_TIMEOUT_MS = 10 * 60_000
+const LEFT_OUT = 'left out: the shared state, durable workloads and the authority; "dwcp backup run" takes them too'
 
 export function addClusterCommand(program: Command): void {
   const cluster = program
@@ -40,7 +41,7 @@ export function addClusterCommand(program: Command): void {
     .option('--force', 'replace the file if it exists')
     .action((name: string, flags: MemberFlags & { readonly force?: boolean }) => {
       const file = resolve(name)
-      return runOperation('kv.backup', { file, force: flags.force ?? false }, flags, `the store is in ${file}`)
+      return runOperation('kv.backup', { file, force: flags.force ?? false }, flags, `the store is in ${file}`, LEFT_OUT)
     })
   addMemberFlags(cluster.command('restore'), BACKUP_TIMEOUT_MS)
     .description('Replaces the whole content of the key-value store by a backup, for all members at once.')
@@ -52,13 +53,13 @@ export function addClusterCommand(program: Command): void {
 }
 
 /** Runs an operation. A person then sees the text `done`, and a program gets the arguments back. */
-async function runOperation(op: string, args: ControlArguments, flags: MemberFlags, done: string): Promise<void> {
+async function runOperation(op: string, args: ControlArguments, flags: MemberFlags, ...done: readonly string[]): Promise<void> {
   using interruption = listenForInterruption()
   const { signal } = interruption
   const options = { signal, timeout: flags.timeout }
   const isFar = 'file' in args && flags.dir.some(isApi)
   await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
   const output = outputFor(flags.json)
-  output.line(done)
+  for (const line of done) output.line(line)
   output.record({ ...args, done: true })
 }

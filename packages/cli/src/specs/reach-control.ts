@@ -1,5 +1,6 @@
 import type { ControlClient } from '@dwcp/control'
 import { isDwcpError } from '@dwcp/interface'
+import type { ControlCaller } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { type Output, outputFor } from '../output.js'
@@ -12,12 +13,12 @@ export interface ControlFlags {
 /** Runs a command against the control plane of the fleet. @throws `ERR_CLI_NO_GROUP` */
 export async function withControl(
   { dir, json }: ControlFlags,
-  run: (control: ControlClient, output: Output) => Promise<void>,
+  run: (control: ControlClient, output: Output, caller: ControlCaller) => Promise<void>,
 ): Promise<void> {
   const { ControlClient } = await import('@dwcp/control/client')
   const { caller, view } = await reachFleet(dir)
   try {
-    await run(new ControlClient((...call) => caller.call(...call)), outputFor(json))
+    await run(new ControlClient((...call) => caller.call(...call)), outputFor(json), caller)
   } catch (error) {
     if (!isDwcpError(error) || !error.message.includes('there is no operation "')) throw error
     if (view.group !== undefined)

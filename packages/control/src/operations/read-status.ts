@@ -1,8 +1,9 @@
 import { planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
-import { namesOf, type Spec } from '../specs/spec.js'
+import { type BackupSpec, namesOf, type Spec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
+import { outcomeOf } from '../store/backup-outcomes.js'
 import { unknownSpec } from './write-specs.js'
 
 /** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
@@ -56,6 +57,7 @@ export class Status {
   of(spec: Spec<string>): SpecStatus {
     const { kind, name } = spec
     if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
+    if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
     const running = reports.filter(({ state }) => state === 'running').length
@@ -77,7 +79,7 @@ export class Status {
   async explain(name: string, signal: AbortSignal): Promise<Explanation> {
     const { audit, contents, node } = this.#parts
     const declared = contents.declared.get(name)
-    const { spec } = contents.spec('workload', name) ?? contents.spec('node', name) ?? {}
+    const { spec } = contents.spec('workload', name) ?? contents.spec('node', name) ?? contents.spec('backup', name) ?? {}
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
     const records = await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal)
@@ -97,6 +99,15 @@ export class Status {
     const report = this.plan.workloads.get(name) ?? { state: 'ending', why: 'it has ended' }
     if (!this.#parts.contents.isPaused || report.state === 'running') return report
     return { ...report, why: `the loop is paused (dwcp control resume); ${report.why}` }
+  }
+
+  #ofBackup(spec: BackupSpec): Pick<SpecStatus, 'state' | 'why'> {
+    const { node, store } = this.#parts
+    const last = outcomeOf(store, spec)
+    if (spec.node !== undefined && !node.fleet.nodes().some(({ id, state }) => id === spec.node && state !== 'gone'))
+      return { state: 'waiting', why: `its node ${spec.node} is not there` }
+    if (last === undefined) return { state: 'waiting', why: 'its first backup is not written yet' }
+    return last.error === undefined ? { state: 'written', why: `the last backup is of ${last.time}` } : { state: 'failed', why: last.error }
   }
 
   #ofNode(name: string, isDrained = false): Pick<SpecStatus, 'state' | 'why'> {

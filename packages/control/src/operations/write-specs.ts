@@ -128,6 +128,11 @@ export function unknownSpec({ contents, node }: Parts, kind: string | undefined,
 }
 
 function requireRole(kind: string, { role }: OperationCall): void {
+  if (kind === 'backup' && role !== undefined)
+    throw new DwcpError(
+      'ERR_CORE_DENIED',
+      "a backup spec names paths, so it cannot be changed from afar: give the order on a member's machine",
+    )
   if (kind !== 'workload' && role !== undefined && role !== 'admin')
     throw new DwcpError('ERR_CORE_DENIED', `a ${kind} spec needs the role admin`)
 }
@@ -175,6 +180,7 @@ function changesOf(
   const changes = specs.map((spec): Change => {
     const { isDeleted, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
     const change = former === undefined ? 'created' : !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
+    if (spec.kind === 'backup') return { spec, change }
     if (spec.kind !== 'workload') {
       const isKnown = node.fleet.nodes().some(({ id }) => id === spec.name)
       return { spec, change, ...(!isKnown && { note: `the fleet has no node ${spec.name} now` }) }

@@ -86,6 +86,20 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       upgradePause: Duration,
     }),
   ],
+  [
+    'backup',
+    fields({
+      kind: v.literal('backup'),
+      name: Name,
+      to: textThat((text) => /^(\/|restic:(\/|\w+:))/.test(text), 'an absolute path, or restic: and a repository'),
+      every: textThat((text) => millisecondsIn(text) >= 1000, 'a duration of a second or more, such as 1h'),
+      node: v.optional(Name),
+      keep: v.optional(integer(1, 1e6)),
+      passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
+      jurisdiction: v.optional(Name),
+      tenant: v.optional(textThat((text) => /^[\w.-]{1,128}$/.test(text), 'the name of a tenant')),
+    }),
+  ],
   ['node', fields({ kind: v.literal('node'), name: Name, drain: Flag, reserved: Resources, replaceAfter: Duration })],
 ])
 
@@ -147,6 +161,12 @@ function wrongKind(value: unknown): Mistake {
 }
 
 function contradictions(spec: Spec): readonly Mistake[] {
+  if (spec.kind === 'backup' && /:\/\/[^/@]*:[^/]*@/.test(spec.to))
+    return [
+      { path: ['to'], message: '"to" must not have a password, since every viewer can read a spec: give it to the node as a variable' },
+    ]
+  if (spec.kind === 'backup' && spec.node === undefined && /^(restic:)?\//.test(spec.to))
+    return [{ path: ['to'], message: '"node" is missing: say on which machine this directory is' }]
   if (spec.kind !== 'workload') return []
   const { program, machine, durable = machine === undefined } = spec
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]

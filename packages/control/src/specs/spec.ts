@@ -44,8 +44,28 @@ export interface NodeSpec {
   readonly replaceAfter?: string | undefined
 }
 
+/** Calls for backups on a schedule. */
+export interface BackupSpec {
+  readonly kind: 'backup'
+  readonly name: string
+  /** The absolute path of a directory, or `restic:` and a repository. */
+  readonly to: string
+  /** The time from one backup to the next, such as '1h'. */
+  readonly every: string
+  /** The member that writes them. A directory needs one. @defaultValue the leader of the loop */
+  readonly node?: string | undefined
+  /** How many backups are kept, besides those that they build on. @defaultValue all */
+  readonly keep?: number | undefined
+  /** The file whose first line encrypts the authority's key. Without it, the key is left out. */
+  readonly passphraseFile?: string | undefined
+  /** Where the place is, for rules of residence. */
+  readonly jurisdiction?: string | undefined
+  /** Takes only this tenant's data. */
+  readonly tenant?: string | undefined
+}
+
 /** Says what should be. In the store, a program is always given by its digest. */
-export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | NodeSpec
+export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec
 
 /** The names of the workloads that a spec declares. */
 export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {

@@ -1,5 +1,5 @@
 import { SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
-import type { Condition, KvEntry, TransactionStep } from '@dwcp/core/consensus'
+import type { Condition, Kv, KvEntry, TransactionStep } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
@@ -69,6 +69,12 @@ const Head = v.fallback(v.object({ serial: v.number(), first: v.number(), digest
 const keyOf = (serial: number): string => RECORDS + String(serial).padStart(16, '0')
 const headIn = (entry: KvEntry | undefined): v.InferOutput<typeof Head> => v.parse(Head, parseJson(entry?.value))
 const textOf = (entry: KvEntry | undefined): string | undefined => entry && new TextDecoder().decode(entry.value)
+
+/** The head of the log in one revision of a store, as a report gives it. */
+export async function headAt(kv: Kv, revision: number, signal: AbortSignal): Promise<string> {
+  const { digest, serial } = headIn(await kv.get(HEAD, { revision, signal }))
+  return `${serial}:${digest}`
+}
 
 /** One log for the whole group. Each record has the digest of the one before it, and only the newest are kept. */
 export class AuditLog {

@@ -1,8 +1,16 @@
+import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { Deferred, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
-import { type DiskContent, type DurableStore, type DurableWorkload, Keepers, type StoredWorkload } from '@dwcp/migration/durable'
+import {
+  type CheckpointSummary,
+  type DiskContent,
+  type DurableStore,
+  type DurableWorkload,
+  Keepers,
+  type StoredWorkload,
+} from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -102,7 +110,10 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   /** Starts a new workload. The name is taken first, since the new files would replace a keeper's copy of another workload. */
-  async begin(options: WasmRunOptions, durable: DurableOptions): Promise<void> {
+  async begin(
+    options: WasmRunOptions | { readonly id: WorkloadId; readonly checkpoint: WorkloadImage },
+    durable: DurableOptions,
+  ): Promise<void> {
     const { ownership, room } = this.#parts
     const { id } = options
     const settings = settingsFor(durable, room.needsOf(id))
@@ -113,7 +124,10 @@ export class DurableWorkloads implements AsyncDisposable {
       let workload: DurableWorkload | undefined
       try {
         const created = await ownership.create(id, { durable: true })
-        workload = await this.#store.create({ ...options, settings, epoch: created.epoch })
+        const first = { id, settings, epoch: created.epoch }
+        workload = await ('checkpoint' in options
+          ? this.#store.restore(options.checkpoint.stream(), first)
+          : this.#store.create({ ...options, ...first }))
         await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)))
       } catch (error) {
         await workload?.close()
@@ -128,6 +142,12 @@ export class DurableWorkloads implements AsyncDisposable {
       }
     })
     await this.keepers?.copied(id)
+  }
+
+  /** Restores a checkpoint without an owner and without running it. The turn keeps the keepers from deleting its files meanwhile. */
+  rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
+    const id = randomUUID()
+    return this.#inTurn(id, () => this.#store.rehearse(checkpoint, id))
   }
 
   /** Call this when a migration is over, whatever its result. */
@@ -288,7 +308,7 @@ export class DurableWorkloads implements AsyncDisposable {
     return grant?.owner === this.#parts.self && grant.ended === undefined && grant.keepers !== undefined
   }
 
-  #inTurn(id: WorkloadId, task: () => Promise<void>): Promise<void> {
+  #inTurn<T>(id: WorkloadId, task: () => Promise<T>): Promise<T> {
     const done = this.#queue.run(id, () => {
       this.#closing.signal.throwIfAborted()
       return task()

@@ -54,8 +54,17 @@ export class LazyDurable implements AsyncDisposable {
 
   /** Starts a new durable workload. */
   async begin(spec: WorkloadSpec, options: DurableOptions): Promise<void> {
-    const program = await programOf(spec, this.#parts.options.wasm)
+    const { id, image, isCheckpoint } = spec
+    const program = isCheckpoint === true && image ? { id, checkpoint: image } : await programOf(spec, this.#parts.options.wasm)
     await (await this.open()).begin(program, options)
+  }
+
+  /** Gives a new checkpoint of a workload of this node to `sink`. @returns false if its program has finished. */
+  async copy(id: WorkloadId, sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<boolean> {
+    const workload = (await this.open()).loaded.require(id)
+    if (this.#parts.table.status(id).state === 'ended') return false
+    await workload.copy(sink, signal)
+    return true
   }
 
   /** How many copies a workload wants on other nodes than its owner, if this node has one. */

@@ -64,6 +64,8 @@ export type FleetRequest = WorkloadRequest | { readonly kind: 'flags'; readonly 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' }
+    /** Asks the owner of a durable workload to send a checkpoint for a backup. */
+    | { readonly kind: 'checkpoint'; readonly ticket: string }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */

@@ -44,6 +44,9 @@ interface LaunchParts {
 }
 
 const CHANNEL = 'images'
+/** The images that are checkpoints of durable workloads. They have a limit of their own: the largest memory, a module and the rest. */
+const RESTORES = 'restores'
+const MAX_CHECKPOINT_BYTES = 5 * 2 ** 30
 /** A module up to this length travels inside its request, which saves two round trips. */
 const INLINE_BYTES = 1 << 20
 const PIECE_BYTES = 1 << 20
@@ -60,7 +63,7 @@ const MAX_SENDS = 3
  */
 export class Launches implements AsyncDisposable {
   readonly #parts: LaunchParts
-  readonly #receiver: Disposable
+  readonly #receivers: readonly Disposable[]
   /** The timer that removes each image, by its digest. */
   readonly #images = new Map<string, Disposable>()
   /** Settles when the images of an earlier process are removed. */
@@ -69,7 +72,11 @@ export class Launches implements AsyncDisposable {
   constructor(parts: LaunchParts) {
     this.#parts = parts
     this.#cleared = this.#remove('')
-    this.#receiver = parts.transport.receiveObject(CHANNEL, (from, object) => this.#receive(from, object))
+    const maxImageBytes = Math.max(...parts.kinds.drivers.map((driver) => driver.maxImageBytes ?? 0))
+    this.#receivers = [
+      parts.transport.receiveObject(CHANNEL, (from, object) => this.#receive(from, object, maxImageBytes)),
+      parts.transport.receiveObject(RESTORES, (from, object) => this.#receive(from, object, MAX_CHECKPOINT_BYTES)),
+    ]
   }
 
   /** Sends a launch with `call`. A node that announces no kinds (`isPlain`) knows only the request with a module. */
@@ -81,7 +88,8 @@ export class Launches implements AsyncDisposable {
     const { workload, needs, fields, image, durable, onBehalfOf } = launch
     const common = { kind: 'run', workload, needs, ...withoutUndefined({ durable, onBehalfOf }) } as const
     if (image === undefined) return call({ ...common, fields })
-    if (needs.kind === undefined && (isPlain || image.lengthBytes <= INLINE_BYTES)) {
+    const isCheckpoint = fields['isCheckpoint'] === true
+    if (needs.kind === undefined && !isCheckpoint && (isPlain || image.lengthBytes <= INLINE_BYTES)) {
       const { seed } = fields
       return call({ ...common, module: await bytesOf(image), ...(typeof seed === 'number' && { seed }) })
     }
@@ -94,7 +102,7 @@ export class Launches implements AsyncDisposable {
       } catch (error) {
         if (!isDwcpError(error, 'ERR_CORE_NO_IMAGE') || sends === MAX_SENDS) throw error
       }
-      await this.#sendImage(to, image, ending.signal).catch((error: unknown) => {
+      await this.#sendImage(to, isCheckpoint ? RESTORES : CHANNEL, image, ending.signal).catch((error: unknown) => {
         ending.signal.throwIfAborted()
         const isCut = isDwcpError(error) && error.retryable && error.details['peerCode'] === undefined
         if (isCut && sends < MAX_SENDS - 1) return
@@ -110,7 +118,8 @@ export class Launches implements AsyncDisposable {
     if (module !== undefined) return start({ ...launch, image: imageOf(new Uint8Array(module)) })
     if (image === undefined) return start(launch)
     const { directory, kinds, transport } = this.#parts
-    this.#checkLength(image.lengthBytes, kinds.require(needs.kind).maxImageBytes ?? 0)
+    const isCheckpoint = fields['isCheckpoint'] === true
+    this.#checkLength(image.lengthBytes, isCheckpoint ? MAX_CHECKPOINT_BYTES : (kinds.require(needs.kind).maxImageBytes ?? 0))
     // The open file stays readable, even if the image is removed meanwhile.
     const file = this.#images.has(image.digest) ? await open(join(directory, image.digest)).catch(() => undefined) : undefined
     if (file === undefined) throw new DwcpError('ERR_CORE_NO_IMAGE', `${transport.self} does not have the image of ${workload}`)
@@ -120,16 +129,17 @@ export class Launches implements AsyncDisposable {
       return await start({ ...launch, image: { lengthBytes: size, stream: () => piecesOf(file) } })
     } finally {
       await file.close()
+      if (isCheckpoint) await this.#remove(image.digest)
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#receiver[Symbol.dispose]()
+    for (const receiver of this.#receivers) receiver[Symbol.dispose]()
     for (const timer of this.#images.values()) timer[Symbol.dispose]()
     await this.#remove('')
   }
 
-  async #sendImage(to: NodeId, image: WorkloadImage, signal: AbortSignal): Promise<void> {
+  async #sendImage(to: NodeId, channel: string, image: WorkloadImage, signal: AbortSignal): Promise<void> {
     const { clock, transport } = this.#parts
     using ending = new LinkedAbort(signal)
     let furthestBytes = -1
@@ -139,13 +149,13 @@ export class Launches implements AsyncDisposable {
     }
     onProgress({ ackedBytes: 0 })
     const source = { lengthBytes: image.lengthBytes, stream: image.stream() }
-    await transport.sendObject(to, CHANNEL, source, { class: 'migration', signal: ending.signal, onProgress })
+    await transport.sendObject(to, channel, source, { class: 'migration', signal: ending.signal, onProgress })
   }
 
-  async #receive(from: Principal, { lengthBytes = Number.POSITIVE_INFINITY, stream }: IncomingObject): Promise<void> {
-    const { authorize, closing, directory, kinds } = this.#parts
+  async #receive(from: Principal, { lengthBytes = Number.POSITIVE_INFINITY, stream }: IncomingObject, maxBytes: number): Promise<void> {
+    const { authorize, closing, directory } = this.#parts
     authorize(from)
-    this.#checkLength(lengthBytes, Math.max(...kinds.drivers.map(({ maxImageBytes = 0 }) => maxImageBytes)))
+    this.#checkLength(lengthBytes, maxBytes)
     await this.#cleared
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const name = `${randomUUID()}.part`

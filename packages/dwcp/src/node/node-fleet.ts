@@ -5,6 +5,7 @@ import type { State } from '@dwcp/ass'
 import { disposable, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
+import { Checkpoints } from '../fleet/checkpoints.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
@@ -29,6 +30,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly scheduler: Scheduler
   readonly calls: FleetCalls
   readonly names: WorkloadNames
+  readonly checkpoints: Checkpoints
   readonly flagExchange: FlagExchange
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
@@ -102,6 +104,7 @@ export function openFleet(
     calls,
     names,
     flagExchange,
+    checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, clock })),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)

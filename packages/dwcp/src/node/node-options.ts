@@ -27,6 +27,7 @@ import type { LinkStatus } from '../links/link-monitor.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { BackupAccess } from './backup-types.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 import type { NodeOperations } from './operation-types.js'
@@ -189,6 +190,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly fleet: NodeFleet
   /** All that the command and the dashboard can ask of this node, including its health. */
   readonly operations: NodeOperations
+  /** What `@dwcp/control` makes backups of, and restores them with. */
+  readonly backups: BackupAccess
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

@@ -26,6 +26,7 @@ interface NodeParts {
   readonly fleet: FleetParts
   readonly operations: NodeOperations
   readonly state: State
+  readonly backups: DwcpNode['backups']
   readonly close: () => Promise<void>
 }
 
@@ -106,6 +107,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       onChange: (listener) => operations.onChange(listener),
     },
     state,
+    backups: parts.backups,
     get group() {
       return requireGroup().group
     },

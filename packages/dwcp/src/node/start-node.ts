@@ -28,6 +28,7 @@ import { ShardRouter } from '../programs/shard-router.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { NodeCounter } from '../workloads/node-counts.js'
+import { backupAccess, untilRestored } from './backup-access.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
 import { checkNodeOptions, withoutOff } from './node-arguments.js'
@@ -176,7 +177,8 @@ async function openParts(
   own(runtime)
   own(fleet)
   const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
-  const node: DwcpNode = createNode(context, { requester, router, runtime, fleet, operations, state: shared.state, close })
+  const backups = backupAccess(context, runtime, fleet, shared.system)
+  const node: DwcpNode = createNode(context, { backups, requester, router, runtime, fleet, operations, state: shared.state, close })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
   network.links.watchSessions(transport)
@@ -184,7 +186,8 @@ async function openParts(
   // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.
   const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.
-  own(runtime.table.programs.attend((program) => void runEffects(program, { options, router, away, closing, clock, logger })))
+  const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
+  own(runtime.table.programs.attend((program) => void runEffects(program, { restored, options, router, away, closing, clock, logger })))
   if (options.control) own(await operations.listen(dataDirectory))
   return node
 }

@@ -54,6 +54,14 @@ export const PEER_OPERATIONS: Operations = {
     handle: async ({ orders }, context) => context.fleet.flagExchange.answer(peerOf(context), orders),
   }),
 
+  checkpoint: operation({
+    summary: 'Sends the caller a checkpoint of a durable workload, for a backup. Whoever may move the workload may read it too.',
+    right: 'deploy',
+    args: v.object({ workload: Name, ticket: v.pipe(v.string(), v.uuid()) }),
+    result: v.void(),
+    handle: ({ workload, ticket }, context) => context.fleet.checkpoints.send(peerOf(context), workload, ticket, context.signal),
+  }),
+
   run: operation({
     summary: 'Starts a workload, and gives its epoch.',
     right: 'deploy',

@@ -24,6 +24,8 @@ export interface EffectParts {
   readonly router: ShardRouter
   /** The durable workloads that cannot be found now, since their nodes are away. */
   readonly away: () => readonly WorkloadId[]
+  /** Resolves when no restore of the cluster is under way. */
+  readonly restored: (signal: AbortSignal) => Promise<void>
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
   readonly clock: Clock
@@ -58,8 +60,11 @@ export class EffectRunner {
   async run(): Promise<void> {
     const { signal } = this.#program
     let after = 0
+    let isRestored = false
     while (!signal.aborted) {
       try {
+        if (!isRestored) await this.#parts.restored(signal)
+        isRestored = true
         const answer = await this.#program.request(encodeEffectsPoll(after))
         // An upgrade gives no bytes, and the new program may count from 1.
         if (answer.length === 0) after = 0
@@ -111,7 +116,7 @@ export class EffectRunner {
       // It is kept when it has resolved, so that no later call overtakes those that have waited.
       await this.#awaited.get(effect.workload)
       // There is no time limit, since the lane is free again only when the other workload has answered.
-      const caller = { name: effect.incarnation, sequence: effect.id, lane: effect.lane }
+      const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
       return router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity })
     }
     const { effectTimeoutMs, maxOpenEffects } = options
@@ -123,7 +128,7 @@ export class EffectRunner {
       Object.assign(new Error(`${what} has not ended within ${timeoutMs} ms (effectTimeoutMs)`), { name: 'TimeoutError' }),
     )
     // The key goes to strangers, and must not tell them the name under which the program calls other workloads.
-    const context = { workload, idempotencyKey: createHash('sha256').update(effect.key).digest('hex').slice(0, 32), signal: abort.signal }
+    const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
     try {
       signal.throwIfAborted()
       if (effect.kind === 'fetch') return encodeHttpResponse(await fetchFor(effect, { ...context, isAllowed: this.#isAllowed }))
@@ -152,3 +157,7 @@ export class EffectRunner {
     await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
   }
 }
+
+/** The workload is part of it, since a copy that was restored under another name has the same incarnation, and counts on by itself. */
+const nameFor = (workload: WorkloadId, secret: string): string =>
+  createHash('sha256').update(`${secret} ${workload}`).digest('hex').slice(0, 32)

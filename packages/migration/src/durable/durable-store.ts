@@ -8,11 +8,12 @@ import { checkRun } from '../wasm/driver/wasm-driver.js'
 import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
 import { wasmError } from '../wasm/errors.js'
 import { wasmLimits } from '../wasm/worker/worker-limits.js'
+import { reborn, summaryOf } from './checkpoint-copies.js'
 import { decodeParts } from './checkpoint-format.js'
 import { DiskHealth } from './disk-health.js'
 import { DiskTarget } from './disk-target.js'
 import { durableSettings } from './durable-settings.js'
-import type { DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from './durable-types.js'
+import type { CheckpointSummary, DurableSettings, DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from './durable-types.js'
 import { Instance, type Runtime } from './instance.js'
 import { KeptWorkload } from './kept-workload.js'
 import { LocalDisk } from './local-disk.js'
@@ -130,6 +131,25 @@ class FileStore implements DurableStore {
     })
   }
 
+  restore(
+    checkpoint: AsyncIterable<Uint8Array>,
+    { id, epoch, settings }: Parameters<DurableStore['restore']>[1],
+  ): Promise<DurableWorkload> {
+    return this.#load(id, epoch, async (disk) => [await this.#restore(disk, checkpoint, epoch, settings), []])
+  }
+
+  async rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary> {
+    if (this.#entries.has(id)) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" is on this disk already`)
+    let instance: Instance | undefined
+    try {
+      instance = await this.#restore(this.#borrow(id).disk, checkpoint, 0)
+      return await summaryOf(instance.checkpoint(0))
+    } finally {
+      await instance?.close()
+      await this.remove(id)
+    }
+  }
+
   recover(id: string, epoch: number): Promise<DurableWorkload> {
     return this.#load(id, epoch, async (disk) => {
       const { term } = disk.records.at(-1) ?? disk.state
@@ -185,6 +205,11 @@ class FileStore implements DurableStore {
     }
     await Promise.all([...this.#entries.values()].map(close))
     await this.#wal.close()
+  }
+
+  async #restore(disk: LocalDisk, bytes: AsyncIterable<Uint8Array>, term: number, settings?: Partial<DurableSettings>): Promise<Instance> {
+    await disk.write(reborn(this.#runtime, bytes, { term, settings: durableSettings(settings) }), this.#closed.signal)
+    return recover(this.#runtime, disk, [])
   }
 
   #load(

@@ -80,6 +80,12 @@ export interface DurableWorkload extends WasmWorkload {
   holdAnswers(isHeld: boolean): void
   /** Takes a checkpoint now. */
   checkpoint(): Promise<void>
+  /**
+   * Takes a checkpoint, and gives it whole to `sink`. The program runs on, but no other checkpoint is taken until `sink` is done.
+   *
+   * @throws `ERR_WORKLOAD_STATE` during a move or an upgrade.
+   */
+  copy(sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<void>
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
   revive(): Promise<void>
   /**
@@ -98,6 +104,14 @@ export interface StoredWorkload {
   readonly program: string | undefined
 }
 
+/** What a whole checkpoint holds. */
+export interface CheckpointSummary {
+  readonly program: string
+  readonly memoryDigest: string
+  readonly memoryBytes: number
+  readonly settings: DurableSettings
+}
+
 /** Receives a durable workload. When `import` resolves, the state is on this node's disk, and `discard` leaves it there. */
 export interface DurableTarget extends WorkloadTarget {
   /** Syncs what has arrived so far, so that the pause has little to sync. */
@@ -114,6 +128,13 @@ export interface DurableStore extends AsyncDisposable {
   disk(id: string): StateDisk
   /** Loads a new workload and writes its first checkpoint, which replaces any stored one with this id. It runs after `start`. */
   create(options: WasmRunOptions & { readonly epoch: number; readonly settings?: Partial<DurableSettings> }): Promise<DurableWorkload>
+  /** Like `create`, but the new workload begins with a checkpoint that `copy` has given. @throws `ERR_MIGRATION_STATE_INVALID` */
+  restore(
+    checkpoint: AsyncIterable<Uint8Array>,
+    options: { readonly id: string; readonly epoch: number; readonly settings?: Partial<DurableSettings> },
+  ): Promise<DurableWorkload>
+  /** Restores a checkpoint under an unused `id`, reads it back from the worker without running it, and deletes it. */
+  rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary>
   /**
    * Loads a workload from the disk, verifies it and replays its log. It runs after `start`.
    *

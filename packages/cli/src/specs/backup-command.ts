@@ -1,0 +1,178 @@
+import { resolve } from 'node:path'
+import { createInterface } from 'node:readline/promises'
+import type { BackupReport } from '@dwcp/control'
+import type { Command } from 'commander'
+import { answerWith } from '../control/call.js'
+import { cliError, usageError } from '../errors.js'
+import { listenForInterruption } from '../interruption.js'
+import { type Output, outputFor } from '../output.js'
+import { formatTable } from '../table.js'
+import { formatBytes } from '../units.js'
+import { type ControlFlags, withControl } from './reach-control.js'
+import { addControlFlags } from './spec-commands.js'
+
+interface BackupFlags extends ControlFlags {
+  readonly to?: string
+  readonly from?: string
+  readonly at?: string
+  readonly tenant?: string
+  readonly jurisdiction?: string
+  readonly passphraseFile?: string
+  readonly keep?: number
+  readonly workload?: string
+  readonly as?: string
+  readonly identity?: string
+  readonly yes?: boolean
+}
+
+type Listed = Pick<BackupReport, 'id' | 'time'> & Partial<BackupReport> & { readonly problem?: string }
+
+const PLACE = 'a directory, or restic: and a repository'
+/** The variables by which restic finds its password and the keys of object stores. */
+const FOR_RESTIC = /^(RESTIC|AWS|AZURE|B2|GOOGLE|OS|ST|RCLONE)_/
+
+export function addBackupCommand(program: Command): void {
+  const backup = program
+    .command('backup')
+    .summary('back up the whole cluster, and restore it')
+    .description('Backs up and restores the store, the shared state, the specs, the audit log, the authority and each durable workload.')
+  const reading = (name: string): Command =>
+    addControlFlags(backup.command(name))
+      .option('--from <place>', `${PLACE} (default: where the backups go)`, parsePlace)
+      .option('--tenant <name>', "look where this tenant's backups go")
+  const choosing = (name: string): Command =>
+    reading(name)
+      .option('--at <time>', 'take the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
+      .option('--passphrase-file <file>', "the file with the passphrase of the authority's key", parsePath)
+
+  addControlFlags(backup.command('run'))
+    .description('Takes a backup while everything runs. If it would lack anything, it fails and says what.')
+    .option('--to <place>', `${PLACE} (default: as the backup spec says)`, parsePlace)
+    .option('--passphrase-file <file>', "include the authority's key, encrypted with the first line of this file", parsePath)
+    .option('--keep <count>', 'then delete all but so many backups, and those that they build on', parseKeep)
+    .option('--tenant <name>', "take only this tenant's data")
+    .option('--jurisdiction <name>', 'where the place is, for rules of residence')
+    .action((flags: BackupFlags) =>
+      report('backup.run', flags, (one) => `wrote ${one.id} to ${one.place}: ${contentOf(one)}, ${formatBytes(one.storedBytes)} added`),
+    )
+  reading('list')
+    .description('Lists the backups, oldest first.')
+    .action((flags: BackupFlags) => call('backup.list', flags, printList))
+  choosing('drill')
+    .description('Restores a backup into a temporary node that joins nobody and runs no program, and compares the digests.')
+    .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
+  choosing('restore')
+    .description('Restores a backup into this empty cluster, or one workload of it into any cluster. It verifies the backup first.')
+    .option('--workload <name>', 'restore only this workload')
+    .option('--as <name>', 'under this name')
+    .option('--identity <directory>', 'restore only the authority and its identity, into this directory, before the first node starts')
+    .option('--yes', 'do not ask')
+    .action(restore)
+}
+
+async function restore(flags: BackupFlags): Promise<void> {
+  const { as, at, from, identity, passphraseFile, workload } = flags
+  if (as !== undefined && workload === undefined) throw usageError('--as needs --workload')
+  if (identity === undefined && passphraseFile !== undefined) throw usageError('--passphrase-file needs --identity')
+  if (identity === undefined) {
+    await confirm(flags)
+    const done = (one: BackupReport): string =>
+      `restored ${workload === undefined ? contentOf(one) : one.workloads.join(', ')}, as of ${one.time}`
+    return report('backup.restore', { ...flags, isConfirmed: true }, done)
+  }
+  if (from === undefined || passphraseFile === undefined || workload !== undefined)
+    throw usageError('--identity needs --from and --passphrase-file, and excludes --workload')
+  await confirm(flags)
+  using interruption = listenForInterruption()
+  const restored = await (await import('@dwcp/control')).restoreAuthority(identity, {
+    at,
+    from,
+    passphraseFile,
+    signal: interruption.signal,
+  })
+  const output = outputFor(flags.json)
+  output.line(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`)
+  output.record(restored)
+}
+
+async function confirm({ workload, yes }: BackupFlags): Promise<void> {
+  const question =
+    workload === undefined
+      ? 'Is the old cluster down for good? If it is not, its workloads will run twice.'
+      : 'The restored workload runs its timers and open effects again. Restore it?'
+  if (yes) return
+  if (!process.stdin.isTTY) throw usageError(`${question} Confirm it with --yes`)
+  const terminal = createInterface({ input: process.stdin, output: process.stderr, terminal: false })
+  const closed = new Promise<string>((done) => terminal.once('close', () => done('')))
+  const answer = await Promise.race([terminal.question(`${question} Type yes: `), closed])
+  terminal.close()
+  if (answer.trim().toLowerCase() !== 'yes') throw cliError('ERR_CLI_INTERRUPTED', 'nothing was restored')
+}
+
+function call(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {
+  return withControl(flags, async (_control, output, caller) => {
+    using interruption = listenForInterruption()
+    const variables = Object.entries(process.env).filter(([name]) => FOR_RESTIC.test(name))
+    // The node has another working directory, and a node from afar must get no secret.
+    const environment = Object.fromEntries(variables.map(([name, value = '']) => [name, name.endsWith('_FILE') ? resolve(value) : value]))
+    const onEvent = ({ part }: Readonly<Record<string, unknown>>): unknown =>
+      output.live && output.line(output.palette.dim(`  ${String(part)}`))
+    print(
+      await caller.call(operation, { ...flags, ...(caller.input && { environment }) }, { signal: interruption.signal, onEvent }),
+      output,
+    )
+  })
+}
+
+function report(
+  operation: string,
+  flags: BackupFlags & { readonly isConfirmed?: true },
+  text: (report: BackupReport) => string,
+): Promise<void> {
+  return call(operation, flags, (answer, output) => {
+    const one = answerWith<BackupReport>(answer, 'id', 'workloads', 'leftOut')
+    output.line(`${output.palette.green('✓')} ${text(one)}`)
+    if (flags.workload === undefined) for (const what of one.leftOut) output.line(output.palette.yellow(`left out: ${what}`))
+    output.record(one)
+  })
+}
+
+function printList(answer: unknown, output: Output): void {
+  const { backups } = answerWith<{ readonly backups: readonly Listed[] }>(answer, 'backups')
+  const rows = backups.map(({ isDelta, problem = '', storedBytes, time, workloads }) =>
+    storedBytes === undefined
+      ? [time, '', '', '', problem]
+      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), ''],
+  )
+  for (const line of rows.length === 0 ? ['there is no backup'] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows))
+    output.line(line)
+  for (const one of backups) output.record(one)
+}
+
+const contentOf = ({ bytes, workloads: { length } }: BackupReport): string =>
+  `${formatBytes(bytes)} with ${length} durable workload${length === 1 ? '' : 's'}`
+
+const parsePath = (text: string): string => resolve(text)
+
+function parsePlace(text: string): string {
+  const [, repository] = /^restic:(.*)$/s.exec(text) ?? []
+  if (text === '' || repository === '') throw usageError(`a place is ${PLACE}`)
+  if (repository !== undefined) return /^\w+:/.test(repository) ? text : `restic:${resolve(repository)}`
+  if (/^(s3|sftp|rest|b2|azure|gs|swift|rclone|https?):/.test(text))
+    throw usageError('this is no directory: write restic: before a repository')
+  return resolve(text)
+}
+
+/** A time without a zone is one of this machine. The name of a backup is a time too. */
+function parseTime(text: string): string {
+  const time = text.replace(/T(\d\d)-(\d\d)-(\d\d\.\d{3}Z).*$/, 'T$1:$2:$3')
+  const [, day = ''] = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d/.exec(time) ?? []
+  if (Number.isNaN(Date.parse(time)) || new Date(day).toJSON()?.slice(0, 10) !== day)
+    throw usageError(`--at ${text}: write a day and a time, such as 2030-01-31T12:00Z`)
+  return new Date(time).toISOString()
+}
+
+function parseKeep(text: string): number {
+  if (!/^[1-9]\d{0,5}$/.test(text)) throw usageError(`--keep ${text}: write a number from 1`)
+  return Number(text)
+}

@@ -1,0 +1,103 @@
+import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { checkObject, checkString, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
+import * as v from 'valibot'
+import { controlError } from '../errors.js'
+import { parseJson } from '../store/store.js'
+import { Place } from './place.js'
+
+/** The identity of the holder goes along, since the trust store admits others only by the word of a member. */
+const FILES = ['authority', 'trust', 'identity', 'certificate'] as const
+const Files = v.record(v.picklist(FILES), v.string())
+export const LIMIT: { readonly maxBytes: number } = { maxBytes: 1 << 30 }
+const [SALT_BYTES, NONCE_BYTES, TAG_BYTES] = [16, 12, 16]
+const PASSPHRASE_LENGTH_MIN = 12
+
+/** Encrypts the directory of an identity that holds the authority. */
+export async function sealAuthority(directory: string, passphraseFile: string): Promise<Uint8Array> {
+  const files: Record<string, string> = {}
+  for (const name of FILES) files[name] = String(await readFileLimited(join(directory, name), LIMIT))
+  const [salt, nonce] = [randomBytes(SALT_BYTES), randomBytes(NONCE_BYTES)]
+  const cipher = createCipheriv('aes-256-gcm', await keyFrom(passphraseFile, salt), nonce)
+  return Buffer.concat([salt, nonce, cipher.update(JSON.stringify(files)), cipher.final(), cipher.getAuthTag()])
+}
+
+export async function openAuthority(file: string, passphraseFile: string): Promise<Readonly<Record<string, string>>> {
+  const sealed = await readFileLimited(file, LIMIT)
+  const key = await keyFrom(passphraseFile, sealed.subarray(0, SALT_BYTES))
+  const decipher = createDecipheriv('aes-256-gcm', key, sealed.subarray(SALT_BYTES, SALT_BYTES + NONCE_BYTES))
+  try {
+    decipher.setAuthTag(sealed.subarray(-TAG_BYTES))
+    return v.parse(
+      Files,
+      parseJson(Buffer.concat([decipher.update(sealed.subarray(SALT_BYTES + NONCE_BYTES, -TAG_BYTES)), decipher.final()])),
+    )
+  } catch {
+    throw controlError('ERR_CONTROL_BACKUP', `the passphrase in ${passphraseFile} is not the one of this backup`)
+  }
+}
+
+/** The options of {@link restoreAuthority}. */
+export interface RestoreAuthorityOptions {
+  /** The absolute path of a directory, or `restic:` and a repository. */
+  readonly from: string
+  /** Takes the last backup before this time. @defaultValue the last one */
+  readonly at?: string | undefined
+  readonly passphraseFile: string
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Makes `directory` the identity of the node that wrote a backup, with the authority and the trust store. It needs no running node.
+ *
+ * @returns the backup, and the name that the node must have.
+ * @throws `ERR_CONTROL_BACKUP`, `ERR_CONTROL_BACKUP_DAMAGED`
+ */
+export async function restoreAuthority(
+  directory: string,
+  options: RestoreAuthorityOptions,
+): Promise<{ readonly id: string; readonly node: string }> {
+  checkString('directory', directory)
+  checkObject('options', options)
+  const { at, from, passphraseFile, signal = new AbortController().signal } = options
+  checkString('from', from)
+  checkString('passphraseFile', passphraseFile)
+  if (existsSync(directory) && (await readdir(directory)).length > 0)
+    throw controlError('ERR_CONTROL_BACKUP', `${directory} is not empty: an identity is never replaced`)
+  const parent = dirname(resolve(directory))
+  const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
+  await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
+  await using backup = await new Place(from, { work, signal }).open(at)
+  const { id, node, parts } = backup.manifest
+  if (!parts.some(({ name }) => name === 'authority'))
+    throw controlError('ERR_CONTROL_BACKUP', `the backup ${id} was taken without a passphrase, so it has no authority: use dwcp trust init`)
+  for (const { name } of parts) await backup.file(name)
+  const files = await openAuthority(await backup.file('authority'), passphraseFile)
+  await mkdir(parent, { recursive: true })
+  const draft = await mkdtemp(join(parent, '.identity-'))
+  for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
+  await rename(draft, directory)
+  await syncDirectory(parent)
+  return { id, node }
+}
+
+/** The passphrase is the first line of the file, whichever editor has written it. */
+async function keyFrom(file: string, salt: Uint8Array): Promise<Buffer> {
+  const bytes = await readFileLimited(file, { maxBytes: 4096 })
+  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf8'
+  const [passphrase = ''] = new TextDecoder(encoding)
+    .decode(bytes)
+    .normalize()
+    .split(/[\r\n]/)
+  if (passphrase.length < PASSPHRASE_LENGTH_MIN)
+    throw controlError(
+      'ERR_CONTROL_BACKUP',
+      `the first line of ${file} must be a passphrase of ${PASSPHRASE_LENGTH_MIN} characters or more`,
+    )
+  return new Promise((done, fail) =>
+    scrypt(passphrase, salt, 32, { N: 2 ** 17, maxmem: 256 << 20 }, (error, key) => (error ? fail(error) : done(key))),
+  )
+}

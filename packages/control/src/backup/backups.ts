@@ -1,0 +1,269 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
+import { type AddedOperation, defineOperation, type OperationCall } from '@dwcp/core'
+import type { TransactionStep } from '@dwcp/core/consensus'
+import * as v from 'valibot'
+import { controlError } from '../errors.js'
+import type { Election } from '../loop/election.js'
+import type { Parts } from '../loop/parts.js'
+import { whoIs } from '../operations/write-specs.js'
+import { digestOf } from '../specs/modules.js'
+import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
+import { lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
+import { putLive } from '../store/store.js'
+import { readManifest } from './directory.js'
+import { drill } from './drill.js'
+import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
+import { Place } from './place.js'
+import { restoreCluster, restoreWorkload } from './restore.js'
+import { takeBackup } from './take.js'
+
+/** What a backup holds. */
+export interface BackupReport {
+  readonly id: string
+  readonly time: string
+  readonly place: string
+  readonly workloads: readonly string[]
+  /** The length of its content, and what it has added to its place. */
+  readonly bytes: number
+  readonly storedBytes: number
+  readonly isDelta: boolean
+  readonly hasAuthority: boolean
+  readonly leftOut: readonly string[]
+}
+
+const TICK_MS = 2000
+/** A scheduled backup that has failed is tried again after this time at the latest. */
+const RETRY_MS = 300_000
+
+const Text = v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(4096)))
+const Name = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9][\w./-]{0,127}$/, 'write up to 128 letters, digits and . _ - /')))
+const Tenant = v.optional(v.pipe(v.string(), v.regex(/^[\w.-]{1,128}$/)))
+const environment = v.optional(v.pipe(v.record(v.string(), v.string()), v.description('variables for restic')))
+const Names = v.array(v.string())
+const Found = { id: v.string(), time: v.string(), place: v.string() }
+const Content = v.object({
+  workloads: Names,
+  bytes: v.number(),
+  storedBytes: v.number(),
+  isDelta: v.boolean(),
+  hasAuthority: v.boolean(),
+  leftOut: Names,
+})
+const Report = v.object({ ...Found, ...Content.entries })
+const Source = { from: Text, tenant: Tenant, environment }
+
+type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>> & {
+  readonly environment?: Readonly<Record<string, string>> | undefined
+}
+type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
+
+/** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time. */
+export class Backups {
+  readonly #parts: Parts
+  readonly #turns = new SerialQueue()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  /** They name paths of the node, so none has a role. They record themselves, without the secrets that a place may have. */
+  operations(): Readonly<Record<string, AddedOperation>> {
+    const local = { right: 'administer', isChange: false } as const
+    const callerOf = (call: OperationCall): Caller => ({ ...call, who: whoIs(call) })
+    return {
+      'backup.run': defineOperation({
+        summary:
+          'Writes a backup to a directory of the node or to `restic:` and a repository. Without `to`, it does what the backup spec says.',
+        ...local,
+        args: v.object({
+          to: Text,
+          tenant: Tenant,
+          jurisdiction: Text,
+          passphraseFile: Text,
+          keep: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
+          environment,
+        }),
+        result: Report,
+        handle: async ({ to, ...order }, call) => {
+          if (to !== undefined) return this.#run(to, order, callerOf(call))
+          const spec = await this.#onlySpec(order.tenant, call.signal)
+          if (spec === undefined) throw controlError('ERR_CONTROL_BACKUP', 'say where the backup is to go, since no single spec does')
+          if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
+            throw controlError(
+              'ERR_CONTROL_BACKUP',
+              `the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`,
+            )
+          return this.#run(spec.to, { ...spec, ...withoutUndefined(order) }, callerOf(call), spec)
+        },
+      }),
+
+      'backup.list': defineOperation({
+        summary: 'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time` and `place`.',
+        ...local,
+        args: v.object(Source),
+        result: v.object({ backups: v.array(v.object({ ...Found, ...v.partial(Content).entries, problem: v.optional(v.string()) })) }),
+        handle: async (args, { signal }) => {
+          const place = this.#place(await this.#from(args, signal), args, signal)
+          const backups: (Pick<BackupReport, 'id' | 'time' | 'place'> & { problem?: string })[] = []
+          for (const id of await place.ids()) {
+            const found = { id, time: timeOf(id), place: place.name }
+            const read = async (): Promise<BackupReport> => reportOf(await readManifest(place.directory, id), place)
+            backups.push(place.repository ? found : await read().catch((error: unknown) => ({ ...found, problem: messageOf(error) })))
+          }
+          return { backups }
+        },
+      }),
+
+      'backup.drill': defineOperation({
+        summary: 'Restores the last backup before `at` into a node that joins nobody and runs nothing, and compares the digests.',
+        ...local,
+        args: v.object({ ...Source, at: Text, passphraseFile: Text }),
+        result: Report,
+        handle: async (args, call) => {
+          const from = await this.#from(args, call.signal)
+          return this.#attempt('drill', from, args, callerOf(call), async (place, options, found) => {
+            found.tenant = tenantOf((await place.ids()).at(-1) ?? '') ?? args.tenant
+            await using backup = await place.open(args.at)
+            await drill(backup, { ...args, ...options, clock: this.#parts.store.clock })
+            return reportOf(backup.manifest, place)
+          })
+        },
+      }),
+
+      'backup.restore': defineOperation({
+        summary:
+          'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice.',
+        ...local,
+        args: v.object({ ...Source, at: Text, workload: Text, as: Name, isConfirmed: v.literal(true) }),
+        result: Report,
+        handle: async ({ workload, as = workload, ...args }, call) => {
+          if (workload === undefined && as !== undefined) throw controlError('ERR_CONTROL_BACKUP', `say which workload is to become ${as}`)
+          const from = await this.#from(args, call.signal)
+          return this.#attempt('restore', from, args, callerOf(call), async (place, options, found) => {
+            found.subject = as
+            await using backup = await place.open(args.at)
+            const workloads = await (workload === undefined || as === undefined
+              ? restoreCluster(this.#parts, backup, options)
+              : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
+            return { ...reportOf(backup.manifest, place), workloads }
+          })
+        },
+      }),
+    }
+  }
+
+  /** Takes the backups that specs call for, until the control plane closes. A pause of the loop does not stop them. */
+  async schedule(election: Election): Promise<void> {
+    const { node, report, store } = this.#parts
+    const caller = { who: 'loop', signal: store.closing, emit: () => undefined }
+    const attemptsMs = new Map<string, number>()
+    while (!store.closing.aborted) {
+      for (const spec of this.#specs()) {
+        const [last, everyMs, key] = [outcomeOf(store, spec), millisecondsIn(spec.every), JSON.stringify(spec)]
+        const pauseMs = last?.error === undefined && last !== undefined ? everyMs : Math.min(everyMs, RETRY_MS)
+        // An outcome that could not be stored must not make this node write one backup after the other.
+        const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)
+        if (Math.abs(sinceMs) < pauseMs || !(spec.node === undefined ? election.leader : spec.node === node.id)) continue
+        attemptsMs.set(key, store.clock.nowMs())
+        await this.#run(spec.to, spec, caller, spec).catch(report)
+      }
+      await sleepUntilAborted(store.clock, TICK_MS, store.closing)
+    }
+    await this.#turns.idle()
+  }
+
+  #run(to: string, order: Order, caller: Caller, spec?: BackupSpec): Promise<BackupReport> {
+    return this.#attempt('backup', to, order, caller, async (place, options, found) => {
+      Object.assign(found, { spec, subject: spec?.name })
+      return reportOf(await takeBackup(this.#parts, place, { ...order, ...options }), place)
+    })
+  }
+
+  /** Does the work in its turn, and records how it has ended. */
+  #attempt(
+    kind: 'backup' | 'drill' | 'restore',
+    where: string,
+    order: Order,
+    { emit, signal: cancel, who }: Caller,
+    work: (
+      place: Place,
+      options: { readonly signal: AbortSignal; readonly onPart: (name: string) => void },
+      found: { tenant?: string | undefined; subject?: string | undefined },
+    ) => Promise<BackupReport>,
+  ): Promise<BackupReport> {
+    const { audit, node, report, store } = this.#parts
+    return this.#turns.run(async () => {
+      using ending = new LinkedAbort(cancel, store.closing)
+      const { signal } = ending
+      const place = this.#place(where, order, signal)
+      const found: { tenant?: string | undefined; subject?: string | undefined; spec?: BackupSpec } = { tenant: order.tenant }
+      const record = async (ended: { readonly id?: string; readonly error?: string }): Promise<void> => {
+        const { spec, subject, tenant } = found
+        const time = new Date(store.clock.nowMs()).toISOString()
+        const put = (of: 'backup' | 'drill' | 'spec', name: string | undefined): TransactionStep => {
+          const succeeded = ended.error === undefined ? time : lastOutcome(store, of, name)?.succeeded
+          return putLive(outcomeKey(of, name), {
+            time,
+            place: place.name,
+            ...ended,
+            succeeded,
+            spec: spec && digestOf(JSON.stringify(spec)),
+          })
+        }
+        const what = `backup.${kind === 'backup' ? 'run' : kind}`
+        const entry = { who, what, subject, details: { place: place.name, id: ended.id, tenant }, error: ended.error }
+        if (kind === 'restore' || signal.aborted) return audit.record(entry)
+        const revision = await audit.commit([entry], [put(kind, tenant), ...(spec ? [put('spec', spec.name)] : [])])
+        await store.reach(revision ?? 0, undefined)
+      }
+      try {
+        // What a killed process has unpacked is of no use.
+        await rm(join(node.backups.directory, 'scratch'), { recursive: true, force: true })
+        const result = await work(place, { signal, onPart: (part) => emit({ event: 'part', part }) }, found)
+        await record({ id: result.id }).catch(report)
+        return result
+      } catch (error) {
+        await record({ error: messageOf(error).slice(0, 1000) }).catch(report)
+        throw error
+      }
+    })
+  }
+
+  #place(place: string, order: Order, signal: AbortSignal): Place {
+    return new Place(place, { work: this.#parts.node.backups.directory, environment: order.environment, signal })
+  }
+
+  /** The place that was given, or else that of the spec, or else that of the last backup. */
+  async #from({ from, tenant }: Order & { readonly from?: string | undefined }, signal: AbortSignal): Promise<string> {
+    const place = from ?? (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(this.#parts.store, 'backup', tenant)?.place
+    if (place === undefined) throw controlError('ERR_CONTROL_BACKUP', 'this cluster has taken no backup: say where the backups are')
+    return place
+  }
+
+  async #onlySpec(tenant: string | undefined, signal: AbortSignal): Promise<BackupSpec | undefined> {
+    await this.#parts.store.reach(0, signal)
+    const specs = this.#specs().filter((spec) => spec.tenant === tenant)
+    return specs.length === 1 ? specs[0] : undefined
+  }
+
+  #specs(): readonly BackupSpec[] {
+    return this.#parts.contents.specs().flatMap(({ spec }) => (spec.kind === 'backup' ? [spec] : []))
+  }
+}
+
+function reportOf(manifest: Manifest, place: Place): BackupReport {
+  const { id, leftOut, parts } = manifest
+  return {
+    id,
+    time: timeOf(id),
+    place: place.name,
+    workloads: workloadsIn(manifest).map(({ workload }) => workload),
+    bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
+    storedBytes: parts.reduce((sum, part) => sum + part.storedBytes, 0),
+    isDelta: parts.some(({ base }) => base !== undefined),
+    hasAuthority: parts.some(({ name }) => name === 'authority'),
+    leftOut,
+  }
+}

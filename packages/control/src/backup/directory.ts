@@ -1,0 +1,169 @@
+// Backups in a plain directory. docs/wire/backup.md describes the files.
+import { createHash, hash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
+import { controlError } from '../errors.js'
+import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
+
+export type Bytes = AsyncIterable<Uint8Array>
+
+const MANIFEST = 'manifest.json'
+const MANIFEST_BYTES_MAX = 64 << 20
+/** All files are written whole again when one base is this old, so that the deltas stay small and old backups can go. */
+const BASE_MS = 86_400_000
+
+export const readPieces = (path: string): Bytes => ({
+  [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
+})
+const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)
+export const damaged = (id: string, why: unknown): Error =>
+  controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`)
+
+/** The backups of a directory, oldest first. */
+export async function idsIn(root: string): Promise<readonly string[]> {
+  const names = await readdir(root).catch((error: unknown) => (isSystemError(error, 'ENOENT') ? [] : Promise.reject(error)))
+  return names.filter((name) => ID.test(name)).sort()
+}
+
+/** @throws `ERR_CONTROL_BACKUP_DAMAGED` */
+export async function readManifest(root: string, id: string): Promise<Manifest> {
+  try {
+    return openManifest(await readFileLimited(join(root, id, MANIFEST), { maxBytes: MANIFEST_BYTES_MAX }), id)
+  } catch (error) {
+    throw damaged(id, error)
+  }
+}
+
+/** Verifies a part, and gives a file with its content: its own, or for a delta a new one in `scratch`. @throws `ERR_CONTROL_BACKUP_DAMAGED` */
+export async function unpack(root: string, id: string, part: Part, scratch: string, signal: AbortSignal): Promise<string> {
+  const file = fileOf(part.name)
+  const path = join(part.base === undefined ? join(root, id) : scratch, file)
+  try {
+    const tally = new Tally(signal)
+    if (part.base === undefined) await drain(tally.count(readPieces(path)))
+    else {
+      await using base = await fileBase(join(root, part.base, file))
+      await drain(written(path, tally.count(createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal }))))
+    }
+    if (tally.digest() !== part.digest) throw new Error('it does not have the digest that the manifest names')
+    return path
+  } catch (error) {
+    if (signal.aborted || isSystemError(error, 'ENOSPC', 'EDQUOT', 'EACCES')) throw error
+    throw damaged(id, `${part.name}: ${messageOf(error)}`)
+  }
+}
+
+/** A backup that is being written. It has a hidden name until it is complete, and disposal deletes it unless it is. */
+export class Draft implements AsyncDisposable {
+  readonly #root: string
+  readonly #path: string
+  readonly #bases: ReadonlyMap<string, string>
+  readonly #signal: AbortSignal
+
+  private constructor(root: string, path: string, bases: ReadonlyMap<string, string>, signal: AbortSignal) {
+    this.#root = root
+    this.#path = path
+    this.#bases = bases
+    this.#signal = signal
+  }
+
+  /** @param writer - Tells this node from others that write here. What a killed process of it has left is deleted. */
+  static async begin(root: string, writer: string, nowMs: number, signal: AbortSignal): Promise<Draft> {
+    const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
+    await rm(path, { recursive: true, force: true })
+    await mkdir(path, { recursive: true, mode: 0o700 })
+    const last = (await idsIn(root)).at(-1)
+    const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
+    const bases = former?.parts.map(({ base = former.id, name }) => [name, base] as const) ?? []
+    const isFresh = bases.every(([, base]) => nowMs - Date.parse(timeOf(base)) < BASE_MS)
+    return new Draft(root, path, new Map(isFresh ? bases : []), signal)
+  }
+
+  /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all. */
+  async add(name: string, bytes: Bytes | Iterable<Uint8Array>, read: (bytes: Bytes) => Promise<void> = drain): Promise<Part> {
+    const tally = new Tally(this.#signal)
+    await read(written(join(this.#path, fileOf(name)), tally.count(bytes)))
+    return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
+  }
+
+  /** Replaces a part by its delta if that saves half of it or more, and puts it on stable storage. */
+  async pack(part: Part): Promise<Part> {
+    const [file, base, signal] = [fileOf(part.name), this.#bases.get(part.name), this.#signal]
+    const [whole, delta] = [join(this.#path, file), join(this.#path, `${file}.delta`)]
+    await using former = base === undefined ? undefined : await fileBase(join(this.#root, base, file)).catch(() => undefined)
+    const tally = new Tally(signal)
+    if (former !== undefined) {
+      await using next = await fileBase(whole)
+      await drain(written(delta, tally.count(createDeltaEncoder({ level: 'fast' }).encode(next, { base: former, signal }))))
+    }
+    const isDelta = former !== undefined && tally.bytes <= part.bytes / 2
+    await rm(isDelta ? whole : delta, { force: true })
+    await sync(isDelta ? delta : whole)
+    return isDelta ? { ...part, base, storedBytes: tally.bytes } : part
+  }
+
+  async commit(id: string, manifest: string): Promise<void> {
+    await this.add(MANIFEST, [Buffer.from(manifest)])
+    await sync(join(this.#path, MANIFEST))
+    await syncDirectory(this.#path)
+    await rename(this.#path, join(this.#root, id))
+    await Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)])
+  }
+
+  /** Deletes all backups but the newest `count` and their bases. The newer go first, so that none is ever left without its base. */
+  async keepLast(count: number): Promise<void> {
+    const ids = await idsIn(this.#root)
+    const kept = new Set<string | undefined>(ids.slice(-count))
+    for (const id of ids.toReversed()) {
+      if (kept.has(id)) for (const { base } of (await readManifest(this.#root, id).catch(() => undefined))?.parts ?? []) kept.add(base)
+      else await rename(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return rm(this.#path, { recursive: true, force: true })
+  }
+}
+
+class Tally {
+  bytes = 0
+  readonly #hash = createHash('sha256')
+  readonly #signal: AbortSignal
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal
+  }
+
+  async *count(pieces: Bytes | Iterable<Uint8Array>): Bytes {
+    for await (const piece of pieces) {
+      this.#signal.throwIfAborted()
+      this.#hash.update(piece)
+      this.bytes += piece.length
+      yield piece
+    }
+  }
+
+  digest(): string {
+    return `sha256:${this.#hash.digest('hex')}`
+  }
+}
+
+async function* written(path: string, pieces: Bytes): Bytes {
+  await using file = await open(path, 'w', 0o600)
+  for await (const piece of pieces) {
+    await writeAll(file, piece)
+    yield piece
+  }
+}
+
+async function drain(pieces: Bytes): Promise<void> {
+  for await (const _ of pieces) continue
+}
+
+async function sync(path: string): Promise<void> {
+  await using file = await open(path, 'r+')
+  await file.sync()
+}

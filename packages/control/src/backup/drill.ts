@@ -1,0 +1,53 @@
+import { randomUUID } from 'node:crypto'
+import { messageOf, readFileLimited } from '@dwcp/base'
+import type { Clock } from '@dwcp/interface'
+import { AuditLog } from '../store/audit-log.js'
+import { Store } from '../store/store.js'
+import { LIMIT, openAuthority } from './authority.js'
+import { damaged, readPieces } from './directory.js'
+import { type Part, workloadsIn } from './manifest.js'
+import type { OpenBackup } from './place.js'
+import { digestOfStore, type LoneNode, startLoneNode } from './stored-keys.js'
+
+interface DrillOptions {
+  readonly passphraseFile?: string | undefined
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  readonly onPart: (name: string) => void
+}
+
+/** Restores all of a backup into a node of its own, runs nothing, and compares the digests. @throws `ERR_CONTROL_BACKUP_DAMAGED` */
+export async function drill(backup: OpenBackup, { clock, onPart, passphraseFile, signal }: DrillOptions): Promise<void> {
+  const { auditHead, id, parts } = backup.manifest
+  await using lone = await startLoneNode(backup.scratch)
+  onPart('the store and the shared state')
+  await restoreAlone(backup, lone, signal)
+  const { head, problems } = await new AuditLog(new Store(lone.store, clock, signal), randomUUID(), 0).verify(undefined, signal)
+  if (head !== auditHead || problems.length > 0) throw damaged(id, `the audit log: ${problems[0] ?? 'it ends at another record'}`)
+  for (const part of workloadsIn(backup.manifest)) {
+    onPart(part.workload)
+    const file = await backup.file(part.name)
+    await lone.node.backups.rehearse(readPieces(file)).then(
+      (restored) => requireSame(id, part, restored),
+      (error: unknown) => Promise.reject(damaged(id, `${part.name}: ${messageOf(error)}`)),
+    )
+  }
+  for (const { name } of parts) await backup.file(name)
+  if (passphraseFile !== undefined) await openAuthority(await backup.file('authority'), passphraseFile)
+}
+
+/** Restores the store and the shared state into a node that is alone, and reads both back. */
+export async function restoreAlone(backup: OpenBackup, { node, store }: LoneNode, signal: AbortSignal): Promise<Uint8Array> {
+  const { id, parts, storeDigest } = backup.manifest
+  await (await store()).restore(readPieces(await backup.file('store')), { signal })
+  if ((await digestOfStore(await store(), signal)) !== storeDigest) throw damaged(id, 'the restored store has other keys or values')
+  const state = parts.some(({ name }) => name === 'state') ? await readFileLimited(await backup.file('state'), LIMIT) : Buffer.alloc(0)
+  await node.backups.loadState(state, signal)
+  if (!state.equals((await node.backups.dumpState(signal)).bytes)) throw damaged(id, 'the restored shared state has other values')
+  return state
+}
+
+export function requireSame(id: string, part: Part, restored: Pick<Part, 'memoryDigest' | 'program'>): void {
+  if (restored.program !== part.program || restored.memoryDigest !== part.memoryDigest)
+    throw damaged(id, `${part.name} has another program or memory than the manifest names`)
+}

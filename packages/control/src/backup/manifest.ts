@@ -1,0 +1,100 @@
+import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto'
+import type { TlsCredentials } from '@dwcp/interface'
+import * as v from 'valibot'
+import { digestOf } from '../specs/modules.js'
+import { parseJson } from '../store/store.js'
+
+/** A backup is named by the time at which it was complete, and by its tenant. So even a damaged one has its place among the others. */
+export const ID: RegExp = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)(?:-([\w.-]+))?$/
+export const idOf = (ms: number, tenant?: string): string => new Date(ms).toISOString().replaceAll(':', '-') + (tenant ? `-${tenant}` : '')
+export const timeOf = (id: string): string => id.replace(ID, '$1:$2:$3')
+export const tenantOf = (id: string): string | undefined => ID.exec(id)?.[4]
+
+/** One file of a backup. */
+export interface Part {
+  /** `store`, `state`, `trust`, `authority`, or `workload/` and a name. */
+  readonly name: string
+  /** The length and the digest of the content, also where the file is a delta. */
+  readonly bytes: number
+  readonly digest: string
+  readonly storedBytes: number
+  /** The backup that has the whole file against which this one is a delta. */
+  readonly base?: string | undefined
+  /** For a workload: the digests of its module and its memory, and where it may be. */
+  readonly program?: string | undefined
+  readonly memoryDigest?: string | undefined
+  readonly jurisdictions?: readonly string[] | undefined
+}
+
+export interface Manifest {
+  readonly id: string
+  readonly cluster: string
+  readonly node: string
+  /** The digest of the store's keys and values, and the head of the audit log among them. */
+  readonly storeDigest: string
+  readonly auditHead: string
+  readonly parts: readonly Part[]
+  readonly leftOut: readonly string[]
+}
+
+const FORMAT = 1
+const DOMAIN = 'dwcp-signature\0backup\0'
+const Maybe = v.optional(v.string())
+const Id = v.pipe(v.string(), v.regex(ID))
+const PartSchema = v.object({
+  name: v.string(),
+  bytes: v.number(),
+  digest: v.string(),
+  storedBytes: v.number(),
+  base: v.optional(Id),
+  program: Maybe,
+  memoryDigest: Maybe,
+  jurisdictions: v.optional(v.array(v.string())),
+})
+const Sealed = v.strictObject({
+  format: v.literal(FORMAT),
+  backup: v.unknown(),
+  digest: v.string(),
+  signed: v.optional(v.strictObject({ certificate: v.string(), signature: v.string() })),
+})
+const Text = v.string()
+const Schema = v.object({
+  id: Id,
+  cluster: Text,
+  node: Text,
+  storeDigest: Text,
+  auditHead: Text,
+  parts: v.array(PartSchema),
+  leftOut: v.array(Text),
+})
+
+/** The signature covers the head of the audit log, since a chain alone does not show that its end was cut off. */
+export function sealManifest(backup: Manifest, credentials: TlsCredentials | undefined): string {
+  const digest = digestOf(JSON.stringify(backup))
+  const key = credentials && createPrivateKey(credentials.key)
+  const signature = key && sign(hashFor(key), Buffer.from(DOMAIN + digest), key).toString('base64')
+  const signed = credentials && { certificate: String(credentials.cert), signature }
+  return `${JSON.stringify({ format: FORMAT, backup, digest, signed }, null, 1)}\n`
+}
+
+/** @throws Error that says what is wrong with it */
+export function openManifest(bytes: Uint8Array, id: string): Manifest {
+  const sealed = parseJson(bytes)
+  if (!v.is(Sealed, sealed)) throw new Error('its manifest is cut short, altered, or of a later version')
+  const { backup, digest, signed } = sealed
+  if (digest !== digestOf(JSON.stringify(backup)) || !v.is(Schema, backup)) throw new Error('its manifest was altered')
+  const key = signed && new X509Certificate(signed.certificate).publicKey
+  if (key && !verify(hashFor(key), Buffer.from(DOMAIN + digest), key, Buffer.from(signed.signature, 'base64')))
+    throw new Error('the signature of its manifest is wrong')
+  if (backup.id !== id) throw new Error(`its manifest is that of ${backup.id}`)
+  return backup
+}
+
+const WORKLOAD = 'workload/'
+export const workloadPart = (workload: string): string => WORKLOAD + workload
+export const workloadsIn = ({ parts }: Manifest): readonly (Part & { readonly workload: string })[] =>
+  parts.flatMap((part) => (part.name.startsWith(WORKLOAD) ? [{ ...part, workload: part.name.slice(WORKLOAD.length) }] : []))
+
+/** Edwards keys hash the message themselves. */
+const hashFor = (key: KeyObject): string | null =>
+  key.asymmetricKeyType?.startsWith('ed') ? null : (key.asymmetricKeyDetails?.hashAlgorithm ?? 'sha256')

@@ -1,0 +1,156 @@
+import { messageOf } from '@dwcp/base'
+import type { CheckpointReport } from '@dwcp/core'
+import type { Kv } from '@dwcp/core/consensus'
+import { isDwcpError } from '@dwcp/interface'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { deleteLive, LIVE, NEW_VERSION, parseJson } from '../store/store.js'
+import { readPieces } from './directory.js'
+import { requireSame, restoreAlone } from './drill.js'
+import { type Part, workloadsIn } from './manifest.js'
+import type { OpenBackup } from './place.js'
+import { jurisdictionIn } from './residence.js'
+import { lastingEntries, startLoneNode } from './stored-keys.js'
+
+interface RestoreOptions {
+  readonly signal: AbortSignal
+  readonly onPart: (name: string) => void
+}
+
+/** A workload of a backup that is verified, and can be started. */
+interface Ready extends Pick<CheckpointReport, 'options'> {
+  readonly id: string
+  readonly file: string
+  readonly lengthBytes: number
+  /** The nodes that are tried, in this order. */
+  readonly nodes: readonly string[]
+}
+
+/** What is true only of the old cluster: how far its workloads had come, who led it, and what its loop had noted. */
+const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}memos/`, `${LIVE}usage/`]
+const NODE_SPECS = `${LIVE}specs/node/`
+
+const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
+
+/**
+ * Restores a backup into an empty cluster. Each workload begins with a new grant. The store comes last, since the loop would start the
+ * workloads of its specs empty; that also deletes the key which says that a restore is under way.
+ *
+ * @returns the names of the workloads
+ */
+export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart, signal }: RestoreOptions): Promise<readonly string[]> {
+  const { node, store } = parts
+  const { id } = backup.manifest
+  const { restoringKey } = node.backups
+  const kv = await store.use(signal, async (own) => own)
+  await requireEmpty(parts, kv, id, signal)
+  for (const { name } of backup.manifest.parts) await backup.file(name)
+  await using lone = await startLoneNode(backup.scratch)
+  const state = await restoreAlone(backup, lone, signal)
+  const prepared = await lone.store()
+  await prepared.txn([...OF_OLD_CLUSTER.map((prefix) => ({ delete: { prefix } })), deleteLive('replacement'), NEW_VERSION])
+  // What is declared about the new machines stays.
+  for (const { key, value } of (await store.readAll(NODE_SPECS, signal)).entries) await prepared.put(key, value)
+  const ready: Ready[] = []
+  for (const part of workloadsIn(backup.manifest)) ready.push(await prepare(parts, backup, part, part.workload, prepared))
+
+  await requireEmpty(parts, kv, id, signal)
+  await kv.put(restoringKey, id, { signal })
+  try {
+    onPart('the shared state')
+    await node.backups.loadState(state, signal)
+    for (const workload of ready) {
+      onPart(workload.id)
+      const former = await node.ownership.current(workload.id)
+      // An earlier attempt has started it if its grant is active. Its clients may have had answers since.
+      if (former === undefined || former.ended !== undefined || !former.active) await start(parts, workload, signal)
+    }
+    onPart('the store')
+    await kv.restore(prepared.backup({ signal }), { signal })
+  } catch (error) {
+    throw refusal(`the restore of ${id} is not finished: ${messageOf(error)}. Repeat the command, and it goes on`)
+  }
+  await store.sync(signal)
+  return ready.map((workload) => workload.id)
+}
+
+/** Restores one workload, with its shards, beside all that runs. @returns their new names */
+export async function restoreWorkload(
+  parts: Parts,
+  backup: OpenBackup,
+  { as, onPart, signal, workload }: RestoreOptions & { readonly workload: string; readonly as: string },
+): Promise<readonly string[]> {
+  const { contents, node, store } = parts
+  const all = workloadsIn(backup.manifest)
+  const shards = all.filter((part) => part.workload === workload || part.workload.replace(/~\d+$/, '') === workload)
+  const names = all.slice(0, 10).map((part) => part.workload)
+  if (shards.length === 0)
+    throw refusal(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
+  await store.sync(signal)
+  const ready: Ready[] = []
+  for (const part of shards) {
+    const id = as + part.workload.slice(workload.length)
+    const grant = await store.use(signal, () => node.ownership.current(id))
+    if (contents.declared.has(id) || (grant !== undefined && grant.ended === undefined))
+      throw refusal(`the name ${id} is taken: choose another`)
+    ready.push(await prepare(parts, backup, part, id, await store.kv))
+  }
+  // The first shard comes last, since clients find the program by it.
+  for (const shard of ready.toSorted((one, other) => other.id.length - one.id.length)) {
+    onPart(shard.id)
+    await start(parts, shard, signal)
+  }
+  return ready.map(({ id }) => id)
+}
+
+/** A cluster that has begun to restore this very backup counts as empty. */
+async function requireEmpty({ node, store }: Parts, kv: Kv, id: string, signal: AbortSignal): Promise<void> {
+  const { settings } = await store.use(signal, (_kv, options) => kv.status(options))
+  if (settings === undefined) throw refusal('the control plane keeps its keys in etcd, which has snapshots of its own')
+  const begun = await kv.get(node.backups.restoringKey, { signal })
+  const begunId = begun && new TextDecoder().decode(begun.value)
+  if (begunId === id) return
+  if (begunId !== undefined)
+    throw refusal(`the restore of ${begunId} is not finished: choose that backup by its time, or begin with empty machines`)
+  const notEmpty = (what: string): Error =>
+    refusal(`this cluster is not empty: it has ${what}. Restore on new machines, or restore one workload`)
+  const running = (await node.ownership.grants()).find(({ ended }) => ended === undefined)
+  if (running !== undefined) throw notEmpty(`the workload ${running.workload}`)
+  for await (const { key } of lastingEntries(kv, signal))
+    if (!key.startsWith('dwcp/') || key.startsWith(`${LIVE}specs/workload/`)) throw notEmpty(`the key ${key}`)
+  if ((await node.backups.dumpState(signal)).bytes.length > 0) throw notEmpty('shared state')
+}
+
+/** @param specs - The store that says where the nodes stand. */
+async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: string, specs: Kv): Promise<Ready> {
+  const file = await backup.file(part.name)
+  const { options, ...digests } = await node.backups.inspect(readPieces(file))
+  requireSame(backup.manifest.id, part, digests)
+  const { jurisdictions } = part
+  const labels = Object.entries(options.nodeLabels ?? {})
+  const { incoming, learners } = node.group.status().members
+  const fit: string[] = []
+  for (const member of node.fleet.nodes().toSorted((one, other) => (other.free?.memoryBytes ?? 0) - (one.free?.memoryBytes ?? 0))) {
+    if (member.state !== 'alive' || ![...incoming, ...learners].includes(member.id)) continue
+    const where = jurisdictions && jurisdictionIn(parseJson((await specs.get(NODE_SPECS + member.id))?.value))
+    if ((jurisdictions?.includes(where ?? '') ?? true) && labels.every(([key, value]) => member.labels?.[key] === value))
+      fit.push(member.id)
+  }
+  const needs = [
+    ...(jurisdictions ? [`is declared to be in ${jurisdictions.join(' or ')}`] : []),
+    ...labels.map((label) => `has the label ${label.join('=')}`),
+  ]
+  if (fit.length === 0) throw refusal(`${id} needs a member that ${needs.join(' and ') || 'is alive'}, and there is none`)
+  return { id, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
+}
+
+async function start({ node }: Parts, { file, id, lengthBytes, nodes, options }: Ready, signal: AbortSignal): Promise<void> {
+  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, stream: () => readPieces(file) } }
+  for (const on of nodes) {
+    const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
+      if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+    })
+    if (started?.isNew === false) throw refusal(`another workload has taken the name ${id}`)
+    if (started !== undefined) return
+  }
+}

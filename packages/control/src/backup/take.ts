@@ -1,0 +1,218 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
+import { hasAuthority } from '@dwcp/core'
+import type { Kv } from '@dwcp/core/consensus'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { headAt } from '../store/audit-log.js'
+import { LIVE, parseJson, ROOT } from '../store/store.js'
+import { LIMIT, sealAuthority } from './authority.js'
+import { Draft } from './directory.js'
+import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
+import { newScratch, type Place } from './place.js'
+import { allowedFor, jurisdictionIn, rulesIn } from './residence.js'
+import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
+
+export interface TakeOptions {
+  readonly tenant?: string | undefined
+  readonly jurisdiction?: string | undefined
+  readonly passphraseFile?: string | undefined
+  readonly keep?: number | undefined
+  readonly signal: AbortSignal
+  readonly onPart: (name: string) => void
+}
+
+/** How long a workload is waited for that moves, recovers or is taken over. */
+const PATIENCE_MS = 15_000
+const RETRY_MS = 500
+const SHOWN = 10
+
+const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
+
+/** Writes one backup, or nothing. @throws `ERR_CONTROL_BACKUP`, which says what it would lack */
+export async function takeBackup(parts: Parts, place: Place, options: TakeOptions): Promise<Manifest> {
+  const { node, store } = parts
+  const { keep, signal, tenant } = options
+  await store.sync(signal)
+  if (await store.use(signal, (kv, within) => kv.get(node.backups.restoringKey, within))) throw refusal('a restore is not finished')
+  if (tenant !== undefined && store.get(`specs/tenant/${tenant}`) === undefined) throw refusal(`no tenant ${tenant} is declared`)
+  requireResidence(parts, place, options)
+  const earlier = await place.prepare()
+  const foreign = earlier.find((id) => tenantOf(id) !== tenant)
+  if (foreign !== undefined)
+    throw refusal(`${place.name} has the backups of ${tenantOf(foreign) ?? 'a whole cluster'}: choose another place`)
+  await using draft = await Draft.begin(place.directory, node.backups.directory + node.id, store.clock.nowMs(), signal)
+  const taking = new Taking(parts, draft, options)
+  await taking.authority()
+  // A spec must not be older than its workload, or the loop would undo an upgrade. And no workload of a spec may be missing.
+  await taking.workloads()
+  const digests = await taking.need('the store', () => taking.store())
+  await taking.need('the shared state', () => taking.state())
+  await taking.workloads()
+  await store.sync(signal)
+  requireResidence(parts, place, options)
+
+  const packed: Part[] = []
+  for (const part of taking.parts) packed.push(await draft.pack(part))
+  // A clock that has gone back must not hide the newest backup behind older ones.
+  const id = idOf(Math.max(store.clock.nowMs(), ...earlier.slice(-1).map((last) => Date.parse(timeOf(last)) + 1)), tenant)
+  const manifest = { id, cluster: node.fleet.name, node: node.id, ...digests, parts: packed, leftOut: taking.leftOut }
+  await draft.commit(id, sealManifest(manifest, node.backups.credentials()))
+  if (place.repository !== undefined) {
+    await draft.keepLast(1)
+    options.onPart(place.name)
+    await place.upload(id)
+  }
+  if (keep !== undefined)
+    await (place.repository === undefined ? draft.keepLast(keep) : place.forgetAllBut(keep)).catch((error: unknown) => {
+      throw refusal(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
+    })
+  return manifest
+}
+
+/** The data passes through this node's disk, so where that is counts too. */
+function requireResidence({ node, store }: Parts, place: Place, { jurisdiction, tenant }: TakeOptions): void {
+  const own = jurisdictionIn(store.get(`specs/node/${node.id}`)?.value)
+  for (const { jurisdictions, kind, name } of rulesIn(store, tenant)) {
+    const rule = `the ${kind} ${name} must stay in ${jurisdictions.join(' or ')}`
+    if (jurisdiction === undefined) throw refusal(`${rule}, and the jurisdiction of ${place.name} is not declared`)
+    if (!jurisdictions.includes(jurisdiction)) throw refusal(`${rule}, and ${place.name} is in ${jurisdiction}`)
+    if (own === undefined || !jurisdictions.includes(own))
+      throw refusal(`${rule}, and ${node.id}, which would write the backup, is in ${own ?? 'no declared jurisdiction'}`)
+  }
+}
+
+/** Collects the parts of one backup. */
+class Taking {
+  readonly parts: Part[] = []
+  readonly leftOut: string[] = []
+  readonly #control: Parts
+  readonly #draft: Draft
+  readonly #options: TakeOptions
+  readonly #seen = new Set<string>()
+
+  constructor(control: Parts, draft: Draft, options: TakeOptions) {
+    this.#control = control
+    this.#draft = draft
+    this.#options = options
+  }
+
+  async need<T>(what: string, take: () => Promise<T>): Promise<T> {
+    this.#options.onPart(what)
+    return take().catch((error: unknown) => Promise.reject(this.#options.signal.reason ?? lacks([`${what}: ${messageOf(error)}`])))
+  }
+
+  async authority(): Promise<void> {
+    const { backups, id } = this.#control.node
+    const { passphraseFile, tenant } = this.#options
+    const directory = backups.identityDirectory
+    if (backups.credentials() === undefined) this.leftOut.push(`a signature, since ${id} has no certificate`)
+    if (tenant !== undefined) return void this.leftOut.push('the shared state, the audit log and the authority, which belong to no tenant')
+    await this.need('the authority', async () => {
+      if (directory !== undefined) this.parts.push(await this.#draft.add('trust', [await readFileLimited(join(directory, 'trust'), LIMIT)]))
+      const isHolder = directory !== undefined && hasAuthority(directory)
+      if (passphraseFile === undefined) {
+        if (backups.credentials() !== undefined)
+          this.leftOut.push(`the authority's key, since ${isHolder ? 'no passphrase was given' : `${id} does not hold it`}`)
+      } else if (isHolder) this.parts.push(await this.#draft.add('authority', [await sealAuthority(directory, passphraseFile)]))
+      else throw new Error(`${id} does not hold it; back up on a node that does, or without a passphrase`)
+    })
+  }
+
+  async state(): Promise<void> {
+    if (this.#options.tenant !== undefined) return
+    const { bytes, ownedMaps } = await this.#control.node.backups.dumpState(this.#options.signal)
+    this.leftOut.push(...ownedMaps.map((name) => `the owned map ${name}, whose entries belong to their nodes`))
+    this.parts.push(await this.#draft.add('state', [bytes]))
+  }
+
+  /** A tenant's keys are put into a store of their own first, so that its backup has the same form as any other. */
+  async store(): Promise<Pick<Manifest, 'storeDigest' | 'auditHead'>> {
+    const { node, store } = this.#control
+    const { signal, tenant } = this.#options
+    const { kv, revision } = await store.use(signal, async (own, within) => ({ kv: own, ...(await own.status(within)) }))
+    if (tenant === undefined) return this.#addStore(kv, revision)
+    const directory = await newScratch(node.backups.directory)
+    await using _removed = { [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) }
+    await using lone = await startLoneNode(directory)
+    const copy = await lone.store()
+    const specs = `${LIVE}specs/workload/${tenant}/`
+    const prefixes = [`${tenant}/`, specs]
+    for (const { value } of (await kv.range({ prefix: specs }, { revision, signal })).entries) {
+      const stored = parseJson(value)
+      const program = isRecord(stored) && isRecord(stored['spec']) ? stored['spec']['program'] : undefined
+      if (typeof program === 'string') prefixes.push(`${ROOT}programs/${program}/`, `${LIVE}stored/${program}`, `${LIVE}uploads/${program}`)
+    }
+    const writes: Promise<unknown>[] = []
+    for await (const { key, value } of lastingEntries(kv, signal, revision)) {
+      if (key === `${LIVE}specs/tenant/${tenant}` || prefixes.some((prefix) => key.startsWith(prefix))) writes.push(copy.put(key, value))
+      writes.at(-1)?.catch(() => undefined)
+      if (writes.length === 16) await Promise.all(writes.splice(0))
+    }
+    await Promise.all(writes)
+    return await this.#addStore(copy, (await copy.status()).revision)
+  }
+
+  /** Copies each durable workload that it has not seen yet. */
+  async workloads(): Promise<void> {
+    const { node, store } = this.#control
+    const { signal, tenant } = this.#options
+    const grants = await store.use(signal, () => node.ownership.grants())
+    const fresh = grants.filter(
+      ({ ended, workload }) =>
+        ended === undefined && !this.#seen.has(workload) && (tenant === undefined || workload.startsWith(`${tenant}/`)),
+    )
+    const kinds = new Map(node.fleet.workloads().map(({ id, kind }) => [id, kind]))
+    const missing = new Map<string, unknown>()
+    for (const { keepers, workload } of fresh) {
+      this.#seen.add(workload)
+      if (keepers !== undefined) missing.set(workload, undefined)
+      else if (kinds.get(workload) === 'qemu') this.leftOut.push(`the machine ${workload} and its disks`)
+      else this.leftOut.push(`the workload ${workload}, which is not durable`)
+    }
+    for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0; ) {
+      for (const workload of missing.keys())
+        await this.#copy(workload).then(
+          () => missing.delete(workload),
+          (error: unknown) => (isSystemError(error, 'ENOSPC', 'EDQUOT') ? Promise.reject(error) : missing.set(workload, error)),
+        )
+      signal.throwIfAborted()
+      endMs = Math.min(endMs, store.clock.nowMs() + PATIENCE_MS)
+      if (missing.size > 0 && store.clock.nowMs() >= endMs)
+        throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
+      if (missing.size > 0) await sleep(store.clock, RETRY_MS, signal)
+    }
+  }
+
+  async #copy(workload: string): Promise<void> {
+    const { node, store } = this.#control
+    let part: Part | undefined
+    this.#options.onPart(workload)
+    const isThere = await node.backups.copy(
+      workload,
+      async (bytes) => {
+        let digests = {}
+        const written = await this.#draft.add(workloadPart(workload), bytes, async (passing) => {
+          const { memoryDigest, program } = await node.backups.inspect(passing)
+          digests = { memoryDigest, program }
+        })
+        part = { ...written, ...digests, jurisdictions: allowedFor(rulesIn(store, undefined), workload) }
+      },
+      this.#options.signal,
+    )
+    if (isThere && part !== undefined) this.parts.push(part)
+    else this.leftOut.push(`the workload ${workload}, which has ended`)
+  }
+
+  async #addStore(kv: Kv, revision: number): Promise<Pick<Manifest, 'storeDigest' | 'auditHead'>> {
+    const { signal } = this.#options
+    this.parts.push(await this.#draft.add('store', kv.backup({ revision, signal })))
+    return { storeDigest: await digestOfStore(kv, signal, revision), auditHead: await headAt(kv, revision, signal) }
+  }
+}
+
+function lacks(missing: readonly string[]): Error {
+  const more = missing.length > SHOWN ? [`${missing.length - SHOWN} more`] : []
+  return refusal(`no backup was written, since it would lack ${[...missing.slice(0, SHOWN), ...more].join('; and ')}`)
+}

@@ -1,0 +1,87 @@
+import { randomUUID } from 'node:crypto'
+import { LinkedAbort } from '@dwcp/base'
+import { type Clock, DwcpError, type MessageTransport, type NodeId, type ObjectProgress, type WorkloadId } from '@dwcp/interface'
+import type { LazyDurable } from '../durable/lazy-durable.js'
+import type { FleetCalls } from './fleet-calls.js'
+
+/** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
+export type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
+
+interface CheckpointParts {
+  readonly transport: MessageTransport
+  readonly calls: FleetCalls
+  readonly durable: LazyDurable
+  readonly clock: Clock
+}
+
+const CHANNEL = 'checkpoints'
+const TICKET_BYTES = 36
+const SILENCE_MS = 30_000
+
+/** Brings the checkpoint of a durable workload from its owner to the node that writes a backup. Its stream begins with that node's ticket. */
+export class Checkpoints implements Disposable {
+  readonly #parts: CheckpointParts
+  readonly #receiver: Disposable
+  readonly #awaited = new Map<string, CheckpointSink>()
+
+  constructor(parts: CheckpointParts) {
+    this.#parts = parts
+    this.#receiver = parts.transport.receiveObject(CHANNEL, async (from, { stream }) => {
+      const pieces = stream[Symbol.asyncIterator]()
+      let head = Buffer.alloc(0)
+      while (head.length < TICKET_BYTES) {
+        const { done, value } = await pieces.next()
+        if (done) break
+        head = Buffer.concat([head, value])
+      }
+      const key = `${head.toString('latin1', 0, TICKET_BYTES)} ${from.nodeId}`
+      const sink = this.#awaited.get(key)
+      if (sink === undefined) throw new DwcpError('ERR_CORE_DENIED', `${parts.transport.self} has not asked for this checkpoint`)
+      this.#awaited.delete(key)
+      await sink(joined(head.subarray(TICKET_BYTES), { [Symbol.asyncIterator]: () => pieces }))
+    })
+  }
+
+  /** @returns false if the program has finished, so that there is nothing to copy. */
+  async fetch(owner: NodeId, workload: WorkloadId, sink: CheckpointSink, signal: AbortSignal | undefined): Promise<boolean> {
+    const { calls, durable, transport } = this.#parts
+    if (owner === transport.self) return durable.copy(workload, sink, signal)
+    const ticket = randomUUID()
+    let taking: Promise<void> | undefined
+    this.#awaited.set(`${ticket} ${owner}`, (bytes) => (taking = sink(bytes)))
+    try {
+      await calls.call(owner, { kind: 'checkpoint', workload, ticket }, signal)
+      return taking !== undefined
+    } finally {
+      this.#awaited.delete(`${ticket} ${owner}`)
+      // The sink must be done before its caller tries again, and its own error says more than the owner's.
+      await taking
+    }
+  }
+
+  async send(to: NodeId, workload: WorkloadId, ticket: string, signal: AbortSignal): Promise<void> {
+    const { clock, durable, transport } = this.#parts
+    using ending = new LinkedAbort(signal)
+    let furthestBytes = -1
+    // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
+    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
+      if (ackedBytes > furthestBytes) ending.abortAfter(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
+      furthestBytes = Math.max(furthestBytes, ackedBytes)
+    }
+    const sink: CheckpointSink = async (bytes) => {
+      onProgress({ ackedBytes: 0 })
+      const stream = joined(Buffer.from(ticket), bytes)
+      await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
+    }
+    await durable.copy(workload, sink, ending.signal)
+  }
+
+  [Symbol.dispose](): void {
+    this.#receiver[Symbol.dispose]()
+  }
+}
+
+async function* joined(first: Uint8Array, rest: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield first
+  yield* rest
+}

@@ -1,0 +1,59 @@
+import { join } from 'node:path'
+import type { Kv } from '@dwcp/acp'
+import type { SystemState } from '@dwcp/ass'
+import { checkFunction, checkString, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import type { CheckpointSummary } from '@dwcp/migration/durable'
+import { RETRY_MS } from '../limits.js'
+import type { BackupAccess, CheckpointReport } from './backup-types.js'
+import type { FleetParts } from './node-fleet.js'
+import type { NodeContext, Runtime } from './runtime.js'
+
+const RESTORING_KEY = 'dwcp/restoring'
+
+export function backupAccess(
+  { options }: NodeContext,
+  { durable, ownership }: Runtime,
+  fleet: FleetParts,
+  state: SystemState,
+): BackupAccess {
+  const { dataDirectory, id, membership, tls } = options
+  return {
+    directory: join(dataDirectory, 'backups'),
+    identityDirectory: membership,
+    restoringKey: RESTORING_KEY,
+    credentials: () => (tls && 'credentials' in tls ? tls.credentials() : tls),
+    async copy(workload, sink, signal) {
+      checkString('workload', workload)
+      checkFunction('sink', sink)
+      const grant = await unlessAborted(signal, ownership.current(workload))
+      if (grant === undefined || grant.ended !== undefined) return false
+      const { owner } = grant
+      if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
+      // The version that began to announce its flags is the first that knows this call.
+      if (owner !== id && fleet.view.metadata(owner)?.flags === undefined)
+        throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
+      return fleet.checkpoints.fetch(owner, workload, sink, signal)
+    },
+    inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
+    rehearse: async (checkpoint) => reportOf(await (await durable.open()).rehearse(checkpoint)),
+    dumpState: (signal) => state.dump(signal),
+    loadState: (dump, signal) => state.load(dump, signal),
+  }
+}
+
+/** Resolves when no restore is under way. This member's copy is enough: the key was written to the log before the workload's grant. */
+export async function untilRestored({ clock, group }: NodeContext, signal: AbortSignal): Promise<void> {
+  if (group === undefined) return
+  const kv = await unlessAborted(signal, group.kv)
+  const read = (own: Kv): Promise<unknown> => own.get(RESTORING_KEY, { stale: true, signal })
+  // Only the question who the administrators are needs a majority.
+  const readWithRoles = async (): Promise<unknown> => read(kv.as((await kv.status({ signal })).settings?.administrators ?? []))
+  while (await read(kv).catch(readWithRoles)) await sleep(clock, RETRY_MS, signal)
+}
+
+async function reportOf({ settings, ...digests }: CheckpointSummary): Promise<CheckpointReport> {
+  const { demand, domain, nodeLabels } = (await import('../durable/settings.js')).needsIn(settings)
+  const { note: _, ...durable } = settings
+  return { ...digests, options: { demand, nodeLabels, durable, ...withoutUndefined({ domain }) } }
+}

@@ -1,0 +1,40 @@
+import type { TlsCredentials, WorkloadId } from '@dwcp/interface'
+import type { RunOptions } from './node-options.js'
+
+type Bytes = AsyncIterable<Uint8Array>
+
+/** What the checkpoint of a durable workload holds. */
+export interface CheckpointReport {
+  /** The digests of its module and of its memory. */
+  readonly program: string
+  readonly memoryDigest: string
+  readonly memoryBytes: number
+  /** The options with which `run` starts it as it was kept. */
+  readonly options: Pick<RunOptions, 'demand' | 'domain' | 'durable' | 'nodeLabels'>
+}
+
+/**
+ * What a backup needs of a member of a group; `@dwcp/control` makes backups of it. To start a workload from a checkpoint, give `run` the
+ * spec `{ kind: 'wasm', image, isCheckpoint: true }` and `durable`.
+ */
+export interface BackupAccess {
+  /** A directory for a backup's temporary files, which may not exist yet. */
+  readonly directory: string
+  /** The option `membership` of the node. */
+  readonly identityDirectory: string | undefined
+  /** While this key is in the group's store, a class that starts carries out no effects: those that it calls may not be restored yet. */
+  readonly restoringKey: string
+  credentials(): TlsCredentials | undefined
+  /**
+   * Has the owner of a durable workload take a checkpoint, and gives it whole to `sink`. The workload runs on meanwhile.
+   * @returns false if it has ended or finished.
+   */
+  copy(workload: WorkloadId, sink: (bytes: Bytes) => Promise<void>, signal?: AbortSignal): Promise<boolean>
+  /** Verifies a checkpoint without loading it. @throws `ERR_MIGRATION_STATE_INVALID` */
+  inspect(checkpoint: Bytes): Promise<CheckpointReport>
+  /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */
+  rehearse(checkpoint: Bytes): Promise<CheckpointReport>
+  /** The values of the shared state, and the names of the owned maps, whose entries belong to nodes and are left out. */
+  dumpState(signal?: AbortSignal): Promise<{ readonly bytes: Uint8Array; readonly ownedMaps: readonly string[] }>
+  loadState(dump: Uint8Array, signal?: AbortSignal): Promise<void>
+}

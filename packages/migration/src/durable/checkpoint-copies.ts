@@ -1,0 +1,45 @@
+// Whole checkpoints outside a node's disk, as a backup holds them.
+import { randomUUID } from 'node:crypto'
+import { checkIterable } from '@dwcp/base'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { invalidState } from '../wasm/errors.js'
+import { CheckpointBody, type CheckpointPart, type CheckpointState, decodeParts } from './checkpoint-format.js'
+import type { CheckpointSummary, DurableSettings } from './durable-types.js'
+import type { Runtime } from './instance.js'
+import { MemoryDigest } from './memory-digest.js'
+
+/** Reads a whole checkpoint, and verifies its module and its memory. It runs nothing. @throws `ERR_MIGRATION_STATE_INVALID` */
+export async function inspectCheckpoint(bytes: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
+  checkIterable('bytes', bytes)
+  return summaryOf(whole(new MemoryDigest(await loadHash()).verify(decodeParts(bytes))))
+}
+
+export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<CheckpointSummary> {
+  let state: CheckpointState | undefined
+  for await (const part of parts) if (part.kind === 'state') state = part.state
+  if (state === undefined) throw invalidState('a checkpoint ends early')
+  return { program: state.program, memoryDigest: state.memoryDigest, memoryBytes: state.memoryBytes, settings: state.profile.settings }
+}
+
+/** Makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it. */
+export async function* reborn(
+  { hash, limits }: Runtime,
+  bytes: AsyncIterable<Uint8Array>,
+  { term, settings }: { readonly term: number; readonly settings: DurableSettings },
+): AsyncGenerator<CheckpointPart> {
+  for await (const part of whole(new MemoryDigest(hash).verify(decodeParts(bytes, limits)))) {
+    if (part.kind !== 'state') yield part
+    else yield { kind: 'state', state: { ...part.state, term, profile: { ...part.state.profile, life: randomUUID(), settings } } }
+  }
+}
+
+async function* whole(parts: AsyncGenerator<CheckpointPart>): AsyncGenerator<CheckpointPart> {
+  try {
+    const first = await parts.next()
+    if (first.done || first.value.kind !== 'module') throw invalidState('this is no whole checkpoint')
+    yield first.value
+    yield* new CheckpointBody(parts)
+  } finally {
+    await parts.return(undefined)
+  }
+}

@@ -19,8 +19,8 @@ export interface DumpParts {
 const TYPES = ['rules', 'map', 'strong', 'switch', 'set', 'counter', 'register', 'document'] as const
 /** So many of the largest values fit into the queue of the log. */
 const STRONG_WRITES_AT_ONCE = 32
-/** A piece of a document with this many characters is below the limits of one change. */
-const PIECE_LENGTH = 12_000
+/** A change has at most twice so many characters of a document. Each takes some bytes of its limit of 60,000. */
+const PIECE_LENGTH = 2500
 
 export async function dumpState({ maps, replica, state }: DumpParts, signal: AbortSignal | undefined): Promise<StateDump> {
   await maps.readBarrier(SWITCHES, undefined, signal)

@@ -118,7 +118,7 @@ export class Launches implements AsyncDisposable {
     if (module !== undefined) return start({ ...launch, image: imageOf(new Uint8Array(module)) })
     if (image === undefined) return start(launch)
     const { directory, kinds, transport } = this.#parts
-    const isCheckpoint = fields['isCheckpoint'] === true
+    const isCheckpoint = request.fields?.['isCheckpoint'] === true
     this.#checkLength(image.lengthBytes, isCheckpoint ? MAX_CHECKPOINT_BYTES : (kinds.require(needs.kind).maxImageBytes ?? 0))
     // The open file stays readable, even if the image is removed meanwhile.
     const file = this.#images.has(image.digest) ? await open(join(directory, image.digest)).catch(() => undefined) : undefined

@@ -111,12 +111,13 @@ const PACKAGES = [
   { name: 'linux-perf', for: ['bench'], present: () => onPath('perf'), without: 'the count of fsyncs per commit' },
   { name: 'iperf3', for: ['bench'], present: () => onPath('iperf3'), without: 'the comparison with iperf3' },
   { name: 'zstd', for: ['bench'], present: () => onPath('zstd'), without: 'the comparison with zstd --patch-from' },
-  ...['lz4', 'xdelta3', 'bsdiff', 'rsync', 'rclone', 'restic', 'casync'].map((name) => ({
+  ...['lz4', 'xdelta3', 'bsdiff', 'rsync', 'rclone', 'casync'].map((name) => ({
     name,
     for: ['bench'],
     present: () => onPath(name),
     without: `the comparison with ${name}`,
   })),
+  { name: 'restic', for: LABS, present: () => onPath('restic'), without: 'backups to a repository, and the comparison with restic' },
   { name: 'borgbackup', for: ['bench'], present: () => onPath('borg'), without: 'the comparison with borg' },
 ]
 

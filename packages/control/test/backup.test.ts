@@ -90,7 +90,7 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
 
   await x.control.wait([{ kind: 'workload', name: 'cart' }])
   expect(await count(y, 'cart')).toBe(3)
-  expect(Buffer.compare(kv.reply((await x.node.request('ledger', kv.get('blob'))).payload).value, BLOB)).toBe(0)
+  expect(Buffer.compare(kv.decode((await x.node.request('ledger', kv.get('blob'))).payload).value, BLOB)).toBe(0)
   expect(x.node.ownership.known('ledger')).toMatchObject({ owner: 'y', epoch: 1, keepers: expect.any(Array) })
   expect(String(Buffer.from((await (await y.node.kv).get('colour'))?.value ?? []))).toBe('red')
   const { state } = y.node

@@ -45,7 +45,7 @@ export function addSpecCommands(program: Command): void {
     .summary('delete a spec, and end its workloads')
     .description('Deletes a spec. The loop ends the workloads that it declares, and deletes their state.')
     .argument('<name>', 'the name of the spec')
-    .option('--kind <kind>', 'workload or node', 'workload')
+    .option('--kind <kind>', 'the kind of the spec, such as node or backup', 'workload')
     .action((name: string, flags: WaitFlags & { readonly kind: string }) =>
       withControl(flags, async (control, output) => {
         const { kind, wait = false } = flags

@@ -1,0 +1,166 @@
+import { spawn, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { seededRandom } from '@dwcp/base'
+import type { BackupReport } from '@dwcp/control'
+import { connectClient, kv } from '@dwcp/core'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { reachFleet } from '../src/fleet/reach-fleet.ts'
+import { run } from './command-line.ts'
+import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
+
+const KILLS = Number(process.env['DWCP_KILLS'] ?? 2)
+const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const SLOTS = 16
+const hasRestic = spawnSync('restic', ['version']).status === 0
+
+async function startMember(home: string, id: string) {
+  const directory = join(home, id)
+  const started = await startIn(home, 'node', '--node-id', id, '--dir', directory, '--listen', '127.0.0.1:0', '--group', id)
+  const prints = async (words: string, text: string | RegExp, status = 0): Promise<void> => {
+    const result = await run(...words.split(' '), '--dir', directory)
+    expect(result.stdout + result.stderr).toMatch(text)
+    expect(result.status).toBe(status)
+  }
+  const { caller } = await reachFleet([directory])
+  const client = await connectClient({ nodes: [started.address], plaintext: true })
+  const close = async (): Promise<void> => {
+    caller.close()
+    await client.close()
+  }
+  onTestFinished(close)
+  const get = async (workload: string, key: string): Promise<Buffer> =>
+    Buffer.from(kv.decode((await client.request(workload, kv.get(key))).payload).value)
+  return { ...started, prints, caller, client, get, close }
+}
+
+/** The write with this number: the number, and bytes that follow from it. */
+const valueOf = (serial: number): Buffer =>
+  Buffer.concat([
+    Buffer.from(Uint32Array.of(serial).buffer),
+    createHash('shake128', { outputLength: 60_000 }).update(String(serial)).digest(),
+  ])
+
+test(`no backup restores wrongly after ${KILLS} kills while they are written (DWCP_SEED=${SEED})`, {
+  timeout: 120_000 + 20_000 * KILLS,
+}, async () => {
+  const [home, random] = [await openHome(), seededRandom(SEED)]
+  const to = join(home, 'backups')
+  let a = await startMember(home, 'a')
+  await a.prints('start kv --id ledger --durable', 'ledger')
+  let written = 0
+  const write = async (): Promise<void> => {
+    await a.client.request('ledger', kv.put(`slot ${written % SLOTS}`, valueOf(written)))
+    written++
+  }
+  while (written < SLOTS) await write()
+  // The newest backup must have all that was answered before the last confirmed one began.
+  let [promised, tookMs, unfinished] = [0, 0, 0]
+  const backUp = async (): Promise<void> => {
+    const [before, startMs] = [written, performance.now()]
+    await a.caller.call('backup.run', { to, keep: 2 })
+    ;[promised, tookMs] = [before, performance.now() - startMs]
+  }
+  await backUp()
+  for (let kill = 1; kill <= KILLS; kill++) {
+    const errors: unknown[] = []
+    const repeat = async (work: () => Promise<void>): Promise<void> => {
+      while (errors.length === 0) await work().catch((error: unknown) => errors.push(error))
+    }
+    const loops = Promise.all([repeat(() => write().then(() => sleep(20))), repeat(backUp)])
+    await sleep(random() * 2 * tookMs)
+    expect(errors).toEqual([])
+    await a.stop('SIGKILL')
+    await a.close()
+    await loops
+    unfinished += Number(readdirSync(to).some((name) => name.startsWith('.unfinished')))
+
+    a = await startMember(home, 'a')
+    await a.caller.call('backup.restore', { from: to, workload: 'ledger', as: `copy-${kill}`, isConfirmed: true })
+    const values = await Promise.all(Array.from({ length: SLOTS }, (_, slot) => a.get(`copy-${kill}`, `slot ${slot}`)))
+    const newest = Math.max(...values.map((value) => value.readUInt32LE()))
+    expect(newest + 1).toBeGreaterThanOrEqual(promised)
+    for (let serial = newest - SLOTS + 1; serial <= newest; serial++) expect(values[serial % SLOTS]?.equals(valueOf(serial))).toBe(true)
+    await a.caller.call('end', { workload: `copy-${kill}` })
+    // The kill may have come while old backups were deleted, so all that are left must restore.
+    if (kill % 10 !== 0 && kill !== KILLS) continue
+    const { backups } = (await a.caller.call('backup.list', { from: to })) as { backups: BackupReport[] }
+    for (const { time } of backups) await a.caller.call('backup.drill', { from: to, at: time })
+  }
+  if (KILLS >= 20) {
+    process.stdout.write(`${unfinished} of ${KILLS} kills have left an unfinished backup\n`)
+    expect(unfinished).toBeGreaterThan(KILLS / 4)
+  }
+})
+
+async function backUpAndRestore(home: string, place: string): Promise<void> {
+  const [a, x] = await Promise.all([startMember(home, 'a'), startMember(home, 'x')])
+  await a.prints('start kv --id ledger --durable', 'ledger')
+  await a.client.request('ledger', kv.put('word', Buffer.from('first secret word')))
+  await a.prints(`backup run --to ${place}`, /wrote .* with 1 durable workload.*\nleft out: a signature/)
+  await a.client.request('ledger', kv.put('word', Buffer.from('second secret word')))
+  for (const keep of [3, 2]) await a.prints(`backup run --to ${place} --keep ${keep} --json`, '"isDelta":true')
+  // The first backup is gone, and the others have its files in their own snapshots.
+  await x.prints(`backup list --from ${place}`, /^TIME.*\n20\S+Z *\n20\S+Z *\n$/)
+  await a.prints('backup drill', 'restores with the same digests')
+  await x.prints(`backup restore --from ${place}`, 'Is the old cluster down for good?', 2)
+  await x.prints(`backup restore --from ${place} --yes`, 'restored')
+  expect(String(await x.get('ledger', 'word'))).toBe('second secret word')
+  vi.stubEnv('RESTIC_PASSWORD', 'another')
+  await a.prints(`backup run --to ${place}`, 'wrong password', 1)
+}
+
+// restic takes half a second for each of its starts.
+test.runIf(hasRestic && process.env['DWCP_WHOLE'])('restic keeps backups encrypted, and forgets old ones', LONG, async () => {
+  const home = await openHome()
+  vi.stubEnv('RESTIC_PASSWORD', 'made up')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await backUpAndRestore(home, `restic:${join(home, 'repository')}`)
+  for (const entry of readdirSync(join(home, 'repository'), { recursive: true, withFileTypes: true }))
+    if (entry.isFile()) expect(readFileSync(join(entry.parentPath, entry.name), 'latin1')).not.toContain('secret word')
+})
+
+// `npm run test:s3` runs this in a network of its own, so the ports are free.
+test.runIf(process.env['DWCP_S3'])('restic takes backups to an S3 server', LONG, async () => {
+  const home = await openHome()
+  const variables = { AWS_ACCESS_KEY_ID: 'testkey', AWS_SECRET_ACCESS_KEY: 'testsecret', AWS_EC2_METADATA_DISABLED: 'true' }
+  const ports = [
+    'master.port',
+    'master.port.grpc',
+    'volume.port',
+    'volume.port.grpc',
+    'filer.port',
+    'filer.port.grpc',
+    's3.port',
+    's3.port.grpc',
+  ]
+  const words = 'server -dir . -ip 127.0.0.1 -master.telemetry=false -s3 -s3.port.iceberg 0 -master.volumeSizeLimitMB 64 -volume.max 30'
+  const cwd = join(home, 'weed')
+  mkdirSync(cwd)
+  const env = { PATH: process.env['PATH'], HOME: cwd, ...variables }
+  const server = spawn('weed', [...words.split(' '), ...ports.map((name, at) => `-${name}=${26_530 + at}`)], { cwd, env, stdio: 'ignore' })
+  const ended = once(server, 'close')
+  onTestFinished(async () => void (server.kill('SIGKILL') && (await ended)))
+  await vi.waitFor(() => fetch('http://127.0.0.1:26536'), WAIT)
+  for (const [name, value] of Object.entries({ ...variables, RESTIC_PASSWORD: 'made up' })) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await backUpAndRestore(home, 'restic:s3:http://127.0.0.1:26536/backups')
+})
+
+test('the commands refuse what is mistyped, and say what is damaged or left out', LONG, async () => {
+  const home = await openHome()
+  const [a, to] = [await startMember(home, 'a'), join(home, 'backups')]
+  const { id } = (await a.caller.call('backup.run', { to })) as BackupReport
+  writeFileSync(join(to, id, 'manifest.json'), '{')
+  await Promise.all([
+    a.prints('backup run --to s3:host/bucket', 'write restic: before a repository', 2),
+    a.prints('backup drill --at 2030-02-30T10:00Z', 'write a day and a time', 2),
+    a.prints('backup restore', 'Confirm it with --yes', 2),
+    a.prints('backup list', 'its manifest is cut short'),
+    a.prints(`backup drill --at ${id}`, 'ERR_CONTROL_BACKUP_DAMAGED', 4),
+    a.prints(`cluster backup ${join(home, 'store.bak')}`, 'left out: the shared state, durable workloads'),
+  ])
+})

@@ -9,7 +9,6 @@ import type { BackupReport } from '@dwcp/control'
 import { connectClient, kv } from '@dwcp/core'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { reachFleet } from '../src/fleet/reach-fleet.ts'
-import { run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
 const KILLS = Number(process.env['DWCP_KILLS'] ?? 2)
@@ -21,7 +20,7 @@ async function startMember(home: string, id: string) {
   const directory = join(home, id)
   const started = await startIn(home, 'node', '--node-id', id, '--dir', directory, '--listen', '127.0.0.1:0', '--group', id)
   const prints = async (words: string, text: string | RegExp, status = 0): Promise<void> => {
-    const result = await run(...words.split(' '), '--dir', directory)
+    const result = await started.dwcp(...words.split(' '))
     expect(result.stdout + result.stderr).toMatch(text)
     expect(result.status).toBe(status)
   }
@@ -155,12 +154,10 @@ test('the commands refuse what is mistyped, and say what is damaged or left out'
   const [a, to] = [await startMember(home, 'a'), join(home, 'backups')]
   const { id } = (await a.caller.call('backup.run', { to })) as BackupReport
   writeFileSync(join(to, id, 'manifest.json'), '{')
-  await Promise.all([
-    a.prints('backup run --to s3:host/bucket', 'write restic: before a repository', 2),
-    a.prints('backup drill --at 2030-02-30T10:00Z', 'write a day and a time', 2),
-    a.prints('backup restore', 'Confirm it with --yes', 2),
-    a.prints('backup list', 'its manifest is cut short'),
-    a.prints(`backup drill --at ${id}`, 'ERR_CONTROL_BACKUP_DAMAGED', 4),
-    a.prints(`cluster backup ${join(home, 'store.bak')}`, 'left out: the shared state, durable workloads'),
-  ])
+  await a.prints('backup run --to s3:host/bucket', 'write restic: before a repository', 2)
+  await a.prints('backup drill --at 2030-02-30T10:00Z', 'write a day and a time', 2)
+  await a.prints('backup restore', 'Confirm it with --yes', 2)
+  await a.prints('backup list', 'its manifest is cut short')
+  await a.prints(`backup drill --at ${id}`, 'ERR_CONTROL_BACKUP_DAMAGED', 4)
+  await a.prints(`cluster backup ${join(home, 'store.bak')}`, 'left out: the shared state, durable workloads')
 })

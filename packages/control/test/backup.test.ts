@@ -22,7 +22,9 @@ const declare = async ({ control }: TestMember, spec: { kind: string; name: stri
     { put: 'dwcp/control/live/version', value: '' },
   ]))
 
-const NOTES = { title: 'plan', long: randomBytes(2400).toString('base64'), list: Array.from({ length: 300 }, (_, at) => ({ at })) }
+/** The larger one needs several changes to come back, which takes seconds. */
+const SIZE = process.env['DWCP_WHOLE'] ? 600 : 2
+const NOTES = { title: 'plan', long: randomBytes(8 * SIZE).toString('base64'), list: Array.from({ length: SIZE }, (_, at) => ({ at })) }
 
 async function fillState({ state }: DwcpNode): Promise<void> {
   const scores = state.map<{ z?: number; best: number }>('scores', { rules: { best: 'largest' } })

@@ -8,7 +8,7 @@ import type { Parts } from '../loop/parts.js'
 import { headAt } from '../store/audit-log.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority } from './authority.js'
-import { Draft } from './directory.js'
+import { Draft, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
 import { newScratch, type Place } from './place.js'
 import { allowedFor, jurisdictionIn, rulesIn } from './residence.js'
@@ -56,7 +56,8 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const packed: Part[] = []
   for (const part of taking.parts) packed.push(await draft.pack(part))
   // A clock that has gone back must not hide the newest backup behind older ones.
-  const id = idOf(Math.max(store.clock.nowMs(), ...earlier.slice(-1).map((last) => Date.parse(timeOf(last)) + 1)), tenant)
+  const newest = [...earlier.slice(-1), ...(await idsIn(place.directory)).slice(-1)]
+  const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((last) => Date.parse(timeOf(last)) + 1)), tenant)
   const manifest = { id, cluster: node.fleet.name, node: node.id, ...digests, parts: packed, leftOut: taking.leftOut }
   await draft.commit(id, sealManifest(manifest, node.backups.credentials()))
   if (place.repository !== undefined) {

@@ -47,7 +47,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/itp/trace',
   ],
   '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
-  '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program'],
+  '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/delta', '@dwcp/core/samples', '@dwcp/program'],
   '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
     INTERFACE,

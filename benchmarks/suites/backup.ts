@@ -104,9 +104,11 @@ function secondBackup(): Case {
       { name: 'pages changed', unit: 'pages', better: 'higher', exact: false },
     ],
     warmups: 0,
-    open({ note, short }) {
-      const memory = memoryOf(short ? 4 : 128)
-      note("The changed pages are spread over the whole memory. restic alone gets the file with the memory, as it lies on the node's disk.")
+    open(context) {
+      const memory = memoryOf(context.short ? 4 : 128)
+      context.note(
+        "The changed pages are spread over the whole memory. restic alone gets the file with the memory, as it lies on the node's disk.",
+      )
       return openCase(['a'], memory, async (cluster, root) => {
         const change = async (): Promise<number> => {
           const { written: before } = await cluster.ask(simulation.rate(memory.pages / 100))
@@ -150,9 +152,9 @@ function longestWait(): Case {
     name: 'a client during a backup of 128 MiB',
     metrics: [{ name: 'longest wait', unit: 'ms', better: 'lower', exact: false }],
     runs: 5,
-    open({ note, short }) {
-      const memory = memoryOf(short ? 4 : 128, 1000)
-      note(
+    open(context) {
+      const memory = memoryOf(context.short ? 4 : 128, 1000)
+      context.note(
         'The workload changes 1,000 pages a second and has a replica. One client asks it without a pause. A move goes to the member that has no copy.',
       )
       return openCase(['a', 'b', 'c'], memory, async (cluster, root) => {
@@ -197,9 +199,9 @@ function restore(): Case {
     name: 'restore of 1 GiB',
     metrics: [{ name: 'time', unit: 'ms', better: 'lower', exact: false }],
     warmups: 0,
-    open({ note, short }) {
-      const memory = memoryOf(short ? 4 : 1024)
-      note(
+    open(context) {
+      const memory = memoryOf(context.short ? 4 : 1024)
+      context.note(
         'A restore ends with the first answer of the workload in an empty cluster. The copy ends when its files are on the disk, as those of a restore are.',
       )
       return openCase(['a'], memory, async (old, root) => {

@@ -54,13 +54,13 @@ export async function loadState({ maps, state }: DumpParts, dump: Uint8Array, si
     const [type, name, key] = [TYPES[reader.u8()], reader.utf8(reader.varint()), reader.utf8(reader.varint())]
     const value = decodeValue(reader.take(reader.varint()))
     if (type === 'rules') maps.setRules(name, value)
-    else if (type === 'map') maps.has(name, key) || maps.write(name, key, { value })
+    else if (type === 'map') maps.write(name, key, { value })
     else if (type === 'strong') strong.push(() => maps.writeStrongly(name, key, { value }, signal))
     else if (type === 'switch') switched.push(name)
     else if (type === 'set') state.set(name).add(key)
     else if (type === 'counter') state.counter(name).increment(Number(value) - state.counter(name).get())
     else if (type === 'register') state.register(name).set(value)
-    else if (type === 'document') await fill(state.document(name), [], JSON.parse(String(value)))
+    else if (type === 'document' && typeof value === 'string') await fill(state.document(name), [], JSON.parse(value))
     else throw reader.error('this version does not know the type of a value')
   }
   while (strong.length > 0) await Promise.all(strong.splice(-STRONG_WRITES_AT_ONCE).map((write) => write()))

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import { AuditLog } from '../store/audit-log.js'
@@ -22,7 +21,7 @@ export async function drill(backup: OpenBackup, { clock, onPart, passphraseFile,
   await using lone = await startLoneNode(backup.scratch)
   onPart('the store and the shared state')
   await restoreAlone(backup, lone, signal)
-  const { head, problems } = await new AuditLog(new Store(lone.store, clock, signal), randomUUID(), 0).verify(undefined, signal)
+  const { head, problems } = await new AuditLog(new Store(lone.store, clock, signal), lone.node.id, 0).verify(undefined, signal)
   if (head !== auditHead || problems.length > 0) throw damaged(id, `the audit log: ${problems[0] ?? 'it ends at another record'}`)
   for (const part of workloadsIn(backup.manifest)) {
     onPart(part.workload)

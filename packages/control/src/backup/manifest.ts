@@ -1,4 +1,5 @@
-import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto'
+import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
+import { verifySignature } from '@dwcp/base'
 import type { TlsCredentials } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
@@ -73,7 +74,7 @@ export function sealManifest(backup: Manifest, credentials: TlsCredentials | und
   const digest = digestOf(JSON.stringify(backup))
   const key = credentials && createPrivateKey(credentials.key)
   const signature = key && sign(hashFor(key), Buffer.from(DOMAIN + digest), key).toString('base64')
-  const signed = credentials && { certificate: String(credentials.cert), signature }
+  const signed = credentials && { certificate: Buffer.from(credentials.cert).toString(), signature }
   return `${JSON.stringify({ format: FORMAT, backup, digest, signed }, null, 1)}\n`
 }
 
@@ -84,7 +85,7 @@ export function openManifest(bytes: Uint8Array, id: string): Manifest {
   const { backup, digest, signed } = sealed
   if (digest !== digestOf(JSON.stringify(backup)) || !v.is(Schema, backup)) throw new Error('its manifest was altered')
   const key = signed && new X509Certificate(signed.certificate).publicKey
-  if (key && !verify(hashFor(key), Buffer.from(DOMAIN + digest), key, Buffer.from(signed.signature, 'base64')))
+  if (key && !verifySignature(hashFor(key), Buffer.from(DOMAIN + digest), key, Buffer.from(signed.signature, 'base64')))
     throw new Error('the signature of its manifest is wrong')
   if (backup.id !== id) throw new Error(`its manifest is that of ${backup.id}`)
   return backup

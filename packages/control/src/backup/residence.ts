@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { namesOf } from '../specs/spec.js'
+import { namesOf, type WorkloadSpec } from '../specs/spec.js'
 import type { Store } from '../store/store.js'
 
 const Size = v.optional(v.number())
@@ -9,7 +9,10 @@ const Bound = v.object({
 })
 const Located = v.object({ spec: v.object({ jurisdiction: v.string() }) })
 
-export type Rule = v.InferOutput<typeof Bound>['spec']
+export interface Rule extends Pick<WorkloadSpec, 'name' | 'count' | 'shards'> {
+  readonly kind: string
+  readonly jurisdictions: readonly string[]
+}
 
 /** The specs that say where their data may be: all, or those of one tenant. */
 export function rulesIn(store: Store, tenant: string | undefined): readonly Rule[] {

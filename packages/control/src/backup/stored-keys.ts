@@ -6,7 +6,7 @@ import type { Kv, KvEntry } from '@dwcp/core/consensus'
 /** A node whose group is itself, and its store with the administrators' roles. */
 export interface LoneNode extends AsyncDisposable {
   readonly node: DwcpNode
-  store(): Promise<Kv>
+  readonly store: () => Promise<Kv>
 }
 
 /** Starts a node that joins nobody, has no control plane, and admits nobody, since its authority is its own. */

@@ -1,11 +1,12 @@
 // Whole checkpoints outside a node's disk, as a backup holds them.
 import { randomUUID } from 'node:crypto'
-import { checkIterable } from '@dwcp/base'
+import { checkIterable, LinkedAbort, untilAborted } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { invalidState } from '../wasm/errors.js'
-import { CheckpointBody, type CheckpointPart, type CheckpointState, decodeParts } from './checkpoint-format.js'
+import { CheckpointBody, type CheckpointPart, type CheckpointState, decodeParts, encodeParts } from './checkpoint-format.js'
 import type { CheckpointSummary, DurableSettings } from './durable-types.js'
 import type { Runtime } from './instance.js'
+import type { LocalDisk } from './local-disk.js'
 import { MemoryDigest } from './memory-digest.js'
 
 /** Reads a whole checkpoint, and verifies its module and its memory. It runs nothing. @throws `ERR_MIGRATION_STATE_INVALID` */
@@ -19,6 +20,21 @@ export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<C
   for await (const part of parts) if (part.kind === 'state') state = part.state
   if (state === undefined) throw invalidState('a checkpoint ends early')
   return { program: state.program, memoryDigest: state.memoryDigest, memoryBytes: state.memoryBytes, settings: state.profile.settings }
+}
+
+/** Gives the last checkpoint of a disk to `sink`, until one of the signals aborts. */
+export async function lendCheckpoint(
+  disk: LocalDisk,
+  sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>,
+  signals: readonly (AbortSignal | undefined)[],
+): Promise<void> {
+  using ending = new LinkedAbort(...signals)
+  const bytes = encodeParts(disk.read(true))
+  try {
+    await sink(untilAborted(bytes, ending.signal))
+  } finally {
+    await bytes.return(undefined)
+  }
 }
 
 /** Makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it. */

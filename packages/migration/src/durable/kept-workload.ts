@@ -1,22 +1,11 @@
-import {
-  codeOf,
-  Deferred,
-  disposable,
-  LinkedAbort,
-  messageOf,
-  Notifier,
-  SerialQueue,
-  sleepUntilAborted,
-  unlessAborted,
-  untilAborted,
-} from '@dwcp/base'
+import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { type Digest, type DwcpError, type ExportControl, type StateChunk, systemClock, type WorkloadManifest } from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
-import { encodeParts } from './checkpoint-format.js'
+import { lendCheckpoint } from './checkpoint-copies.js'
 import { CheckpointSchedule } from './checkpoint-schedule.js'
 import { isDamage, isDiskFull } from './disk-health.js'
 import { DiskSet } from './disk-set.js'
@@ -185,9 +174,7 @@ export class KeptWorkload implements DurableWorkload {
     return this.#exclusive(async () => {
       this.#checkSettled()
       await this.#checkpoint()
-      using ending = new LinkedAbort(signal, this.#ending.signal)
-      const bytes = encodeParts(this.#options.disk.read(true))
-      await sink(untilAborted(bytes, ending.signal)).finally(() => bytes.return(undefined))
+      await lendCheckpoint(this.#options.disk, sink, [signal, this.#ending.signal])
     })
   }
 

@@ -53,13 +53,11 @@ export class Place {
     return this.repository === undefined ? idsIn(this.directory) : [...(await this.#snapshots()).keys()].sort()
   }
 
-  /** Like `ids`, but it makes a repository that does not exist. restic refuses to make one over another. */
-  prepare(): Promise<readonly string[]> {
-    return this.ids().catch(async (error: unknown) => {
-      if (this.repository === undefined) throw error
-      await this.#restic(['init']).catch(() => Promise.reject(error))
-      return []
-    })
+  /** Like `ids`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
+  async prepare(): Promise<readonly string[]> {
+    // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.
+    if (this.repository !== undefined && (await idsIn(this.directory)).length === 0) await this.#restic(['init']).catch(() => undefined)
+    return this.ids()
   }
 
   async upload(id: string): Promise<void> {

@@ -152,6 +152,24 @@ test('calls to another workload count once, also when their caller restarts and 
   await expect.poll(async () => (await buyer.look()).outcomes[5], WAIT).toContain('there is no workload nobody')
 })
 
+test('a class that is restored under another name calls as itself, and not before the restore is over', async () => {
+  const node = await openStage().node('a', { group: { members: ['a'] } })
+  for (const id of ['buyer', 'seller']) await node.run(module, { id, durable: true })
+  const pieces: Uint8Array[] = []
+  await node.backups.copy('buyer', async (bytes) => {
+    for await (const piece of bytes) pieces.push(new Uint8Array(piece))
+  })
+  const [store, seller] = [await node.kv, node.program<Shop>('seller')]
+  await store.put(node.backups.restoringKey, '')
+  await node.run({ kind: 'wasm', image: Buffer.concat(pieces), isCheckpoint: true }, { id: 'copy', durable: true })
+  await node.program<Shop>('copy').order('seller', ['ann', undefined])
+  await node.program<Shop>('buyer').order('seller', ['bob', undefined])
+  await expect.poll(async () => (await seller.look()).count, WAIT).toBe(1)
+  expect((await node.program<Shop>('seller', 'ann').look()).count).toBe(0)
+  await store.delete(node.backups.restoringKey)
+  await expect.poll(async () => (await seller.look()).count, WAIT).toBe(2)
+})
+
 test('a caller that restarts before the workload which it has called waits for that one, and gets its answer', async () => {
   const stage = openStage()
   const b = await stage.node('b')

@@ -1,16 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { LinkedAbort } from '@dwcp/base'
 import { type Clock, DwcpError, type MessageTransport, type NodeId, type ObjectProgress, type WorkloadId } from '@dwcp/interface'
-import type { LazyDurable } from '../durable/lazy-durable.js'
 import type { FleetCalls } from './fleet-calls.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
-export type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
+type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
 
 interface CheckpointParts {
   readonly transport: MessageTransport
   readonly calls: FleetCalls
-  readonly durable: LazyDurable
+  readonly durable: { copy(workload: WorkloadId, sink: CheckpointSink, signal?: AbortSignal): Promise<boolean> }
   readonly clock: Clock
 }
 

@@ -12,7 +12,7 @@ const RESTIC = 'restic:'
 const TAG = 'dwcp'
 const Snapshots = v.pipe(v.string(), v.parseJson(), v.nullable(v.array(v.object({ id: v.string(), tags: v.array(v.string()) }))))
 
-export const isPlace = (text: string): boolean => isAbsolute(text) || (text.startsWith(RESTIC) && text.length > RESTIC.length)
+const isPlace = (text: string): boolean => isAbsolute(text) || (text.startsWith(RESTIC) && text.length > RESTIC.length)
 const withoutPasswords = (text: string): string => text.replaceAll(/(:\/\/[^/:@\s]*):\S*@/g, '$1@')
 
 /** A backup whose manifest is sound. Disposal deletes what was unpacked. */

@@ -63,8 +63,8 @@ function install(folder, ours, foreign) {
 }
 
 /** Returns the specifiers by which others can import a package. */
-function entriesOf(name, { publishConfig, exports }) {
-  const keys = Object.keys(publishConfig?.exports ?? exports)
+function entriesOf(name, { exports }) {
+  const keys = Object.keys(exports)
   return keys.filter((key) => !key.endsWith('.json')).map((key) => name + key.slice(1))
 }
 

@@ -19,7 +19,7 @@ export function layOut() {
       cpSync(join(directory, part), join(folder, 'node_modules', name, part), { recursive: true })
   }
   for (const { name, manifest } of packages.filter((one) => [FACADE, ...ABOVE].includes(one.name))) {
-    for (const key of Object.keys(manifest.publishConfig.exports).filter((one) => !one.endsWith('.json'))) writeEntry(name + key.slice(1))
+    for (const key of Object.keys(manifest.exports).filter((one) => !one.endsWith('.json'))) writeEntry(name + key.slice(1))
   }
 }
 

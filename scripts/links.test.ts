@@ -33,14 +33,7 @@ test('every folder and source file that a page names is there', () => {
 })
 
 test('code and text name no page of docs/ that is not there', () => {
-  const mentions = capture('git', [
-    'grep',
-    '-noE',
-    String.raw`(^|[^/[:alnum:]])docs/[[:alnum:]/_-]+\.md`,
-    '--',
-    ':!benchmarks/results',
-    ':!.changeset',
-  ])
+  const mentions = capture('git', ['grep', '-noE', String.raw`(^|[^/[:alnum:]])docs/[[:alnum:]/_-]+\.md`, '--', ':!benchmarks/results'])
   const missing = mentions.split('\n').filter((line) => {
     const [, name] = /(docs\/[\w/-]+\.md)$/.exec(line) ?? []
     return name !== undefined && !existsSync(join(root, name))

@@ -37,7 +37,7 @@ export function publishable() {
 
 /** Returns the entries that an application can import from a built package, with the declaration file of each. */
 export function typedEntries({ name, directory, manifest }) {
-  return Object.entries(manifest.publishConfig?.exports ?? manifest.exports ?? {}).flatMap(([key, target]) => {
+  return Object.entries(manifest.exports ?? {}).flatMap(([key, target]) => {
     const types = target?.import?.types
     return types === undefined ? [] : [{ specifier: name + key.slice(1), file: join(directory, types) }]
   })

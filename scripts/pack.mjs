@@ -32,10 +32,11 @@ export function packAll(destination) {
  * @param {Record<string, any>} manifest
  * @param {string} folder of the package, under packages/
  */
-export function publishedManifest({ devDependencies: _, ...manifest }, folder) {
+export function publishedManifest(manifest, folder) {
   const { homepage } = readJson(join(root, 'package.json'))
   return {
     ...manifest,
+    devDependencies: undefined,
     exports: JSON.parse(JSON.stringify(manifest.exports, (key, value) => (key === SOURCE ? undefined : value))),
     homepage,
     bugs: { url: `${homepage}/issues` },

@@ -225,6 +225,11 @@ const NO_PEER = /^(v1|v3)\b|^no placement/
 const BASELINE =
   /^(stop-and-copy|plain socket copy|tcp|node:http|kv|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
+/** Returns the cases of a suite that a headline shows, as its rows name them. */
+export function headlineCases(suite: string): string[] {
+  return Object.values(HEADLINES).flatMap((headlines) => headlines.filter((one) => one.suite === suite).map((one) => one.case))
+}
+
 /** Returns the tables of README.md and docs/performance.md, by the name of their place there. */
 export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<string, string> {
   const isMeasured = (headline: Headline): boolean => results.some(({ suite }) => suite === headline.suite)

@@ -60,6 +60,13 @@ test('a short run prints rows, machine and data as JSON and keeps no result', as
   expect(await keptResults()).toEqual(before)
 })
 
-test('the documents hold the tables of the kept results, unedited', async () => {
+test('saved results are printed as tables', async () => {
+  const { stdout } = await bench('tables', 'migration')
+  expect(stdout).toMatch(/^## migration\n.*\| there and back /s)
+  expect(stdout).not.toContain('## wan')
+  await expect(bench('tables', 'speed')).rejects.toMatchObject({ stderr: expect.stringContaining('no result of speed is saved') })
+})
+
+test('`pnpm bench report` has nothing to change in the documents and the saved results', async () => {
   for (const { was, text } of await reported()) expect(was).toBe(text)
 })

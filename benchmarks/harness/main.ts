@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { sourceCommit } from './commit.js'
-import { machineSentence, terminalTable } from './format.js'
+import { machineSentence, markdownTable, terminalTable } from './format.js'
 import { describeMachine } from './machine.js'
 import { mergeResults, sameMachine } from './merge.js'
 import { writeReport } from './report.js'
@@ -19,12 +19,10 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   consensus: () => import('../suites/consensus.js'),
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
-  'delta-memories': () => import('../suites/delta-memories.js'),
   documents: () => import('../suites/documents.js'),
   promised: () => import('../suites/promised.js'),
   encoding: () => import('../suites/encoding.js'),
   rdma: () => import('../suites/rdma.js'),
-  fallback: () => import('../suites/fallback.js'),
   forecast: () => import('../suites/forecast.js'),
   placement: () => import('../suites/placement.js'),
   state: () => import('../suites/state.js'),
@@ -44,7 +42,8 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
 }
 
 const USAGE = `pnpm bench [SUITE…] [options]   runs suites (all of them where none is named) and prints their tables
-pnpm bench report               writes the tables of benchmarks/results/tables.md and benchmarks/results/encoding.md from what is kept
+pnpm bench tables [SUITE…]      prints the saved results as Markdown
+pnpm bench report               writes the tables of README.md and docs/performance.md, and drops the saved cases that no page shows
 
   --short      small data, one run: must work and be correct; the times mean nothing and are not kept
   --case TEXT  only the case TEXT, or the cases whose name holds it; kept beside the other cases that were kept
@@ -78,7 +77,8 @@ async function main(argv: readonly string[]): Promise<number> {
   const { values, positionals } = parseArgs({ args: argv.filter((word) => word !== '--'), options, allowPositionals: true })
   if (values.help) return print(USAGE)
   if (values.list) return list()
-  if (positionals[0] === 'report') return print(`wrote ${(await writeReport()).join(' and ')}`)
+  if (positionals[0] === 'report') return print(`wrote ${(await writeReport()).join(', ') || 'nothing new'}`)
+  if (positionals[0] === 'tables') return tables(positionals.slice(1))
   const names = positionals.length > 0 ? positionals : Object.keys(SUITES)
   const runs = values.runs === undefined ? undefined : Number(values.runs)
   if (runs !== undefined && !(Number.isInteger(runs) && runs > 0))
@@ -140,6 +140,13 @@ function quoted(text: string): string {
 async function list(): Promise<number> {
   for (const [name, load] of Object.entries(SUITES)) console.log(`${name.padEnd(16)}${(await load()).suite.purpose}`)
   return 0
+}
+
+async function tables(names: readonly string[]): Promise<number> {
+  const results = (await keptResults()).filter(({ suite }) => names.length === 0 || names.includes(suite))
+  const missing = names.find((name) => !results.some(({ suite }) => suite === name))
+  if (missing !== undefined) throw new RangeError(`no result of ${missing} is saved: run \`pnpm bench ${missing}\``)
+  return print(results.map((result) => `## ${result.suite}\n${markdownTable(result)}`).join('\n\n'))
 }
 
 async function writeJson(file: string, results: readonly SuiteResult[]): Promise<void> {

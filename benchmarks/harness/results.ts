@@ -15,15 +15,22 @@ function packageRoot(): string {
 /** Saves a suite's result for the report, in place of the earlier one. */
 export async function keepResult(result: SuiteResult): Promise<string> {
   await mkdir(RESULTS, { recursive: true })
-  const file = join(RESULTS, `${result.suite}.json`)
+  const file = resultFile(result.suite)
   // The file is renamed when it is complete, so that the earlier result survives if this process ends in the middle.
   await writeFile(`${file}.new`, resultText(result))
   await rename(`${file}.new`, file)
   return file
 }
 
-export function resultText(result: SuiteResult): string {
-  return `${JSON.stringify(result, undefined, 2)}\n`
+export function resultFile(suite: string): string {
+  return join(RESULTS, `${suite}.json`)
+}
+
+/** Writes JSON with one row a line, so that a diff shows which figures changed. */
+export function resultText({ rows, ...head }: SuiteResult): string {
+  const fields = Object.entries(head).filter(([, value]) => value !== undefined)
+  const lines = fields.map(([name, value]) => `  "${name}": ${JSON.stringify(value)},\n`)
+  return `{\n${lines.join('')}  "rows": [${rows.map((row) => `\n    ${JSON.stringify(row)}`).join(',')}\n  ]\n}\n`
 }
 
 /** Returns the saved results, ordered by suite name. */

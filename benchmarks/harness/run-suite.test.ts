@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { markdownTable, terminalTable } from './format.ts'
 import { mergeResults } from './merge.ts'
-import { withPlaces, withTables } from './report.ts'
+import { withTables } from './report.ts'
 import { keepsLimit } from './rows.ts'
 import { runSuite, type SuiteResult } from './run-suite.ts'
 import type { Case, Contender, Metric, Suite } from './suite.ts'
@@ -190,11 +190,10 @@ test('tables state the data, the machine and the command', async () => {
     expect(table).toContain(stated)
 })
 
-test('the report fills the place of a table, keeps the text around it and makes a place for a new suite', () => {
+test('the report fills the place of a table and keeps the text around it', () => {
   const filled = withTables('before\n<!-- table made-up -->\nold\n<!-- end -->\nafter\n', new Map([['made-up', 'new']]))
   expect(filled).toBe('before\n<!-- table made-up -->\nnew\n<!-- end -->\nafter\n')
   expect(withTables('# Title\n', new Map([['made-up', 'new']]))).toBe('# Title\n')
-  expect(withPlaces('# Title\n', [{ suite: 'made-up' }])).toBe('# Title\n\n## made-up\n<!-- table made-up -->\n<!-- end -->\n')
   expect(() => withTables('<!-- table made-up -->', new Map([['made-up', 'new']]))).toThrow('has no <!-- end --> after it')
 })
 

@@ -30,7 +30,7 @@ const CONDITIONS = [
 
 type Limits = NonNullable<Metric['limits']>
 
-/** The limits are somewhat above the measured ratios (benchmarks/results/tables.md), because other releases of libzstd give other sizes. */
+/** The limits are somewhat above the measured ratios, because other releases of libzstd give other sizes. */
 const KNOWN_LIMITS: Limits = { hde: { 'zstd -19, former versions': 0.7 } }
 const NEW_LIMITS: Limits = { 'hde, dictionary': { 'zstd -19, dictionary': 0.85 } }
 

@@ -16,7 +16,7 @@ const SHORT_BYTES = 8 * 2 ** 20
 
 type Limits = NonNullable<Metric['limits']>
 
-/** The limits are somewhat above the measured ratios (benchmarks/results/tables.md), because other releases of libzstd give other sizes. */
+/** The limits are somewhat above the measured ratios, because other releases of libzstd give other sizes. */
 const FIRST_COPY_LIMITS: Limits = { hybrid: { v1: 1 }, internet: { v1: 0.95 } }
 const SECOND_VERSION_LIMITS: Limits = { hybrid: { v1: 0.42, 'zstd -3': 1.02 }, internet: { v1: 0.42, 'zstd -3': 1.02 } }
 const DUMP_LIMITS: Limits = { hybrid: { v1: 0.8 }, internet: { v1: 0.8 } }

@@ -28,7 +28,7 @@ const DWCP = [process.execPath, join(dirname(createRequire(import.meta.url).reso
 type Command = readonly [program: string, ...args: string[]]
 
 /** zstd runs in one thread, because several make its patches up to 4.5 times larger. */
-export function zstd(level: number, marks: Pick<PatchProgram, 'slow' | 'short' | 'without'> = {}): PatchProgram {
+function zstd(level: number, marks: Pick<PatchProgram, 'slow' | 'short' | 'without'> = {}): PatchProgram {
   const from = ({ before }: WorkingFiles): string[] => (before === undefined ? [] : [`--patch-from=${before}`])
   return {
     name: `zstd -${level}`,
@@ -75,18 +75,14 @@ const lz4: PatchProgram = {
 }
 
 /** Runs the command `dwcp delta` as a whole process, so that the start of Node counts. */
-export function dwcp(
-  level: 'fast' | 'balanced' | 'small',
-  marks: Pick<PatchProgram, 'short' | 'slow'> = {},
-  flags: readonly string[] = [],
-): PatchProgram {
+function dwcp(level: 'fast' | 'balanced' | 'small', marks: Pick<PatchProgram, 'short' | 'slow'> = {}): PatchProgram {
   const base = ({ before }: WorkingFiles): string[] => (before === undefined ? [] : ['--base', before])
   return {
-    name: ['dwcp delta', level, ...flags].join(' '),
+    name: `dwcp delta ${level}`,
     program: 'node',
     ours: true,
     ...marks,
-    encode: (files) => [...DWCP, 'delta', 'encode', '--level', level, ...flags, ...base(files), files.after, '-o', files.packed],
+    encode: (files) => [...DWCP, 'delta', 'encode', '--level', level, ...base(files), files.after, '-o', files.packed],
     decode: (files) => [...DWCP, 'delta', 'decode', ...base(files), files.packed, '-o', files.unpacked],
   }
 }

@@ -81,7 +81,7 @@ interface Cost {
 }
 
 /**
- * The costs of each level, from four pairs of releases and one pair of disk images on the machine of benchmarks/results/encoding.md.
+ * The costs of each level, from four pairs of releases and one pair of disk images on the machine of benchmarks/results/delta.json.
  * Measurements on this machine correct them.
  */
 const COSTS: Readonly<Record<DeltaLevel, Cost>> = {

@@ -1,0 +1,26 @@
+import { headlineCases } from './headlines.js'
+import { isOfCase } from './merge.js'
+import type { Row } from './rows.js'
+import type { SuiteResult } from './run-suite.js'
+
+/** The rows that the text of a page quotes, besides those of the headlines. */
+const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
+  // docs/decisions/009-choosing-codecs.md
+  choice: (row) => /^(30 MB|125 MB|1\.25 GB)\/s, learned$/.test(row.case),
+  // docs/decisions/011-placement.md
+  placement: (row) => row.metric === 'GPUs given away' || row.case === 'three clouds',
+  // docs/performance.md
+  durable: (row) => row.case === 'log bytes',
+  state: (row) => row.case.startsWith('updates'),
+  transport: () => true,
+}
+
+/** Returns the cases of a result that a page shows. A suite that has neither headlines nor an entry above stays whole. */
+export function shownPart(result: SuiteResult): SuiteResult {
+  const headlines = headlineCases(result.suite)
+  const isQuoted = QUOTED[result.suite] ?? (() => headlines.length === 0)
+  const rows = result.rows.filter((row) => headlines.includes(row.case) || isQuoted(row))
+  const shown = <Value>(byCase: Readonly<Record<string, Value>>): Record<string, Value> =>
+    Object.fromEntries(Object.entries(byCase).filter(([name]) => rows.some((row) => isOfCase(row.case, name))))
+  return { ...result, data: shown(result.data), ...(result.cases && { cases: shown(result.cases) }), rows }
+}

@@ -1,8 +1,6 @@
 import type { TlsCredentials, WorkloadId } from '@dwcp/interface'
 import type { RunOptions } from './node-options.js'
 
-type Bytes = AsyncIterable<Uint8Array>
-
 /** What the checkpoint of a durable workload holds. */
 export interface CheckpointReport {
   /** The digests of its module and of its memory. */
@@ -29,11 +27,11 @@ export interface BackupAccess {
    * Has the owner of a durable workload take a checkpoint, and gives it whole to `sink`. The workload runs on meanwhile.
    * @returns false if it has ended or finished.
    */
-  copy(workload: WorkloadId, sink: (bytes: Bytes) => Promise<void>, signal?: AbortSignal): Promise<boolean>
+  copy(workload: WorkloadId, sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<boolean>
   /** Verifies a checkpoint without loading it. @throws `ERR_MIGRATION_STATE_INVALID` */
-  inspect(checkpoint: Bytes): Promise<CheckpointReport>
+  inspect(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */
-  rehearse(checkpoint: Bytes): Promise<CheckpointReport>
+  rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** The values of the shared state, and the names of the owned maps, whose entries belong to nodes and are left out. */
   dumpState(signal?: AbortSignal): Promise<{ readonly bytes: Uint8Array; readonly ownedMaps: readonly string[] }>
   loadState(dump: Uint8Array, signal?: AbortSignal): Promise<void>

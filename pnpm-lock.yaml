@@ -347,6 +347,9 @@ importers:
       '@dwcp/core':
         specifier: workspace:^
         version: link:../dwcp
+      '@dwcp/federation':
+        specifier: workspace:^
+        version: link:../federation
       '@dwcp/gateway':
         specifier: workspace:^
         version: link:../gateway
@@ -513,6 +516,37 @@ importers:
       fast-check:
         specifier: 4.10.2
         version: 4.10.2
+      tsup:
+        specifier: 'catalog:'
+        version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.0)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/federation:
+    dependencies:
+      '@dwcp/control':
+        specifier: workspace:^
+        version: link:../control
+      '@dwcp/core':
+        specifier: workspace:^
+        version: link:../dwcp
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
       tsup:
         specifier: 'catalog:'
         version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)

@@ -48,6 +48,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
   '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/delta', '@dwcp/core/samples', '@dwcp/program'],
+  '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
   '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
     INTERFACE,
@@ -64,6 +65,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/transfer',
     '@dwcp/control',
     '@dwcp/control/client',
+    '@dwcp/federation',
     '@dwcp/gateway',
     '@dwcp/gateway/client',
     '@dwcp/telemetry',

@@ -6,7 +6,7 @@ import { publishable, root } from './workspace.mjs'
 
 const FACADE = '@dwcp/core'
 /** The packages above the facade. `@dwcp/gateway/client` becomes `dwcp/gateway/client`. */
-const ABOVE = ['@dwcp/control', '@dwcp/gateway', '@dwcp/telemetry']
+const ABOVE = ['@dwcp/control', '@dwcp/federation', '@dwcp/gateway', '@dwcp/telemetry']
 const PARTS = ['package.json', 'dist', 'build/Release/dwcp_native.node']
 const folder = join(root, 'dist')
 

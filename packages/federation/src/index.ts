@@ -1,0 +1,1 @@
+export { clusterOf, nameAbroad, nodeOf } from './names.js'

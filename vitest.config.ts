@@ -5,6 +5,12 @@ import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 /** Tests that measure times or rates of the machine: they run one at a time, when all others are done. */
 const ALONE = '**/*.alone.test.ts'
 
+/** These have commands of their own, `test:manual` and `check:deps`, so that `npm test` keeps its time. */
+const MANUAL = ['scripts/manual.test.ts', 'scripts/examples.test.ts']
+const GATES = ['scripts/deps.test.ts', 'scripts/core-types.test.ts']
+
+const scripts = { testTimeout: 120_000, isolate: false }
+
 /** Siblings are read from source, so that no test needs a built sibling. */
 const ssr = { resolve: { conditions: ['@dwcp/source', 'node', 'import', 'default'] } }
 
@@ -32,7 +38,9 @@ export default defineConfig({
           exclude: [...configDefaults.exclude, ALONE],
         },
       },
-      { test: { name: 'repository', include: ['scripts/*.test.ts'], testTimeout: 120_000, isolate: false } },
+      { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES] } },
+      { test: { ...scripts, name: 'manual', include: MANUAL } },
+      { test: { ...scripts, name: 'gates', include: GATES } },
       // They come after all others, which have the default order 0.
       { ssr, test: { ...shared, name: 'alone', include: [ALONE], fileParallelism: false, sequence: { groupOrder: 1 } } },
     ],

@@ -11,9 +11,7 @@ const LONGEST_PAGE_MS = 110_000
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
 const guides = readdirSync(join(root, 'docs', 'guides')).map((name) => `docs/guides/${name}`)
-/** In CI the halves of the guides take turns from commit to commit, so that it keeps its time. */
-const isDrawn = (at: number): boolean => process.env['CI'] !== 'true' || at % 2 === Number(process.env['DWCP_SEED'] ?? 1) % 2
-const pages = ['README.md', 'docs/start.md', 'docs/operations.md', ...guides.filter((_, at) => isDrawn(at))]
+const pages = ['README.md', 'docs/start.md', 'docs/operations.md', ...guides]
 const canBeApart = spawnSync('unshare', [...APART, 'ip', 'link', 'set', 'lo', 'up']).status === 0
 
 test.skipIf(!canBeApart).concurrent.each(pages)('%s does what it says', async (page) => {

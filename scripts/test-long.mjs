@@ -1,10 +1,12 @@
-// Runs the suite with its long tests in full: every mistake, step and kill, of which `npm test` takes a share that changes with the commit,
-// and nodes of the releases beside today's. Sizes that are set in the environment take precedence.
+// Runs the suite with its long tests in full: every mistake, step and kill, of which `npm test` takes a fixed share, and nodes of the
+// releases beside today's. Each run draws a new seed. Sizes that are set in the environment take precedence.
+import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { FIRST_RELEASE, LAST_RELEASE, releasedBuild } from './released-build.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
 
 const LONG = {
+  DWCP_SEED: String(randomInt(2 ** 24)),
   DWCP_COVERAGE: '1',
   DWCP_WHOLE: '1',
   DWCP_KILLS: '200',

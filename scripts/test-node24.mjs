@@ -1,10 +1,8 @@
 // Runs the tests of what an engine can change on Node 24: the addon, zlib, threads, WebAssembly, sockets, TLS, files, processes. Arguments
 // go to vitest instead of that list. Node 24 comes as an npm package, so that nothing is fetched after the setup. It loads the addon that
 // Node 20 built. The package lives in scripts/, because its `node` must not shadow ours on PATH.
-// With --share, as CI runs it, the thirds of the list take turns from commit to commit.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { seedOfRun } from './seed.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
 
 /** The tests to run, by the beginnings of their paths. */
@@ -17,6 +15,8 @@ const ENGINE_TESTS = [
   // Keys, certificates and TLS.
   'packages/security/test/',
   'packages/amst/test/security',
+  'packages/amst/test/post-quantum',
+  'packages/cli/test/post-quantum',
   'packages/dwcp/test/trust',
   // Sockets: TCP, UDP, those that the addon reads.
   'packages/amst/test/compliance',
@@ -42,8 +42,6 @@ if (!existsSync(node)) {
   console.error(`test:node24: ${node} is not installed (it exists for Linux on x64 only); nothing was run`)
   process.exit(1)
 }
-const given = process.argv.slice(2).filter((word) => word !== '--share')
-const third = Number(seedOfRun()) % 3
-const listed = process.argv.includes('--share') ? ENGINE_TESTS.filter((_, at) => at % 3 === third) : ENGINE_TESTS
+const given = process.argv.slice(2)
 const env = { ...toolEnv, DWCP_NODE: '24' }
-process.exit(show(node, [join(root, 'scripts', 'test.mjs'), ...(given.length > 0 ? given : listed)], { env }))
+process.exit(show(node, [join(root, 'scripts', 'test.mjs'), ...(given.length > 0 ? given : ENGINE_TESTS)], { env }))

@@ -1,12 +1,11 @@
 // Runs the whole suite in one vitest, and ends with one line `N passed, N failed`. Arguments go to vitest.
 // With DWCP_COVERAGE=1, as CI runs it, the coverage of each package is measured.
-// What is drawn at random follows from the commit (seed.mjs).
+// What is drawn at random follows from DWCP_SEED, which is 1 unless it is set: each commit is judged alike.
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { coverageByPackage, coverageTable, packagesBelowFloor } from './coverage.mjs'
 import { linesRunElsewhere } from './process-coverage.mjs'
-import { seedOfRun } from './seed.mjs'
 import { slowestFiles } from './slowest-files.mjs'
 import { offlineEnv, readJson, root, show } from './workspace.mjs'
 
@@ -29,7 +28,7 @@ rmSync(reportFile, { force: true })
 rmSync(coverageFile, { force: true })
 rmSync(elsewhere, { recursive: true, force: true })
 mkdirSync(elsewhere)
-const seed = seedOfRun()
+const seed = process.env['DWCP_SEED'] ?? '1'
 // Tests that start `node` from PATH must start this one.
 const env = {
   ...offlineEnv,
@@ -39,7 +38,9 @@ const env = {
 }
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
-const runnerCode = show(process.execPath, [vitest, 'run', ...reporters, ...(measured ? ['--coverage'] : []), ...parameters], { env })
+const projects = narrowed ? [] : ['packages', 'repository', 'alone'].map((name) => `--project=${name}`)
+const words = [vitest, 'run', ...reporters, ...projects, ...(measured ? ['--coverage'] : []), ...parameters]
+const runnerCode = show(process.execPath, words, { env })
 
 let code = runnerCode
 if (measured && existsSync(coverageFile)) {
@@ -58,7 +59,7 @@ const minutes = (performance.now() - startMs) / 60_000
 console.log(`the cores were idle for ${((idleMs() - idleMsAtStart) / 1000).toFixed(0)} of ${(minutes * 60).toFixed(0)} s`)
 if (isWhole && minutes > LIMIT_MINUTES)
   console.log(`warning: the tests took ${minutes.toFixed(1)} minutes, and ${LIMIT_MINUTES} are the limit: make the slowest files quicker`)
-console.log(`DWCP_SEED=${seed} draws the same faults, mutants and shares again`)
+console.log(`DWCP_SEED=${seed} draws the same faults and mutants again`)
 for (const name of skipped) console.log(`skipped: ${name}`)
 for (const reason of reasons) console.log(`failed: ${reason}`)
 // An error outside any test, or a runner that did not start, is a failure too.

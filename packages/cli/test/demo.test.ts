@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { shareOf } from '@dwcp/sim'
-import { expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { runDemo } from '../src/demo/demo.ts'
 import type { DemoReport, DemoStep } from '../src/demo/demo-options.ts'
 import { lastObject, run } from './command-line.ts'
@@ -25,10 +25,16 @@ function isAlive(pid: number): boolean {
   }
 }
 
+// Other test files run demos at the same time, so these get a temporary folder of their own.
+beforeEach(async () => void vi.stubEnv('TMPDIR', await mkdtemp(join(tmpdir(), 'dwcp-'))))
+afterEach(async () => {
+  await rm(tmpdir(), { recursive: true })
+  vi.unstubAllEnvs()
+})
+
 const demoFolders = async (): Promise<readonly string[]> => (await readdir(tmpdir())).filter((name) => name.startsWith('dwcp-demo-'))
 
 test('demo --json ends with one object: verified, nothing lost, every number there', { timeout: 60_000 }, async () => {
-  const before = await demoFolders()
   const result = await run('demo', '--json', '--bytes', '16MiB', ...PATIENT)
   expect(result.stderr).toBe('')
   expect(result.status).toBe(0)
@@ -58,7 +64,7 @@ test('demo --json ends with one object: verified, nothing lost, every number the
   expect(report.rounds).toBe(report.migrations.reduce((sum, { rounds }) => sum + rounds.length, 0))
   expect(report.downtimeMs).toBe(Math.max(...report.migrations.map(({ downtimeMs }) => downtimeMs)))
   for (const { pid } of report.nodes) expect(isAlive(pid)).toBe(false)
-  expect(await demoFolders()).toEqual(before)
+  expect(await demoFolders()).toEqual([])
 })
 
 test('demo tells a person the same, without colours where no terminal is', { timeout: 60_000 }, async () => {
@@ -72,7 +78,6 @@ test('demo tells a person the same, without colours where no terminal is', { tim
 })
 
 test('an abort in the middle of a migration leaves no process and no folder behind', { timeout: 60_000 }, async () => {
-  const before = await demoFolders()
   const abort = new AbortController()
   const steps: DemoStep[] = []
   const onStep = (step: DemoStep): void => {
@@ -83,7 +88,7 @@ test('an abort in the middle of a migration leaves no process and no folder behi
   const place = steps.find((step) => step.kind === 'place')
   expect(place?.nodes).toHaveLength(2)
   for (const { pid } of place?.nodes ?? []) expect(isAlive(pid)).toBe(false)
-  expect(await demoFolders()).toEqual(before)
+  expect(await demoFolders()).toEqual([])
 })
 
 test.each(shareOf('signal', ['SIGINT', 'SIGTERM'] as const, 1))(
@@ -105,9 +110,7 @@ test.each(shareOf('signal', ['SIGINT', 'SIGTERM'] as const, 1))(
 )
 
 test('a demo that is killed takes its nodes and its client with it', { timeout: 60_000 }, async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'dwcp-killed-'))
-  const env = { ...process.env, TMPDIR: directory }
-  const demo = spawn(process.execPath, [MAIN, 'demo', '--json', '--bytes', '16MiB'], { env, stdio: ['ignore', 'pipe', 'ignore'] })
+  const demo = spawn(process.execPath, [MAIN, 'demo', '--json', '--bytes', '16MiB'], { stdio: ['ignore', 'pipe', 'ignore'] })
   let pids: number[] = []
   for await (const line of createInterface({ input: demo.stdout })) {
     if (JSON.parse(line).event !== 'begins' || pids.length > 0) continue
@@ -117,7 +120,6 @@ test('a demo that is killed takes its nodes and its client with it', { timeout: 
   // These are two nodes, the client, and esbuild, which has built the class.
   expect(pids).toHaveLength(4)
   await expect.poll(() => pids.filter(isAlive), { timeout: 10_000 }).toEqual([])
-  await rm(directory, { recursive: true })
 })
 
 test('amounts out of range are refused before anything starts', async () => {

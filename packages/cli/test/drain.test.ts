@@ -1,8 +1,8 @@
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { counterAt, hasTurn, LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
+import { counterAt, LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
-test.runIf(hasTurn('drain'))('what misses --drain-timeout goes on at the next start, and dwcp drain moves it', LONG, async () => {
+test('what misses --drain-timeout goes on at the next start, and dwcp drain moves it', LONG, async () => {
   const home = await openHome()
   const command = ['run', 'kv', '--durable', '--node-id', 'a', '--listen', `127.0.0.1:${await reservePort()}`, '--drain-timeout', '300ms']
   const start = async () => {

@@ -4,7 +4,6 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connectClient, kv } from '@dwcp/core'
-import { shareOf } from '@dwcp/sim'
 import { expect, onTestFinished } from 'vitest'
 import { type Run, run } from './command-line.ts'
 
@@ -67,8 +66,3 @@ export async function counterAt(address: string): Promise<() => Promise<string>>
     return node
   }
 }
-
-const TURNS = ['drain', 'TLS'] as const
-
-/** These tests start many processes, so they take turns. A whole run has both. */
-export const hasTurn = (test: (typeof TURNS)[number]): boolean => shareOf('durable commands', TURNS, 1).includes(test)

@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { kv } from '@dwcp/core'
-import { reservePort } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
-import { hasTurn, LONG, openHome, startIn } from './durable-nodes.ts'
+import { LONG, openHome, startIn } from './durable-nodes.ts'
 
-test.runIf(hasTurn('TLS'))('members keep copies, take over and catch up over TLS', LONG, async () => {
+test.runIf(IS_WHOLE)('members keep copies, take over and catch up over TLS', LONG, async () => {
   const home = await openHome()
   const as = (id: string) => ['--identity', join(home, `${id}.identity`)]
   const addresses = new Map<string, string>()

@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isTurnOf } from '@dwcp/sim'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { connectClient, HashChainVerifier, hashChain } from '../src/index.ts'
 import { NodeFleet } from './node-fleet.ts'
@@ -36,7 +36,7 @@ function floor(samples: readonly Sample[], quarter: number, of: (sample: Sample)
 
 const MIB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
-test.runIf(isTurnOf('endurance'))(
+test.runIf(IS_WHOLE)(
   `two nodes that move a workload to and fro ${MIGRATIONS} times do not grow`,
   { timeout: Math.max(600, MIGRATIONS) * 1_000 },
   async ({ onTestFinished }) => {

@@ -241,8 +241,9 @@ describe('a node', () => {
 
 describe('the links of a node', () => {
   test('are named by what was measured: loopback is a datacenter', { timeout: 60_000 }, async () => {
-    const b = await node('b')
-    const a = await node('a', { peers: { b: b.address } })
+    // A link through shared memory is a datacenter link without a measurement.
+    const b = await node('b', { carriers: [] })
+    const a = await node('a', { peers: { b: b.address }, carriers: [] })
     await a.run(await loadWorkload('kv'), { id: 'w' })
     const isNamed = (): boolean => a.links().some((link) => link.peer === 'b' && link.mode === 'datacenter' && link.streams === 4)
     // A machine that is busy for a moment makes a path look slower: more traffic shows what it is.

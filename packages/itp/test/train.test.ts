@@ -3,13 +3,13 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { isTurnOf } from '@dwcp/sim'
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 const run = promisify(execFile)
 const tool = join(import.meta.dirname, '..', 'dist', 'training', 'main.js')
 /** The turns of learning. In the long form of the tests, they are as many as for the weights of this package. */
-const TURNS = process.env['DWCP_WHOLE'] === '1' ? '60000' : '3000'
+const TURNS = IS_WHOLE ? '60000' : '3000'
 const SEED = process.env['DWCP_SEED'] ?? '1'
 let home: string
 
@@ -27,17 +27,20 @@ beforeAll(async () => {
 
 afterAll(() => rm(home, { recursive: true, force: true }))
 
-test('training tells what it is worth beside each rule, and gives the same weights for the same seed', { timeout: 120_000 }, async () => {
-  const train = async (): Promise<string> => {
-    const words = ['--nodes', 'nodes.csv', '--tasks', 'tasks.csv', '--unseen', 'tasks.csv', '--seeds', '2', '--rounds', '1', '--write']
-    words.push('--turns', TURNS, '--seed', SEED)
-    const { stderr } = await run(process.execPath, [tool, ...words], { cwd: home })
-    expect(stderr).toMatch(/tasks\.csv: first-fit [\d.]+ ± [\d.]+, fgd .*, fgd-coarse .*, learned [\d.]+ ± /)
-    return await readFile(join(home, 'src', 'scoring', 'waste-weights.ts'), 'utf8')
-  }
-  const first = await train()
-  expect(first).toContain('export const waste: TrainedWeights = {')
-  if (isTurnOf('repeated training')) expect(await train()).toBe(first)
+async function train() {
+  const words = ['--nodes', 'nodes.csv', '--tasks', 'tasks.csv', '--unseen', 'tasks.csv', '--seeds', '2', '--rounds', '1', '--write']
+  const { stderr } = await run(process.execPath, [tool, ...words, '--turns', TURNS, '--seed', SEED], { cwd: home })
+  return { stderr, weights: await readFile(join(home, 'src', 'scoring', 'waste-weights.ts'), 'utf8') }
+}
+
+test('training tells what it is worth beside each rule', { timeout: 120_000 }, async () => {
+  const { stderr, weights } = await train()
+  expect(stderr).toMatch(/tasks\.csv: first-fit [\d.]+ ± [\d.]+, fgd .*, fgd-coarse .*, learned [\d.]+ ± /)
+  expect(weights).toContain('export const waste: TrainedWeights = {')
+})
+
+test.runIf(IS_WHOLE)('training gives the same weights for the same seed', { timeout: 240_000 }, async () => {
+  expect((await train()).weights).toBe((await train()).weights)
 })
 
 test('without files it says how it is used', async () => {

@@ -177,8 +177,8 @@ test('both find the same reference for any operations, however much of it there 
   })
 })
 
-test('at effort small what occurs again and again is left to the literals, which say it once for less', async () => {
-  if (deltaBackend().kind === 'js') return
+test('at effort small what occurs again and again is left to the literals, which say it once for less', async ({ skip }) => {
+  skip(deltaBackend().kind === 'js', 'the addon is missing')
   const words = Array.from({ length: 40 }, (_, word) => Buffer.from(noise(5, word + 1).map((byte) => 97 + (byte % 26))))
   const phrase = Buffer.from(noise(60, 40))
   const join = (seed: number): Uint8Array =>

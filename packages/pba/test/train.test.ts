@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { isTurnOf } from '@dwcp/sim'
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 const run = promisify(execFile)
@@ -23,15 +23,19 @@ beforeAll(async () => {
 
 afterAll(() => rm(home, { recursive: true, force: true }))
 
-test('training learns what no simple rule knows, and gives the same weights for the same seed', { timeout: 120_000 }, async () => {
-  const train = async (name: string): Promise<string> => {
-    const words = ['--traces', home, '--seeds', '1', '--parts', '2', '--epochs', '1', '--json', '--write', name]
-    return (await run(process.execPath, [tool, ...words], { cwd: home })).stdout
-  }
-  const [{ gaps }] = JSON.parse(await train('one'))
+async function train(...more: string[]): Promise<string> {
+  const words = ['--traces', home, '--seeds', '1', '--parts', '2', '--epochs', '1', '--json', ...more]
+  return (await run(process.execPath, [tool, ...words], { cwd: home })).stdout
+}
+
+test('training learns what no simple rule knows', { timeout: 120_000 }, async () => {
+  const [{ gaps }] = JSON.parse(await train())
   expect(gaps.pba.h1.acc).toBeGreaterThan(gaps.last.h1.acc + 1)
-  if (!isTurnOf('repeated training')) return
-  await train('other')
+})
+
+test.runIf(IS_WHOLE)('training gives the same weights for the same seed', { timeout: 240_000 }, async () => {
+  await train('--write', 'one')
+  await train('--write', 'other')
   const [one, other] = await Promise.all(['one', 'other'].map((name) => readFile(join(home, 'src', 'weights', `${name}.ts`), 'utf8')))
   expect(one).toContain('export const one: TrainedWeights = {')
   expect(other?.replaceAll('other', 'one')).toBe(one)

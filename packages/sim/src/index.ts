@@ -9,7 +9,7 @@ export { type KeyValueInput, type KeyValueOutput, keyValueModel, type Sequential
 export type { LinkOptions, Network } from './network.js'
 export { reservePort } from './reserve-port.js'
 export { SeededRandom } from './seeded-random.js'
-export { isTurnOf, shareOf } from './share.js'
+export { IS_WHOLE, shareOf } from './share.js'
 export type { SimClock } from './sim-clock.js'
 export type { DiskOptions, SimDisk, StoredRecord } from './sim-disk.js'
 export type { Program, SimNode } from './sim-node.js'

@@ -10,12 +10,12 @@ function shareWith(seed: number, name = 'letters'): readonly string[] {
   return shareOf(name, VALUES, 2)
 }
 
-test('a share is the same for the same seed, and each value is in that of some seed', () => {
-  const shares = Array.from({ length: 50 }, (_, seed) => shareWith(seed))
-  expect(shares).toEqual(shares.map((_, seed) => shareWith(seed)))
-  expect(shares.every((share) => share.length === 2 && share.join() === share.toSorted().join())).toBe(true)
-  expect(new Set(shares.flat())).toEqual(new Set(VALUES))
-  expect(shares).not.toEqual(shares.map((_, seed) => shareWith(seed, 'others')))
+test('a share keeps the order of its values, and is the same whatever the seed', () => {
+  const share = shareWith(1)
+  expect(share).toHaveLength(2)
+  expect(share).toEqual(share.toSorted())
+  for (let seed = 2; seed < 20; seed += 1) expect(shareWith(seed)).toEqual(share)
+  expect(new Set(VALUES.map((name) => shareWith(1, name).join())).size).toBeGreaterThan(1)
 })
 
 test('a whole run gets everything', () => {

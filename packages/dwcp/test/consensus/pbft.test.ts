@@ -1,6 +1,6 @@
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { shareOf } from '@dwcp/sim'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { checkEvidence } from '../../src/consensus.ts'
 import { connectClient, type DwcpNode, formatAddress, type NodeGroupOptions, type NodeOptions, startNode } from '../../src/index.ts'
@@ -10,8 +10,6 @@ import { type ClusterMember, createCluster } from '../cluster.ts'
 import { acquainted, eventually, states, TestNodes } from '../fleet/nodes.ts'
 
 const QUICK = { electionTimeoutMs: 500, heartbeatMs: 50 }
-/** Each of these tests takes seconds. */
-const DRAWN = shareOf('nodes on PBFT', ['untrusted', 'switches', 'auto', 'evidence'], 2)
 const LIFETIME_MS = 3_600_000
 const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
 
@@ -36,70 +34,62 @@ async function cluster(...names: readonly string[]) {
   return { parties, op, members: ['op', ...names] }
 }
 
-test.runIf(DRAWN.includes('untrusted'))(
-  'members that do not trust each other share a store, locks, strong state and workloads',
-  { timeout: 60_000 },
-  async () => {
-    const { op, parties } = await cluster('guest1', 'guest2', 'guest3', 'visitor')
-    const [members, visitor = expect.unreachable()] = [['op', 'guest1', 'guest2', 'guest3'], parties[4]]
-    const node = await startAll(parties.slice(0, 4), () => ({ members, protocol: 'auto' }))
-    const [one, two, three] = [node('guest1'), node('guest2'), node('guest3')]
-    const lock = await (await one.kv).lock('turn')
-    const next = (await two.kv).lock('turn')
-    await (await one.kv).put('colour', 'red')
-    await lock.release()
-    expect((await next).token).toBeGreaterThan(lock.token)
-    expect(text((await (await two.kv).get('colour'))?.value)).toBe('red')
-    expect(two.group.status()).toMatchObject({ protocol: 'pbft', epoch: 1, evidence: [], primary: expect.any(String) })
-    await one.state.map('prices').set('tea', 3, { consistency: 'strong' })
-    expect(await three.state.map('prices').get('tea', { consistency: 'strong' })).toBe(3)
+test('members that do not trust each other share a store, locks, strong state and workloads', { timeout: 60_000 }, async () => {
+  const { op, parties } = await cluster('guest1', 'guest2', 'guest3', 'visitor')
+  const [members, visitor = expect.unreachable()] = [['op', 'guest1', 'guest2', 'guest3'], parties[4]]
+  const node = await startAll(parties.slice(0, 4), () => ({ members, protocol: 'auto' }))
+  const [one, two, three] = [node('guest1'), node('guest2'), node('guest3')]
+  const lock = await (await one.kv).lock('turn')
+  const next = (await two.kv).lock('turn')
+  await (await one.kv).put('colour', 'red')
+  await lock.release()
+  expect((await next).token).toBeGreaterThan(lock.token)
+  expect(text((await (await two.kv).get('colour'))?.value)).toBe('red')
+  expect(two.group.status()).toMatchObject({ protocol: 'pbft', epoch: 1, evidence: [], primary: expect.any(String) })
+  await one.state.map('prices').set('tea', 3, { consistency: 'strong' })
+  expect(await three.state.map('prices').get('tea', { consistency: 'strong' })).toBe(3)
 
-    await one.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1, whenFewer: 'wait', takeOverMs: 500 } })
-    await using client = await connectClient({
-      nodes: members.map((id) => formatAddress(node(id).address)),
-      tls: visitor.identity,
-      id: 'visitor',
-    })
-    await client.request('store', kv.put('key', Buffer.from('kept')))
-    await one.migrate('store', 'guest2')
-    await client.request('store', kv.put('key', Buffer.from('moved')))
-    await two.close()
-    expect(text(kv.decode((await client.request('store', kv.get('key'), { timeoutMs: 40_000 })).payload).value)).toBe('moved')
+  await one.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1, whenFewer: 'wait', takeOverMs: 500 } })
+  await using client = await connectClient({
+    nodes: members.map((id) => formatAddress(node(id).address)),
+    tls: visitor.identity,
+    id: 'visitor',
+  })
+  await client.request('store', kv.put('key', Buffer.from('kept')))
+  await one.migrate('store', 'guest2')
+  await client.request('store', kv.put('key', Buffer.from('moved')))
+  await two.close()
+  expect(text(kv.decode((await client.request('store', kv.get('key'), { timeoutMs: 40_000 })).payload).value)).toBe('moved')
 
-    const sign = await authoritySigner(op.home, one.group.status().operators ?? [])
-    const change = one.group.reconfigure({ protocol: 'raft', remove: ['guest2'] }, { sign })
-    await expect(change).rejects.toThrow('Raft needs members of one trusted domain')
-  },
-)
+  const sign = await authoritySigner(op.home, one.group.status().operators ?? [])
+  const change = one.group.reconfigure({ protocol: 'raft', remove: ['guest2'] }, { sign })
+  await expect(change).rejects.toThrow('Raft needs members of one trusted domain')
+})
 
-test.runIf(DRAWN.includes('switches'))(
-  'leases, strong state and workloads outlast switches, and the authority orders the one to Raft',
-  { timeout: 60_000 },
-  async () => {
-    const { members, op, parties } = await cluster('b', 'c', 'd')
-    const node = await startAll(parties, () => ({ members, protocol: 'auto' }))
-    const [b, c] = [node('b'), node('c')]
-    const lock = await (await b.kv).lock('turn', { ttlMs: 30_000 })
-    expect(b.group.status().protocol).toBe('raft')
-    await b.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1 } })
-    await b.state.map('prices').set('tea', 3, { consistency: 'strong' })
+test('leases, strong state and workloads outlast switches, and the authority orders the one to Raft', { timeout: 60_000 }, async () => {
+  const { members, op, parties } = await cluster('b', 'c', 'd')
+  const node = await startAll(parties, () => ({ members, protocol: 'auto' }))
+  const [b, c] = [node('b'), node('c')]
+  const lock = await (await b.kv).lock('turn', { ttlMs: 30_000 })
+  expect(b.group.status().protocol).toBe('raft')
+  await b.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1 } })
+  await b.state.map('prices').set('tea', 3, { consistency: 'strong' })
 
-    await Promise.all([c.group.reconfigure({ protocol: 'pbft' }), b.migrate('store', 'c')])
-    expect(await c.state.map('prices').get('tea', { consistency: 'strong' })).toBe(3)
-    await c.state.map('prices').set('tea', 4, { consistency: 'strong' })
-    await expect(c.group.reconfigure({ protocol: 'raft' })).rejects.toMatchObject({ code: 'ERR_ACP_ORDER_NEEDED' })
-    const sign = await authoritySigner(op.home, c.group.status().operators ?? [])
-    await Promise.all([c.group.reconfigure({ protocol: 'raft' }, { sign }), c.migrate('store', 'd')])
+  await Promise.all([c.group.reconfigure({ protocol: 'pbft' }), b.migrate('store', 'c')])
+  expect(await c.state.map('prices').get('tea', { consistency: 'strong' })).toBe(3)
+  await c.state.map('prices').set('tea', 4, { consistency: 'strong' })
+  await expect(c.group.reconfigure({ protocol: 'raft' })).rejects.toMatchObject({ code: 'ERR_ACP_ORDER_NEEDED' })
+  const sign = await authoritySigner(op.home, c.group.status().operators ?? [])
+  await Promise.all([c.group.reconfigure({ protocol: 'raft' }, { sign }), c.migrate('store', 'd')])
 
-    expect(await b.state.map('prices').get('tea', { consistency: 'strong' })).toBe(4)
-    expect(b.group.status()).toMatchObject({ protocol: 'raft', epoch: 3 })
-    expect(node('d').workloads()).toMatchObject([{ id: 'store', state: 'running' }])
-    expect(lock.signal.aborted).toBe(false)
-    expect((await (await c.kv).range({ prefix: 'lock/turn/' })).entries).toHaveLength(1)
-  },
-)
+  expect(await b.state.map('prices').get('tea', { consistency: 'strong' })).toBe(4)
+  expect(b.group.status()).toMatchObject({ protocol: 'raft', epoch: 3 })
+  expect(node('d').workloads()).toMatchObject([{ id: 'store', state: 'running' }])
+  expect(lock.signal.aborted).toBe(false)
+  expect((await (await c.kv).range({ prefix: 'lock/turn/' })).entries).toHaveLength(1)
+})
 
-test.runIf(DRAWN.includes('auto'))('under auto, a new member of the untrusted domain brings PBFT', { timeout: 60_000 }, async () => {
+test.runIf(IS_WHOLE)('under auto, a new member of the untrusted domain brings PBFT', { timeout: 60_000 }, async () => {
   const { parties } = await cluster('b', 'c', 'guest')
   const members = ['op', 'b', 'c']
   const node = await startAll(parties, () => ({ members, protocol: 'auto' }))
@@ -109,7 +99,7 @@ test.runIf(DRAWN.includes('auto'))('under auto, a new member of the untrusted do
   expect(node('guest').group.status()).toMatchObject({ protocol: 'pbft', members: { incoming: ['b', 'c', 'guest', 'op'] } })
 })
 
-test.runIf(DRAWN.includes('evidence'))(
+test.runIf(IS_WHOLE)(
   'a member that is restored from an old copy contradicts itself, and the others exclude it',
   { timeout: 60_000 },
   async () => {

@@ -9,7 +9,6 @@ import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
-import { hasTurn } from './turns.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const program = await loadWorkload('kv')
@@ -37,7 +36,7 @@ function snapshotOfA({ home }: TestNodes): () => void {
   }
 }
 
-test.runIf(hasTurn('old copy'))('no answer is lost when the owner comes back with an old copy of its disk', async () => {
+test('no answer is lost when the owner comes back with an old copy of its disk', async () => {
   const { nodes, start, all } = await openGroup()
   const [a, ...others] = all
   await eventually(() => a.run(program, { id: 'store', durable: { takeOverMs: 30_000 } }))
@@ -69,7 +68,7 @@ test('bury and remove name what they would lose, and do it only by force', async
   await eventually(() => expect(nodes.warnings).toContain('c: the copy of the workload on this node was deleted'))
 })
 
-test.runIf(hasTurn('old copy'))('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {
+test('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {
   const { nodes, start, all } = await openGroup()
   const [first, ...others] = all
   await eventually(() => first.run(program, { id: 'store', durable: { takeOverMs: 600_000 } }))
@@ -141,7 +140,7 @@ test('a client that has seen later answers keeps the only copy from going on, un
   await expect(late.raise()).rejects.toThrow('it was told 2, and the workload has "1"')
 })
 
-test.runIf(hasTurn('old copy'))('the group keeps the only copy from going on from an old disk, until the workload is revived', async () => {
+test('the group keeps the only copy from going on from an old disk, until the workload is revived', async () => {
   const { nodes, start, all } = await openGroup()
   const [first] = all
   await eventually(() => first.run(program, { id: 'store', durable: { replicas: 0 } }))

@@ -7,7 +7,6 @@ import { type DrainProgress, type DwcpNode, formatAddress, type startNode } from
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
-import { hasTurn } from './turns.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
@@ -166,7 +165,7 @@ test.each([
   expect(await second.run(program, STORE)).toMatchObject({ isNew: false })
 })
 
-test.runIf(hasTurn('group'))('members run one workload between them, which outlasts a drain and the close of its owner', async () => {
+test('members run one workload between them, which outlasts a drain and the close of its owner', async () => {
   const nodes = new TestNodes()
   const members = ['a', 'b', 'c']
   const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))

@@ -2,17 +2,16 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { SmallDisks } from '../group/small-disks.ts'
 import { NodeFleet } from '../node-fleet.ts'
 import { Counter } from './counter.ts'
-import { hasTurn } from './turns.ts'
 
 const workload = 'store'
 const LONG = { timeout: 120_000 }
 /** Enough for the whole log of the workload, so that only the disk that a test fills is full. */
 const DISK_MIB = 192
-const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'
 
 async function openStage(peers: readonly string[], skip: () => never) {
   const fleet = await NodeFleet.open({ peers, isGroup: peers.length > 1 })
@@ -35,7 +34,7 @@ async function openStage(peers: readonly string[], skip: () => never) {
   return { fleet, disks, counter }
 }
 
-test.runIf(hasTurn('full disk'))('a workload on a full disk is held up, and goes on when there is room', LONG, async ({ skip }) => {
+test.runIf(IS_WHOLE)('a workload on a full disk is held up, and goes on when there is room', LONG, async ({ skip }) => {
   const { fleet, disks, counter } = await openStage(['a'], skip)
   disks.fill('a')
   await counter.during(async () => {

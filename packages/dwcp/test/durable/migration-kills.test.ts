@@ -3,7 +3,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { MigrationPhase } from '../../src/index.ts'
 import { NodeFleet, unlessEnded, type WriteFault } from '../node-fleet.ts'
 import { Counter } from './counter.ts'
-import { hasTurn } from './turns.ts'
 
 interface Plan {
   /** The victim is started again only if there are no replicas. */
@@ -21,7 +20,7 @@ const PLANS = (['a node without a group', 'a keeper', 'another member', 'a membe
   ),
 )
 
-test.runIf(hasTurn('kills')).each(shareOf('durable migrations', PLANS, 1))(
+test.each(shareOf('durable migrations', PLANS, 1))(
   'a migration to $to loses no answer if its $victim is killed at $when',
   { timeout: 120_000 },
   async ({ to, victim, when }) => {

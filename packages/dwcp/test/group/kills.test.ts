@@ -1,4 +1,4 @@
-import { isTurnOf } from '@dwcp/sim'
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, test } from 'vitest'
 import { bundleMember } from './fleet.ts'
 import { SECONDS, torment } from './torment.ts'
@@ -11,7 +11,7 @@ beforeAll(async () => {
 }, 60_000)
 afterAll(() => bundle?.[Symbol.asyncDispose]())
 
-test.runIf(isTurnOf('endurance')).for([3, 5])(
+test.runIf(IS_WHOLE).for([3, 5])(
   '%i processes that are killed and paused, and whose disks are full, at random keep one store',
   { timeout: SECONDS * 1000 + 120_000 },
   (count) => torment(bundle?.program ?? '', IDS.slice(0, count)),

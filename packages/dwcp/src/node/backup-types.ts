@@ -13,7 +13,7 @@ export interface CheckpointReport {
 
 /**
  * What a backup needs of a member of a group; `@dwcp/control` makes backups of it. To start a workload from a checkpoint, give `run` the
- * spec `{ kind: 'wasm', image, isCheckpoint: true }` and `durable`.
+ * spec of a program with it as `image` and with `isCheckpoint: true`, and the option `durable`.
  */
 export interface BackupAccess {
   /** A directory for a backup's temporary files, which may not exist yet. */

@@ -17,6 +17,7 @@ import { type AuditEntry, AuditLog } from './store/audit-log.js'
 import { type BackupStats, backupStats } from './store/backup-outcomes.js'
 import { Contents } from './store/contents.js'
 import { Store } from './store/store.js'
+import type { Rules } from './tenants/rules.js'
 
 /** The options of {@link startControl}. Give all members the same. */
 export interface ControlOptions {
@@ -97,6 +98,11 @@ export class Control extends ControlClient implements AsyncDisposable {
   /** The store, with the roles of its administrators. */
   get store(): Promise<Kv> {
     return this.#parts.store.kv
+  }
+
+  /** What the specs say now about tenants, nodes and residence. */
+  get rules(): Rules {
+    return this.#parts.contents.rules
   }
 
   /** Adds an entry to the audit log. Without a majority it is written later, and this waits a second at most. */

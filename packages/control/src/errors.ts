@@ -3,6 +3,7 @@ import { DwcpError } from '@dwcp/interface'
 /** The error codes of this package. Its README gives the cause and the remedy of each. */
 export type ControlErrorCode =
   | 'ERR_CONTROL_SPEC'
+  | 'ERR_CONTROL_QUOTA'
   | 'ERR_CONTROL_UNKNOWN'
   | 'ERR_CONTROL_PROGRAM'
   | 'ERR_CONTROL_NO_STORE'

@@ -21,6 +21,8 @@ export type {
   WorkloadState,
 } from './plan/plan-types.js'
 export { readSpecs } from './specs/read-specs.js'
-export type { BackupSpec, NodeSpec, Spec, SpecResources, WorkloadSpec } from './specs/spec.js'
+export type { BackupSpec, NodeSpec, Quota, Spec, SpecResources, TenantSpec, WorkloadSpec } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
 export type { BackupStats } from './store/backup-outcomes.js'
+export { type QuotaUse, whyOverQuota } from './tenants/quota.js'
+export type { Rules } from './tenants/rules.js'

@@ -1,15 +1,15 @@
-import { messageOf } from '@dwcp/base'
+import { isRecord, messageOf } from '@dwcp/base'
 import type { CheckpointReport } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson } from '../store/store.js'
+import { Rules } from '../tenants/rules.js'
 import { readPieces } from './directory.js'
 import { requireSame, restoreAlone } from './drill.js'
 import { type Part, workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
-import { jurisdictionIn } from './residence.js'
 import { lastingEntries, startLoneNode } from './stored-keys.js'
 
 interface RestoreOptions {
@@ -129,10 +129,12 @@ async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: stri
   const { jurisdictions } = part
   const labels = Object.entries(options.nodeLabels ?? {})
   const { incoming, learners } = node.group.status().members
+  const stored = (await specs.range({ prefix: NODE_SPECS })).entries.map(({ value }) => parseJson(value))
+  const rules = new Rules(stored.map((one) => isRecord(one) && one['spec']))
   const fit: string[] = []
   for (const member of node.fleet.nodes().toSorted((one, other) => (other.free?.memoryBytes ?? 0) - (one.free?.memoryBytes ?? 0))) {
     if (member.state !== 'alive' || ![...incoming, ...learners].includes(member.id)) continue
-    const where = jurisdictions && jurisdictionIn(parseJson((await specs.get(NODE_SPECS + member.id))?.value))
+    const where = rules.node(member.id)?.jurisdiction
     if ((jurisdictions?.includes(where ?? '') ?? true) && labels.every(([key, value]) => member.labels?.[key] === value))
       fit.push(member.id)
   }

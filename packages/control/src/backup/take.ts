@@ -11,7 +11,6 @@ import { LIMIT, sealAuthority } from './authority.js'
 import { Draft, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
 import { newScratch, type Place } from './place.js'
-import { allowedFor, jurisdictionIn, rulesIn } from './residence.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
 
 export interface TakeOptions {
@@ -73,9 +72,10 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
 }
 
 /** The data passes through this node's disk, so where that is counts too. */
-function requireResidence({ node, store }: Parts, place: Place, { jurisdiction, tenant }: TakeOptions): void {
-  const own = jurisdictionIn(store.get(`specs/node/${node.id}`)?.value)
-  for (const { jurisdictions, kind, name } of rulesIn(store, tenant)) {
+function requireResidence({ contents: { rules }, node }: Parts, place: Place, { jurisdiction, tenant }: TakeOptions): void {
+  const own = rules.node(node.id)?.jurisdiction
+  for (const { jurisdictions = [], kind, name } of rules.bound) {
+    if (tenant !== undefined && tenant !== (kind === 'tenant' ? name : rules.tenantOf(name))) continue
     const rule = `the ${kind} ${name} must stay in ${jurisdictions.join(' or ')}`
     if (jurisdiction === undefined) throw refusal(`${rule}, and the jurisdiction of ${place.name} is not declared`)
     if (!jurisdictions.includes(jurisdiction)) throw refusal(`${rule}, and ${place.name} is in ${jurisdiction}`)
@@ -187,7 +187,7 @@ class Taking {
   }
 
   async #copy(workload: string): Promise<void> {
-    const { node, store } = this.#control
+    const { contents, node } = this.#control
     let part: Part | undefined
     this.#options.onPart(workload)
     const isThere = await node.backups.copy(
@@ -198,7 +198,7 @@ class Taking {
           const { memoryDigest, program } = await node.backups.inspect(passing)
           digests = { memoryDigest, program }
         })
-        part = { ...written, ...digests, jurisdictions: allowedFor(rulesIn(store, undefined), workload) }
+        part = { ...written, ...digests, jurisdictions: contents.rules.jurisdictionsOf(workload) }
       },
       this.#options.signal,
     )

@@ -57,6 +57,7 @@ export class Status {
   of(spec: Spec<string>): SpecStatus {
     const { kind, name } = spec
     if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
+    if (kind === 'tenant') return { kind, name, spec, state: 'declared', why: '' }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))

@@ -2,7 +2,7 @@ import { isUint8Array } from 'node:util/types'
 import { isRecord, nearestWord } from '@dwcp/base'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
-import { bytesIn, millisecondsIn, namesOf, type Spec } from './spec.js'
+import { bytesIn, millisecondsIn, namesOf, type Quota, type Spec } from './spec.js'
 
 /** A mistake in a list of specs. Its `path` begins with the index of the spec. */
 export interface Mistake {
@@ -50,12 +50,20 @@ function fields<const Entries extends v.ObjectEntries>(
 const Name = textThat((text) => /^[A-Za-z0-9][\w./-]{0,127}$/.test(text), 'a text of up to 128 letters, digits and . _ - /')
 const Flag = v.optional(v.boolean(must('true or false')))
 const Duration = v.optional(textThat((text) => millisecondsIn(text) >= 0, 'a duration such as 30s or 10min'))
-const Resources = v.optional(
-  fields({
-    cpu: v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5, without quotes')),
-    memory: v.optional(textThat((text) => bytesIn(text) >= 0, 'an amount such as 256MiB or 2GiB')),
-  }),
-)
+const Cores = v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5, without quotes'))
+const Bytes = v.optional(textThat((text) => bytesIn(text) >= 0, 'an amount such as 256MiB or 2GiB'))
+const Resources = v.optional(fields({ cpu: Cores, memory: Bytes }))
+const TenantName = textThat((text) => /^[A-Za-z0-9][\w.-]{0,62}$/.test(text), 'a text of up to 63 letters, digits and . _ -')
+const listOf = (item: v.GenericSchema<string>, example: string, min = 0): v.GenericSchema<string[] | undefined> =>
+  v.optional(v.pipe(v.array(item, must(`a list such as [${example}]`)), v.minLength(min, 'is empty'), v.maxLength(256, 'is too long')))
+const Jurisdictions = listOf(Name, 'eu, ch', 1)
+const QuotaSchema: v.GenericSchema<unknown, Quota> = fields({
+  cpu: Cores,
+  memory: Bytes,
+  workloads: v.optional(integer(0, WORKLOADS_MAX)),
+  store: Bytes,
+  requestsPerSecond: v.optional(integer(1, 1e7)),
+})
 const Labels = v.pipe(
   v.custom<Record<string, unknown>>(isRecord, must('a mapping such as { region: eu }')),
   v.record(
@@ -83,6 +91,7 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       demand: Resources,
       nodeLabels: v.optional(Labels),
       domain: v.optional(oneOf('trusted', 'any')),
+      jurisdictions: Jurisdictions,
       upgradePause: Duration,
     }),
   ],
@@ -97,10 +106,35 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       keep: v.optional(integer(1, 1e6)),
       passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
       jurisdiction: v.optional(Name),
-      tenant: v.optional(textThat((text) => /^[\w.-]{1,128}$/.test(text), 'the name of a tenant')),
+      tenant: v.optional(TenantName),
     }),
   ],
-  ['node', fields({ kind: v.literal('node'), name: Name, drain: Flag, reserved: Resources, replaceAfter: Duration })],
+  [
+    'node',
+    fields({
+      kind: v.literal('node'),
+      name: Name,
+      drain: Flag,
+      reserved: Resources,
+      replaceAfter: Duration,
+      jurisdiction: v.optional(Name),
+      price: v.optional(numberThat((price) => price >= 0 && price <= 1e9, 'the price of an hour such as 0.12, without a currency')),
+      tenant: v.optional(TenantName),
+    }),
+  ],
+  [
+    'tenant',
+    fields({
+      kind: v.literal('tenant'),
+      name: TenantName,
+      quota: v.optional(QuotaSchema),
+      jurisdictions: Jurisdictions,
+      dedicated: Flag,
+      allowFetch: listOf(v.string(must('a host')), 'api.example.com'),
+      effects: listOf(v.string(must('the name of a function')), 'mail'),
+      machines: listOf(Name, 'db'),
+    }),
+  ],
 ])
 
 /** Gives the spec, or what is wrong with it by itself. */

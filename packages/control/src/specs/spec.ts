@@ -28,6 +28,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
   /** With `any` it may run outside the trusted domain. @defaultValue 'trusted' */
   readonly domain?: 'trusted' | 'any' | undefined
+  /** Where its owner, its keepers and its backups may be. Its tenant's list holds too. @defaultValue anywhere */
+  readonly jurisdictions?: readonly string[] | undefined
   /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
   readonly upgradePause?: string | undefined
 }
@@ -42,6 +44,39 @@ export interface NodeSpec {
   readonly reserved?: SpecResources | undefined
   /** Lets a learner take this node's vote when it has been gone for so long, such as '10min'. */
   readonly replaceAfter?: string | undefined
+  /** Where it stands, for rules of residence. A label of the node never counts for that. */
+  readonly jurisdiction?: string | undefined
+  /** What an hour of it costs, in any currency that all nodes share. */
+  readonly price?: number | undefined
+  /** Reserves it: only this tenant's workloads run here, or have a copy here. */
+  readonly tenant?: string | undefined
+}
+
+/** The most that a tenant may have. What is left out has no limit. */
+export interface Quota extends SpecResources {
+  readonly workloads?: number | undefined
+  /** The bytes of its keys and programs in the store, such as '64MiB'. */
+  readonly store?: string | undefined
+  /** How many requests each gateway takes from all its tokens together. */
+  readonly requestsPerSecond?: number | undefined
+}
+
+/** Declares a tenant, who owns the workloads and the keys of the store whose names begin with `<name>/`. */
+export interface TenantSpec {
+  readonly kind: 'tenant'
+  readonly name: string
+  /** `cpu` and `memory` bound the sum of its workloads' demands. */
+  readonly quota?: Quota | undefined
+  /** Where the owners, the keepers and the backups of its workloads may be. @defaultValue anywhere */
+  readonly jurisdictions?: readonly string[] | undefined
+  /** Keeps its workloads and their copies on the nodes that are reserved for it. */
+  readonly dedicated?: boolean | undefined
+  /** The hosts that its programs may fetch from, if their node allows that too. @defaultValue none */
+  readonly allowFetch?: readonly string[] | undefined
+  /** The functions of the nodes that its programs may call. @defaultValue none */
+  readonly effects?: readonly string[] | undefined
+  /** The definitions of virtual machines that are its own. @defaultValue none */
+  readonly machines?: readonly string[] | undefined
 }
 
 /** Calls for backups on a schedule. */
@@ -65,7 +100,7 @@ export interface BackupSpec {
 }
 
 /** Says what should be. In the store, a program is always given by its digest. */
-export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec
+export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | TenantSpec
 
 /** The names of the workloads that a spec declares. */
 export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {

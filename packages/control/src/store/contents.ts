@@ -5,6 +5,7 @@ import { type Declared, declaredBy } from '../plan/declared.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
 import type { Spec } from '../specs/spec.js'
+import { Rules } from '../tenants/rules.js'
 import type { LiveEntry, Store } from './store.js'
 
 const Ms = v.optional(v.number())
@@ -33,6 +34,7 @@ export class Contents {
   readonly #store: Store
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
   #declared: { readonly revision: number; readonly workloads: ReadonlyMap<string, Declared> } | undefined
+  #rules: { readonly revision: number; readonly rules: Rules } | undefined
 
   constructor(store: Store) {
     this.#store = store
@@ -54,6 +56,12 @@ export class Contents {
     return this.#declared.workloads
   }
 
+  get rules(): Rules {
+    const { revision } = this.#store
+    if (this.#rules?.revision !== revision) this.#rules = { revision, rules: new Rules(this.#written()) }
+    return this.#rules.rules
+  }
+
   /** Sorted, so that all members make the same plan. */
   specs(): readonly StoredSpec[] {
     return this.#store
@@ -69,9 +77,7 @@ export class Contents {
 
   /** The programs that specs name, also those specs that only a later version can read. */
   programs(): ReadonlySet<unknown> {
-    return new Set(
-      this.#store.under('specs/').map(([, { value }]) => isRecord(value) && isRecord(value['spec']) && value['spec']['program']),
-    )
+    return new Set(this.#written().map((spec) => isRecord(spec) && spec['program']))
   }
 
   memos(): ReadonlyMap<string, Memo> {
@@ -81,6 +87,10 @@ export class Contents {
   /** What the workloads of a node use, where that is more than their demands. */
   usage(node: string): ReadonlyMap<string, NodeResources> {
     return new Map(Object.entries(v.parse(Usage, this.#store.get(`usage/${node}`)?.value)))
+  }
+
+  #written(): readonly unknown[] {
+    return this.#store.under('specs/').map(([, { value }]) => isRecord(value) && value['spec'])
   }
 
   #parse(entry: LiveEntry): readonly StoredSpec[] {

@@ -50,6 +50,7 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each((name, value) => checkInteger(name, value, { min: 0, max: Infinity }), 'waitingMessages', 'entries'),
   ...each((name, value) => checkPort(name, value, 0), 'port'),
   ...each((name, value) => checkOneOf(name, value, [true, false, 'trusted-network']), 'plaintext'),
+  ...each((name, value) => checkOneOf(name, value, ['require']), 'postQuantum'),
   ...each(checkServices, 'services'),
 ])
 /** A hello has room for no more. */

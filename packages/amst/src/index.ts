@@ -11,6 +11,7 @@ export { AMST_ERROR_CODES, type AmstError, type AmstErrorCode } from './errors.j
 export { type AmstLimits, DEFAULT_LIMITS } from './limits.js'
 export type { SendOptions } from './objects/outgoing-objects.js'
 export type { Security, SecurityOptions } from './protocol/credentials.js'
+export { keyExchangeOptions } from './protocol/key-exchange.js'
 export type { RateOptions } from './scheduling/rate-limit.js'
 export type { ChannelHandler, RequestOptions } from './session/requests.js'
 export type { NotifyOptions, Session } from './session/session-types.js'

@@ -1,11 +1,15 @@
 import { X509Certificate } from 'node:crypto'
 import { resolve } from 'node:path'
 import type { CredentialSource, PeerTrust, TlsCredentials } from '@dwcp/interface'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { usageError } from './errors.js'
 import { readText } from './security/text-files.js'
 
-export interface SecurityFlags {
+export interface PostQuantumFlag {
+  readonly postQuantum?: 'require'
+}
+
+export interface SecurityFlags extends PostQuantumFlag {
   readonly identity?: string
   readonly tlsKey?: string
   readonly tlsCert?: string
@@ -13,18 +17,31 @@ export interface SecurityFlags {
   readonly plaintext?: boolean | string
 }
 
-export type Security =
+export type Security = PostQuantumFlag & Credentials
+
+type Credentials =
   | { readonly tls: TlsCredentials }
   | { readonly tls: CredentialSource & { readonly nodeId: string }; readonly trust: PeerTrust }
   | { readonly plaintext: true | 'trusted-network' }
 
 export function addSecurityFlags(command: Command): Command {
-  return command
+  return addPostQuantumFlag(command)
     .option('--identity <directory>', 'mutual TLS 1.3 with the key, the certificate and the trust store in this directory')
     .option('--tls-key <file>', 'the private key (PEM); with --tls-cert and --tls-ca it enables mutual TLS 1.3')
     .option('--tls-cert <file>', 'the certificate (PEM); its CN is the name of the node')
     .option('--tls-ca <file>', 'the certificates of the accepted authorities (PEM)')
     .option('--plaintext [scope]', 'no TLS; works on loopback only, or with the scope trusted-network for everyone who can reach the port')
+}
+
+/** The flag also sets the default of `node:tls`, so that it holds for the HTTPS that this process serves and fetches. */
+export function addPostQuantumFlag(command: Command): Command {
+  const option = new Option('--post-quantum <policy>', 'allow only the key exchange X25519MLKEM768, in all TLS; needs OpenSSL 3.5')
+  return command.addOption(option.choices(['require'])).hook('preAction', async () => {
+    const { postQuantum } = command.opts<PostQuantumFlag>()
+    if (postQuantum === undefined) return
+    const [{ keyExchangeOptions }, { default: tls }] = await Promise.all([import('@dwcp/core/transfer'), import('node:tls')])
+    tls.DEFAULT_ECDH_CURVE = keyExchangeOptions(postQuantum).ecdhCurve ?? tls.DEFAULT_ECDH_CURVE
+  })
 }
 
 /**
@@ -33,6 +50,16 @@ export function addSecurityFlags(command: Command): Command {
  * @throws `ERR_CLI_USAGE`, and the errors of opening an identity and its trust store.
  */
 export async function readSecurity(flags: SecurityFlags): Promise<Security> {
+  const { postQuantum } = flags
+  const credentials = await readCredentials(flags)
+  if (postQuantum === undefined) return credentials
+  if ('plaintext' in credentials) throw needsTls()
+  return { ...credentials, postQuantum }
+}
+
+export const needsTls = (): Error => usageError('--post-quantum needs TLS: give --identity, or --tls-key, --tls-cert and --tls-ca')
+
+async function readCredentials(flags: SecurityFlags): Promise<Credentials> {
   const { identity, tlsKey, tlsCert, tlsCa, plaintext } = flags
   if (identity !== undefined) {
     if (plaintext !== undefined || tlsKey !== undefined || tlsCert !== undefined || tlsCa !== undefined)

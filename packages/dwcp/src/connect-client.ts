@@ -1,4 +1,5 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
+import { keyExchangeOptions } from '@dwcp/amst'
 import { checkArray, checkInteger, checkNumber, checkObject, checkOneOf, checkString, completeLogger, withoutUndefined } from '@dwcp/base'
 import {
   type Address,
@@ -35,6 +36,8 @@ export interface ClientOptions {
   readonly tls?: TlsCredentials | CredentialSource
   readonly trust?: PeerTrust
   readonly plaintext?: boolean | 'trusted-network'
+  /** `'require'` allows only the post-quantum key exchange, as it does for a node. */
+  readonly postQuantum?: 'require'
   readonly clock?: Clock
   readonly logger?: Logger
   /** How long to wait for an answer before the client asks where the workload is, in ms. @defaultValue 100 */
@@ -78,10 +81,11 @@ const LIMITS = { closeTimeoutMs: 500 }
  */
 export async function connectClient(options: ConnectClientOptions): Promise<DwcpClient> {
   checkOptions(options)
-  const { clock = systemClock, maxOpenRequests, plaintext, resendMs, tls, trust } = options
+  const { clock = systemClock, maxOpenRequests, plaintext, postQuantum, resendMs, tls, trust } = options
   const logger = completeLogger(options.logger)
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
-  const open = sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...withoutUndefined({ tls, trust, plaintext }) })
+  const security = withoutUndefined({ tls, trust, plaintext, postQuantum })
+  const open = sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...security })
   const requester = new Requester(options.nodes.map(addressOf), {
     open,
     claimedName: tls ? undefined : id,
@@ -108,6 +112,8 @@ function checkOptions(options: ConnectClientOptions): void {
   if (trust) checkObject('trust', trust, 'authenticate', 'changes')
   if (plaintext) checkOneOf('plaintext', plaintext, [true, false, 'trusted-network'])
   if (tls && plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
+  if (options.postQuantum && !tls) throw new TypeError('"postQuantum" needs "tls"')
+  keyExchangeOptions(options.postQuantum)
   if (!tls && !plaintext)
     throw new DwcpError(
       'ERR_AMST_PLAINTEXT_REFUSED',

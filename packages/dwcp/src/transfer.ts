@@ -25,6 +25,7 @@ export {
   type ConnectOptions,
   connect,
   fileSource,
+  keyExchangeOptions,
   type ListenOptions,
   listen,
   listenV1,

@@ -47,7 +47,7 @@ export class ConnectionAcceptor {
     if (options.enroll) this.#enrollment = new EnrollmentHandler(options.enroll)
     // Node would cut the connection without a word. #checkCertificate refuses it with an explanation.
     this.#tlsServer = createTlsServer({
-      ...tlsOptions(options.tls),
+      ...tlsOptions(options.tls, options.postQuantum),
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: limits.handshakeTimeoutMs,
@@ -55,6 +55,8 @@ export class ConnectionAcceptor {
       .on('secureConnection', (socket) => this.#checkCertificate(socket))
       .on('tlsClientError', (error, socket) => {
         logger.debug({ error: error.message }, 'a TLS handshake failed')
+        if (options.postQuantum && codeOf(error) === 'ERR_SSL_NO_SUITABLE_KEY_SHARE')
+          this.#warn(socket, error, 'a caller was refused, since it lacks the post-quantum key exchange')
         socket.destroy()
       })
     if ('rotations' in options.tls) this.#rotate(this.#tlsServer, options.tls)
@@ -89,7 +91,8 @@ export class ConnectionAcceptor {
     const rotations = source.rotations()[Symbol.asyncIterator]()
     this.#rotations = rotations
     const follow = async (): Promise<void> => {
-      for (let step = await rotations.next(); !step.done; step = await rotations.next()) server.setSecureContext(tlsOptions(step.value))
+      for (let step = await rotations.next(); !step.done; step = await rotations.next())
+        server.setSecureContext(tlsOptions(step.value, this.#environment.options.postQuantum))
     }
     follow().catch((error: unknown) =>
       this.#environment.logger.error(
@@ -127,17 +130,18 @@ export class ConnectionAcceptor {
       void this.#receiveHello(socket)
     } catch (error) {
       this.#unauthenticated.delete(remoteKey(socket))
-      if (dates !== undefined || codeOf(asError(error).cause) === 'ERR_SECURITY_EXPIRED') this.#warnOfDates(socket, error)
+      if (dates !== undefined || codeOf(asError(error).cause) === 'ERR_SECURITY_EXPIRED')
+        this.#warn(socket, error, 'a caller was refused for the dates of its certificate')
       this.#refuse(socket, error)
     }
   }
 
-  /** The wrong clock may be this one. Anyone can cause the warning, so it is rare. */
-  #warnOfDates(socket: Socket, error: unknown): void {
+  /** Reports a refusal whose cause may be here, such as a wrong clock. Anyone can cause the warning, so it is rare. */
+  #warn(socket: Socket, error: unknown, message: string): void {
     const { clock, logger } = this.#environment
     if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return
     this.#warnedMs = clock.monotonicMs()
-    logger.warn({ remote: socket.remoteAddress, error }, 'a caller was refused for the dates of its certificate')
+    logger.warn({ remote: socket.remoteAddress, error }, message)
   }
 
   /** Answers a caller that has no certificate. It counts as unauthenticated until its connection ends. */

@@ -6,10 +6,12 @@ import type { Address, Clock } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { checkTrust, dateFault, type SecurityOptions, TLS_VERSIONS, tlsOptions } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
+import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
 export interface DialSecurity extends Pick<SecurityOptions, 'trust'> {
   readonly tls?: SecurityOptions['tls'] | 'anonymous'
+  readonly postQuantum?: 'require' | undefined
   readonly clock?: Clock
 }
 
@@ -37,14 +39,14 @@ export function dial(
   signal: AbortSignal,
   { there, connected }: { readonly there?: Socket | undefined; readonly connected?: (socket: Socket) => void } = {},
 ): Promise<Socket> {
-  const { tls } = security
+  const { tls, postQuantum } = security
   const where = writeAddress(address)
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(asError(signal.reason))
     const { host, port } = address
     // Peers are named by their certificates (identify), not by the host that was dialled.
     const socket = tls
-      ? connectTls({ ...(there ? { socket: there } : { host, port }), ...callerOptions(tls) })
+      ? connectTls({ ...(there ? { socket: there } : { host, port }), ...callerOptions(tls, postQuantum) })
       : (there ?? connectTcp({ host, port }))
     let isConnected = false
     const settle = (error?: Error): void => {
@@ -57,6 +59,7 @@ export function dial(
     const abort = (): void => settle(asError(signal.reason))
     const closed = (): void => settle(amstError('ERR_AMST_UNREACHABLE', `${where} closed the connection at once`, { retryable: true }))
     const refused = (cause: Error): void => {
+      if (codeOf(cause).endsWith('ALERT_HANDSHAKE_FAILURE')) return settle(noCommonGroup(where, postQuantum, cause))
       if (codeOf(cause).startsWith('ERR_SSL') || (isConnected && tls && !isNetworkFailure(cause))) return settle(tlsFailure(where, cause))
       settle(amstError('ERR_AMST_UNREACHABLE', `${where} cannot be reached: ${cause.message}`, { retryable: true, cause }))
     }
@@ -100,10 +103,21 @@ export async function connectedOne(socket: Socket | undefined, signal: AbortSign
 }
 
 /** Sets `rejectUnauthorized` in any case: otherwise NODE_TLS_REJECT_UNAUTHORIZED=0 in the environment would switch the check off. */
-const callerOptions = (tls: NonNullable<DialSecurity['tls']>): ConnectionOptions =>
+const callerOptions = (tls: NonNullable<DialSecurity['tls']>, postQuantum: 'require' | undefined): ConnectionOptions =>
   tls === 'anonymous'
-    ? { ...TLS_VERSIONS, rejectUnauthorized: false }
-    : { ...tlsOptions(tls), rejectUnauthorized: true, checkServerIdentity: () => undefined }
+    ? { ...TLS_VERSIONS, ...keyExchangeOptions(postQuantum), rejectUnauthorized: false }
+    : { ...tlsOptions(tls, postQuantum), rejectUnauthorized: true, checkServerIdentity: () => undefined }
+
+/** The listener's alert gives no reason, so a caller that requires nothing can only name the likely one. */
+function noCommonGroup(where: string, postQuantum: 'require' | undefined, cause: Error): Error {
+  const group = `the post-quantum key exchange ${POST_QUANTUM_GROUP}`
+  if (postQuantum)
+    return amstError('ERR_AMST_POST_QUANTUM', `${where} lacks ${group}, which is required here: it needs a Node with OpenSSL 3.5`, {
+      cause,
+    })
+  const text = `${where} refused the TLS handshake: it may require ${group}, which needs OpenSSL 3.5, and this Node has ${process.versions.openssl}`
+  return amstError('ERR_AMST_TLS', text, { cause })
+}
 
 /** Whether the error is one of the system's (errno). EPROTO is not: it stands for a broken TLS handshake. */
 const isNetworkFailure = (error: Error): boolean => /^E(?!PROTO$)[A-Z]+$/.test(codeOf(error))

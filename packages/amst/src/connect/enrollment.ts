@@ -27,6 +27,8 @@ export interface EnrollmentOptions {
    * @param binding - Keying material of this connection (RFC 9266), to bind the request to it.
    */
   readonly request: (chain: readonly Uint8Array[], binding: Uint8Array) => Promise<string>
+  /** `'require'` allows only the post-quantum key exchange, as it does for `connect`. */
+  readonly postQuantum?: 'require' | undefined
   readonly signal?: AbortSignal
 }
 
@@ -78,11 +80,11 @@ export class EnrollmentHandler {
  */
 export async function requestEnrollment(address: Address | string, options: EnrollmentOptions): Promise<string> {
   checkOptions(options, 'request')
-  const { request, signal } = options
+  const { request, postQuantum, signal } = options
   using limit = new LinkedAbort(signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS))
   const until = limit.signal
   const to = parseAddress(address)
-  const security = { tls: 'anonymous' } as const
+  const security = { tls: 'anonymous', postQuantum } as const
   const socket = await dial(to, security, until)
   using _abort = onAbort(until, () => void socket.destroy(until.reason))
   try {

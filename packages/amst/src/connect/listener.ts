@@ -20,6 +20,7 @@ import { type AmstError, amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, fingerprint, identify, securityFor } from '../protocol/credentials.js'
 import { ADDRESSES_MAX, encodeHello, type HelloOf, transportParametersOf } from '../protocol/handshake-messages.js'
+import { keyExchangeOf } from '../protocol/key-exchange.js'
 import { agreeVersion } from '../protocol/protocol-version.js'
 import { ReplayWindow } from '../protocol/replay-window.js'
 import { RateLimit } from '../scheduling/rate-limit.js'
@@ -156,6 +157,7 @@ export class Listener implements Server {
       ...this.#common,
       peer,
       remote,
+      keyExchange: keyExchangeOf(socket, this.#options.postQuantum),
       wireVersion,
       allowance: hello.allowance,
       services: hello.services,

@@ -8,6 +8,7 @@ import { amstError } from '../errors.js'
 import { resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, identify, securityFor } from '../protocol/credentials.js'
 import { type HelloOf, transportParametersOf } from '../protocol/handshake-messages.js'
+import { keyExchangeOf } from '../protocol/key-exchange.js'
 import { agreeVersion, WIRE_VERSIONS } from '../protocol/protocol-version.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 import { TcpSession } from '../session/session.js'
@@ -97,6 +98,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
       peer,
       remote: address,
       security,
+      keyExchange: keyExchangeOf(socket, options.postQuantum),
       wireVersion: agreeVersion([answer.version, answer.version]),
       limits,
       allowance: answer.allowance,

@@ -15,6 +15,7 @@ import {
   type TrustDomain,
 } from '@dwcp/interface'
 import { amstError } from '../errors.js'
+import { keyExchangeOptions } from './key-exchange.js'
 
 /** How a session is protected: by TLS 1.3, or not at all. */
 export type Security = 'tls1.3' | 'plaintext'
@@ -35,6 +36,11 @@ export interface SecurityOptions {
    * and means that you trust everyone who can reach or read this network. Both ends must be configured alike: it is never negotiated.
    */
   readonly plaintext?: boolean | 'trusted-network'
+  /**
+   * `'require'` allows only the key exchange X25519MLKEM768, which protects recorded traffic from a future quantum computer. It needs `tls`,
+   * and OpenSSL 3.5 at both ends. @defaultValue that exchange is used if both ends have it, and a classical one otherwise
+   */
+  readonly postQuantum?: 'require'
   /** Gives the trust domain of a node. @defaultValue every node is 'untrusted' */
   readonly domainOf?: (node: NodeId) => TrustDomain
 }
@@ -43,10 +49,12 @@ const loopback = new BlockList()
 loopback.addSubnet('127.0.0.0', 8)
 loopback.addAddress('::1', 'ipv6')
 
-/** Checks the credentials. @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, or TypeError if options exclude each other. */
+/** Checks the credentials. @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, `ERR_AMST_POST_QUANTUM`, or TypeError. */
 export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.trust && (!options.tls || options.domainOf)) throw new TypeError('"trust" needs "tls", and excludes "domainOf"')
+  if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')
   if (options.tls) {
+    keyExchangeOptions(options.postQuantum)
     if (options.plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
     const names = namesIn(credentialsOf(options.tls).cert)
     if (names.length !== 1 || names[0] !== options.nodeId) {
@@ -70,9 +78,9 @@ const credentialsOf = (tls: TlsCredentials | CredentialSource): TlsCredentials =
 
 export const TLS_VERSIONS = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as const
 
-export function tlsOptions(tls: TlsCredentials | CredentialSource): SecureContextOptions {
+export function tlsOptions(tls: TlsCredentials | CredentialSource, postQuantum: 'require' | undefined): SecureContextOptions {
   const { key, cert, ca } = credentialsOf(tls)
-  return { key, cert, ca, ...TLS_VERSIONS }
+  return { key, cert, ca, ...TLS_VERSIONS, ...keyExchangeOptions(postQuantum) }
 }
 
 const DATES_ADVICE = 'check both clocks, or renew the certificate'

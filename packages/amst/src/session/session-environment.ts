@@ -10,6 +10,7 @@ export interface SessionEnvironment {
   readonly peer: Principal
   readonly remote: Address
   readonly security: Security
+  readonly keyExchange?: string | undefined
   readonly wireVersion: number
   readonly limits: AmstLimits
   readonly allowance: TransportParameters

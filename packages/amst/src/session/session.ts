@@ -198,6 +198,7 @@ export class TcpSession implements Session {
     return {
       peer: this.peer.nodeId,
       security: this.#environment.security,
+      ...(this.#environment.keyExchange && { keyExchange: this.#environment.keyExchange }),
       wireVersion: this.#environment.wireVersion,
       ...(this.#environment.services && { services: [...this.#environment.services] }),
       mode: this.mode,

@@ -30,6 +30,8 @@ export interface StreamStats {
 export interface SessionStats {
   readonly peer: NodeId
   readonly security: Security
+  /** The group of the key exchange, such as `X25519MLKEM768`. A listener knows it only if it requires that one. */
+  readonly keyExchange?: string
   /** The version of the frames, which both ends have agreed on. */
   readonly wireVersion: number
   /** The `services` of the peer's transport, if it has any. */

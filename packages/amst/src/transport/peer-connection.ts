@@ -279,6 +279,8 @@ export class PeerConnection {
         'could not connect to a peer',
       )
       if (code === 'ERR_AMST_IDENTITY') this.#warnOnce(asError(error), 'could not connect to a peer: the names of the nodes are wrong')
+      if (code === 'ERR_AMST_POST_QUANTUM')
+        this.#warnOnce(asError(error), 'could not connect to a peer: it lacks the post-quantum key exchange')
       // These messages contain the time, so the code decides whether one is new.
       if ((code === 'ERR_AMST_TLS' || code === 'ERR_AMST_UNTRUSTED') && code !== this.#refusedAs) {
         this.#refusedAs = code

@@ -150,12 +150,13 @@ class SessionTransport implements AmstTransport {
   constructor(options: TransportOptions) {
     this.self = options.self
     this.#options = options
-    const { tls, trust, plaintext, domainOf } = options
+    const { tls, trust, plaintext, postQuantum, domainOf } = options
     this.#security = {
       nodeId: options.self,
       ...(tls && { tls }),
       ...(trust && { trust }),
       ...(plaintext && { plaintext }),
+      ...(postQuantum && { postQuantum }),
       ...(domainOf && { domainOf }),
     }
     // A session that has lost its streams ends at once, because the transport opens a new one.

@@ -4,7 +4,7 @@ import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { addPeer, type Peers } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
-import { addSecurityFlags, type SecurityFlags } from '../security-flags.js'
+import { addSecurityFlags, needsTls, type SecurityFlags } from '../security-flags.js'
 import { addProtocolFlags, type ProtocolFlags } from './protocol-flags.js'
 import { PBFT_MEMBERS_MAX, PBFT_MEMBERS_MIN, quorumOf } from './quorum.js'
 
@@ -47,6 +47,7 @@ function startCommands(nodes: readonly string[], flags: InitFlags): Readonly<Rec
   if (flags.protocol === 'pbft' && (members.length < PBFT_MEMBERS_MIN || members.length > PBFT_MEMBERS_MAX))
     throw usageError(`init: PBFT needs ${PBFT_MEMBERS_MIN} to ${PBFT_MEMBERS_MAX} members, and ${members.length} are named`)
   const security = securityArguments(flags)
+  if (flags.postQuantum && flags.identity === undefined && flags.tlsKey === undefined) throw needsTls()
   const remote = members.find(([, address]) => !isLoopback(parseAddress(address, 'init').host))
   if (remote !== undefined && security.length === 0) {
     const how = 'give --identity (dwcp trust init makes one), --tls-…, or --plaintext trusted-network'
@@ -66,8 +67,15 @@ function startCommands(nodes: readonly string[], flags: InitFlags): Readonly<Rec
   )
 }
 
-function securityArguments({ identity, plaintext, tlsCa, tlsCert, tlsKey }: SecurityFlags): readonly string[] {
-  const named = { '--identity': identity, '--tls-key': tlsKey, '--tls-cert': tlsCert, '--tls-ca': tlsCa, '--plaintext': plaintext }
+function securityArguments({ identity, plaintext, postQuantum, tlsCa, tlsCert, tlsKey }: SecurityFlags): readonly string[] {
+  const named = {
+    '--identity': identity,
+    '--tls-key': tlsKey,
+    '--tls-cert': tlsCert,
+    '--tls-ca': tlsCa,
+    '--plaintext': plaintext,
+    '--post-quantum': postQuantum,
+  }
   return Object.entries(named).flatMap(([flag, value]) => (typeof value === 'string' ? [flag, value] : []))
 }
 

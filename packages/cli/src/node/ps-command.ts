@@ -63,13 +63,13 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {
-    const rows = known.map(({ peer, up, mode, forced, rttMs, bytesPerSecond, forecast, security, streams, carrier }) => [
+    const rows = known.map(({ peer, up, mode, forced, rttMs, bytesPerSecond, forecast, security, keyExchange, streams, carrier }) => [
       peer,
       up ? `${mode}${forced ? ' (forced)' : ''}` : 'down',
       rttMs === undefined ? '—' : formatDuration(rttMs),
       bytesPerSecond === undefined ? '—' : formatByteRate(bytesPerSecond),
       forecastText(forecast),
-      security ?? '—',
+      keyExchange === undefined ? (security ?? '—') : `${security} ${keyExchange}`,
       String(streams ?? '—'),
       carrier ?? '—',
     ])

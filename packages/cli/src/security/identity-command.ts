@@ -5,6 +5,7 @@ import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor } from '../output.js'
+import { addPostQuantumFlag, type PostQuantumFlag } from '../security-flags.js'
 import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
 import { readText, writeText } from './text-files.js'
 
@@ -49,7 +50,7 @@ export function addIdentityCommand(program: Command): void {
     .option('--token <token>', 'accept only a bundle from the authority that this token names; - for standard input')
     .option(...JSON_FLAG)
     .action(install)
-  addIdentityFlag(identity.command('renew'))
+  addPostQuantumFlag(addIdentityFlag(identity.command('renew')))
     .description('Gets a new certificate from a node or server that holds the authority, also after the old one has expired.')
     .argument('<host:port>', 'the address of that node or server')
     .option(...JSON_FLAG)
@@ -101,11 +102,12 @@ async function request(flags: RequestFlags): Promise<void> {
   }
 }
 
-async function renew(address: string, flags: ShowFlags): Promise<void> {
+async function renew(address: string, flags: ShowFlags & PostQuantumFlag): Promise<void> {
   const { renewCertificate } = await import('@dwcp/core')
   const to = parseAddress(address, '<host:port>')
   using interruption = listenForInterruption()
-  showInstallation(await renewCertificate(identityDirectory(flags), to, { signal: interruption.signal }), outputFor(flags.json))
+  const options = { signal: interruption.signal, ...(flags.postQuantum && { postQuantum: flags.postQuantum }) }
+  showInstallation(await renewCertificate(identityDirectory(flags), to, options), outputFor(flags.json))
 }
 
 async function install(source: string, flags: Pick<RequestFlags, 'json' | 'token' | 'identity'>): Promise<void> {

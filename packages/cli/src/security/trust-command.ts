@@ -6,6 +6,7 @@ import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor, printNotice } from '../output.js'
+import { addPostQuantumFlag, type PostQuantumFlag } from '../security-flags.js'
 import { formatTable } from '../table.js'
 import { parseDuration } from '../units.js'
 import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
@@ -38,7 +39,7 @@ export function addTrustCommand(program: Command): void {
     .option('--node-id <name>', 'the only name that may use the token')
     .addOption(lifetime('how long the token is valid', { least: '1s', most: '24h', usual: '10min' }))
     .action(invite)
-  withCommon(trust.command('join'))
+  addPostQuantumFlag(withCommon(trust.command('join')))
     .description('Joins a cluster with a token, through a server that was started with "dwcp serve --invite".')
     .argument('<token>', 'the token that the server or "dwcp trust invite" printed, or - for standard input')
     .argument('<host:port>', 'the address of the server')
@@ -101,7 +102,7 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string }): Promis
   output.record({ token, expiresAtMs })
 }
 
-async function joinByToken(given: string, address: string, flags: Flags & { readonly nodeId?: string }): Promise<void> {
+async function joinByToken(given: string, address: string, flags: Flags & PostQuantumFlag & { readonly nodeId?: string }): Promise<void> {
   const { joinCluster } = await import('@dwcp/core')
   const output = outputFor(flags.json)
   const to = parseAddress(address, '<host:port>')
@@ -109,7 +110,7 @@ async function joinByToken(given: string, address: string, flags: Flags & { read
   using interruption = listenForInterruption()
   const joined = await joinCluster(identityDirectory(flags), token, to, {
     signal: interruption.signal,
-    ...withoutUndefined({ nodeId: flags.nodeId }),
+    ...withoutUndefined({ nodeId: flags.nodeId, postQuantum: flags.postQuantum }),
   })
   const until = new Date(joined.notAfterMs).toISOString()
   output.line(`${output.palette.bold(joined.nodeId)} is a member of cluster ${joined.cluster}, with a certificate until ${until}`)

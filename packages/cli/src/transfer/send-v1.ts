@@ -13,6 +13,7 @@ const NOT_IN_V1 = {
   tlsKey: '--tls-key',
   tlsCert: '--tls-cert',
   tlsCa: '--tls-ca',
+  postQuantum: '--post-quantum',
   expect: '--expect',
   checksum: '--checksum',
   rate: '--rate',

@@ -19,6 +19,8 @@ export interface LinkStatus {
   readonly bytesPerSecond?: number
   readonly samples: number
   readonly security?: SessionStats['security']
+  /** The group of the key exchange, if this end knows it. */
+  readonly keyExchange?: string
   readonly streams?: number
   /** What carries objects, while the link is up. */
   readonly carrier?: SessionStats['carrier']
@@ -226,7 +228,7 @@ export function createLinks(parts: {
             forced: forced !== undefined,
             samples,
             ...withoutUndefined({ rttMs, bytesPerSecond, security: stats?.security, streams: stats?.streams.length }),
-            ...withoutUndefined({ carrier: stats?.carrier, carrierProblems: stats?.carrierProblems }),
+            ...withoutUndefined({ carrier: stats?.carrier, carrierProblems: stats?.carrierProblems, keyExchange: stats?.keyExchange }),
           }
         },
       ),

@@ -60,7 +60,7 @@ interface NetworkOptions extends Pick<TransportOptions, 'listen'> {
 
 interface NetworkParts {
   readonly fleet: string
-  readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'plaintext' | 'domainOf'>
+  readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'plaintext' | 'postQuantum' | 'domainOf'>
   readonly addresses: AddressBook
   readonly isV1: (component: FlaggedComponent) => boolean
   readonly onLinkChange: (peer: NodeId) => void

@@ -28,6 +28,7 @@ interface RenewalParts extends MembershipContext {
   readonly trust: NodeTrust
   readonly issuer: CertificateIssuer
   readonly addresses: () => readonly Address[]
+  readonly postQuantum: 'require' | undefined
   readonly onOverdue: (notAfterMs: number) => void
 }
 

@@ -20,6 +20,8 @@ import type { CertificateIssuer } from './certificate-issuer.js'
 
 /** The options of {@link renewCertificate}. */
 export interface RenewOptions {
+  /** `'require'` allows only the post-quantum key exchange, as it does for a node. */
+  readonly postQuantum?: 'require'
   readonly signal?: AbortSignal
   readonly clock?: Clock
 }
@@ -29,6 +31,7 @@ interface RequestParts {
   readonly identity: NodeIdentity
   readonly trust: NodeTrust
   readonly clock: Clock
+  readonly postQuantum: 'require' | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -76,22 +79,30 @@ const Answer = v.pipe(
 export async function renewCertificate(directory: string, address: Address | string, options: RenewOptions = {}): Promise<Installation> {
   checkObject('options', options)
   checkSignal(options.signal)
-  const { clock = systemClock, signal } = options
+  const { clock = systemClock, postQuantum, signal } = options
   using trust = await openTrustStore(directory, { clock })
   using identity = await openIdentity(directory, { clock })
-  return await renewAt(typeof address === 'string' ? address : writeAddress(address), { directory, identity, trust, clock, signal })
+  return await renewAt(typeof address === 'string' ? address : writeAddress(address), {
+    directory,
+    identity,
+    trust,
+    clock,
+    postQuantum,
+    signal,
+  })
 }
 
 /** @param onOthers - Gets the addresses that a member without the authority knows. */
 export async function renewAt(
   address: string,
-  { directory, identity, trust, clock, signal }: RequestParts,
+  { directory, identity, trust, clock, postQuantum, signal }: RequestParts,
   onOthers?: (others: readonly string[]) => void,
 ): Promise<Installation> {
   const to = parseAddress(address)
   using limit = new LinkedAbort(signal).abortAfter(clock, ANSWER_MS, () => new DwcpError('ERR_AMST_TIMEOUT', `${address} did not answer`))
   let isMember = false
   const text = await requestEnrollment(to, {
+    postQuantum,
     signal: limit.signal,
     // The request has no secret, and the bundle is verified by itself. So any listener may be asked.
     async request(chain, binding) {

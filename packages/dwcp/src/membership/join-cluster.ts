@@ -6,6 +6,8 @@ import { discardIdentity, hasIdentity, type Installation, installBundle, openIde
 export interface JoinOptions {
   /** The name of a new identity. @defaultValue made from its key */
   readonly nodeId?: NodeId
+  /** `'require'` allows only the post-quantum key exchange, as it does for a node. */
+  readonly postQuantum?: 'require'
   readonly signal?: AbortSignal
   readonly clock?: Clock
 }
@@ -23,12 +25,13 @@ export async function joinCluster(
   directory: string,
   token: string,
   address: Address | string,
-  { nodeId, signal, clock = systemClock }: JoinOptions = {},
+  { nodeId, postQuantum, signal, clock = systemClock }: JoinOptions = {},
 ): Promise<Installation> {
   const isNew = !hasIdentity(directory)
   using identity = await openIdentity(directory, { clock, ...(nodeId === undefined ? {} : { nodeId }) })
   let isSent = false
   const bundle = await requestEnrollment(address, {
+    postQuantum,
     request: (chain, binding) => {
       verifyInviter(token, chain, clock.nowMs())
       isSent = true

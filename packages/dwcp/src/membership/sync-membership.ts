@@ -20,6 +20,8 @@ export interface MembershipOptions {
   readonly onOverdue?: (notAfterMs: number) => void
   /** The listeners that are asked for a certificate if no connected peer renews it, also after it has expired. @defaultValue none */
   readonly addresses?: () => readonly Address[]
+  /** `'require'` allows only the post-quantum key exchange with those listeners. */
+  readonly postQuantum?: 'require' | undefined
   readonly clock?: Clock
   /** @defaultValue silent */
   readonly logger?: Logger
@@ -57,6 +59,7 @@ export async function keepMembership({
   certificateLifetimeMs = LIFETIME_MS,
   onOverdue = () => undefined,
   addresses = () => [],
+  postQuantum,
   clock = systemClock,
   logger = silentLogger,
 }: MembershipOptions): Promise<Membership> {
@@ -69,7 +72,7 @@ export async function keepMembership({
   const context = { transport, tasks, clock, logger, signal }
   const exchange = new StatementExchange(context, trust)
   const issuer = new CertificateIssuer({ directory, trust, lifetimeMs: certificateLifetimeMs, clock, logger })
-  const renewal = new CertificateRenewal({ ...context, directory, identity, trust, issuer, addresses, onOverdue })
+  const renewal = new CertificateRenewal({ ...context, directory, identity, trust, issuer, addresses, postQuantum, onOverdue })
   const report = (error: unknown): void => {
     if (!signal.aborted) logger.warn({ error }, 'the membership data could not be exchanged with a peer')
   }

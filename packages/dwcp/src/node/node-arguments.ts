@@ -58,6 +58,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   trust: unlessOff((name, value) => checkObject(name, value, 'authenticate', 'changes')),
   membership: checkName,
   plaintext: oneOf(true, false, 'trusted-network'),
+  postQuantum: oneOf('require'),
   encodingChoice: oneOf('learned', 'profile'),
   sharedBaselines: amount,
   siblingBaselines: amount,

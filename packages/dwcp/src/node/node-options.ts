@@ -86,6 +86,11 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   /** Whether to connect without TLS. Both ends must allow it; `true` allows it on loopback only. */
   readonly plaintext?: boolean | 'trusted-network'
   /**
+   * `'require'` allows only the key exchange X25519MLKEM768 with peers and clients. It needs `tls`, and OpenSSL 3.5 at both ends.
+   * @defaultValue that exchange is used if both ends have it, and a classical one otherwise
+   */
+  readonly postQuantum?: 'require'
+  /**
    * How the packing of each batch of memory is chosen. `learned` takes the one that is expected to arrive first at the last measured
    * rate of the link; `profile` goes by the link's class alone (docs/decisions/009-choosing-codecs.md). @defaultValue 'learned'
    */

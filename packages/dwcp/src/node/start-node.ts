@@ -91,7 +91,7 @@ async function openParts(
   options: NodeOptions,
   { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: () => Promise<void> },
 ): Promise<DwcpNode> {
-  const { clock = systemClock, capacity, dataDirectory, id, labels, tls, trust, plaintext } = options
+  const { clock = systemClock, capacity, dataDirectory, id, labels, tls, trust, plaintext, postQuantum } = options
   const logger = completeLogger(options.logger)
   const name = fleetNameOf(options)
   checkRights(options.rights, trust !== undefined)
@@ -120,7 +120,10 @@ async function openParts(
     certificates?.enroll(options.listen?.enroll)(...call) ?? Promise.reject(new DwcpError('ERR_AMST_REFUSED', 'this node is starting'))
   const network = await openNetwork(options.membership === undefined ? options : { ...options, listen: { ...options.listen, enroll } }, {
     fleet: name,
-    security: { ...withoutUndefined({ tls, trust, plaintext }), ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}) },
+    security: {
+      ...withoutUndefined({ tls, trust, plaintext, postQuantum }),
+      ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}),
+    },
     addresses,
     isV1,
     onLinkChange: (peer) => changes.send({ kind: 'link', peer }),
@@ -133,7 +136,7 @@ async function openParts(
   const domains = own(new PeerDomains(network, options, clock))
   const contacts = (): readonly Address[] => [...network.seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]
   if (options.membership !== undefined)
-    certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, clock, logger }))
+    certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, postQuantum, clock, logger }))
   const warnings = own(watchWarnings(options, network, { clock, logger }))
   const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')

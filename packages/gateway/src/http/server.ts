@@ -3,6 +3,7 @@ import { once, setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { checkFields, checkInteger, checkString, completeLogger, listOf, messageOf, objectOf, withMethods, writeAddress } from '@dwcp/base'
+import { keyExchangeOptions } from '@dwcp/core/transfer'
 import { type Clock, type Logger, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { type Failure, failureOf, sendFailure } from './answers.js'
@@ -14,6 +15,8 @@ export interface GatewayOptions {
   readonly listen?: { readonly host?: string; readonly port?: number }
   /** The certificate with its chain, and its key, both as PEM. @defaultValue plain HTTP */
   readonly tls?: { readonly cert: string; readonly key: string }
+  /** `'require'` allows only the post-quantum key exchange with `tls`, as it does for a node. */
+  readonly postQuantum?: 'require'
   /** The names under which a proxy passes requests on to a loopback port, which refuses other names. @defaultValue none */
   readonly hosts?: readonly string[]
   readonly clock?: Clock
@@ -58,6 +61,8 @@ export async function openServer(
   routesOf: (parts: ServerParts) => Routes,
 ): Promise<Gateway> {
   checkOptions(options)
+  if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')
+  const secure = { ...TIMES, ...options.tls, ...keyExchangeOptions(options.postQuantum), handshakeTimeout: TIMES.headersTimeout }
   const { listen: { host = '127.0.0.1', port = 0 } = {}, tls, clock = systemClock } = options
   const hosts = (options.hosts ?? []).map((name) => name.toLowerCase())
   const closing = new AbortController()
@@ -81,7 +86,7 @@ export async function openServer(
       openRequests--
       if (closing.signal.aborted) setImmediate(() => server.closeIdleConnections())
     }
-    server = tls === undefined ? createServer(TIMES) : createTlsServer({ ...TIMES, ...tls, handshakeTimeout: TIMES.headersTimeout })
+    server = tls === undefined ? createServer(TIMES) : createTlsServer(secure)
     server.on('request', (request, response) => void serve(request, response)).maxConnections = MAX_CONNECTIONS
     await once(server.listen(port, address), 'listening')
   } catch (cause) {

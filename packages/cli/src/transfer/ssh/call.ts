@@ -6,11 +6,12 @@ import { promisify } from 'node:util'
 import { readJsonLines } from '@dwcp/base'
 import { connect, createEphemeralCredentials, type EphemeralCredentials, type Session } from '@dwcp/core/transfer'
 import { cliError } from '../../errors.js'
+import type { PostQuantumFlag } from '../../security-flags.js'
 import type { FlowOptions, SshFlags } from '../transfer-flags.js'
 import { wordsOf } from './command-words.js'
 import { AGENT, CALLER, decodeWelcome, encodeOrder, LINE_BYTES_MAX, type Order, type Welcome } from './messages.js'
 
-export interface SshOptions extends SshFlags {
+export interface SshOptions extends SshFlags, PostQuantumFlag {
   readonly host: string
   readonly order: Omit<Order, 'version' | 'cert' | 'port'>
   readonly session: FlowOptions
@@ -32,7 +33,8 @@ const END_TIMEOUT_MS = 5000
  * exchange their certificates through ssh. The data then flows over a separate session with mutual TLS 1.3 that accepts nobody else.
  */
 export function createSshCaller(options: SshOptions): SshCaller {
-  const { host, ssh, session, order } = options
+  const { host, ssh, order, postQuantum } = options
+  const session = { ...options.session, ...(postQuantum && { postQuantum }) }
   let credentials: EphemeralCredentials | undefined
   let agent: { readonly child: Ssh; readonly welcome: Welcome } | undefined
   return {

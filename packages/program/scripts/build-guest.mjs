@@ -11,6 +11,8 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const require = createRequire(import.meta.url)
 /** These end up in users' modules. */
 const CONTAINED = ['quickjs-wasi', 'devalue', 'tinyqueue', 'event-target-shim', 'formdata-node', 'web-streams-polyfill']
+/** The npm package of the engine lacks the licenses of what it is compiled from. Ours is the Apache License, as that of Mbed TLS. */
+const ENGINE_LICENSES = ['guest/engine-licenses.txt', '../../LICENSE']
 const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']
 
 async function buildGuest() {
@@ -31,7 +33,7 @@ async function buildGuest() {
     write: false,
   })
   for (const { path, contents } of outputFiles) replace(path, contents)
-  replace(join(root, 'dist', 'guest', 'LICENSES.txt'), CONTAINED.map(licenseOf).join('\n\n'))
+  replace(join(root, 'dist', 'guest', 'LICENSES.txt'), [...CONTAINED.map(licenseOf), ...ENGINE_LICENSES.map(textOf)].join('\n\n'))
   const engine = readFileSync(require.resolve('quickjs-wasi/quickjs.wasm'))
   const extensions = EXTENSIONS.map((name) => readFileSync(require.resolve(`quickjs-wasi/${name}.so`)))
   replace(join(root, 'dist', 'guest', 'engine.wasm'), link({ engine, extensions, glue: await compileGlue() }))
@@ -56,6 +58,10 @@ function licenseOf(name) {
   const folder = join(root, 'node_modules', name)
   const file = readdirSync(folder).find((one) => /^license/i.test(one))
   return `${name}\n\n${readFileSync(join(folder, file), 'utf8')}`
+}
+
+function textOf(path) {
+  return readFileSync(join(root, path), 'utf8')
 }
 
 function replace(file, bytes) {

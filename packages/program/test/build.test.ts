@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { buildProgram, Feed, isProgramSource } from '../src/index.ts'
 import { buildText, Host } from './host.ts'
@@ -80,4 +81,10 @@ test('a class with a feed runs in Node too, as in a unit test', () => {
   const feed = new Feed<string>({ keep: 1 })
   for (const event of ['a', 'b']) feed.push(event)
   expect([feed.next, feed[Symbol.toStringTag]]).toEqual([2, 'Feed'])
+})
+
+test('the package has the licenses of what its engine is compiled from', () => {
+  const licenses = readFileSync(new URL('../dist/guest/LICENSES.txt', import.meta.url), 'utf8')
+  for (const owner of ['Fabrice Bellard', 'Daniel Lemire', 'The Mbed TLS Contributors', 'Rich Felker']) expect(licenses).toContain(owner)
+  expect(licenses).toMatch(/Apache License\s+Version 2\.0/)
 })

@@ -11,3 +11,13 @@ export function packageFolder(moduleUrl: string, name: string): string | undefin
     if (folder === dirname(folder)) return undefined
   }
 }
+
+/**
+ * Returns the version of the package in `folder`, with the commit that it was built from if the build has recorded one: `3.0.0+1a2b3c4d`.
+ * `scripts/build.mjs` records it.
+ */
+export function versionOfBuild(folder: string): string {
+  const { version }: { readonly version: string } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const commit = join(folder, 'dist', 'commit')
+  return existsSync(commit) ? `${version}+${readFileSync(commit, 'utf8')}` : version
+}

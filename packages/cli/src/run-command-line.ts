@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { errorRecord } from '@dwcp/base'
+import { errorRecord, versionOfBuild } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { CommanderError } from 'commander'
 import { EXIT, exitCodeOf } from './errors.js'
@@ -10,9 +8,8 @@ import { createProgram } from './program.js'
 
 /** Runs one command line, prints its error if it fails, and resolves to the exit status. */
 export async function runCommandLine(words: readonly string[]): Promise<number> {
-  const { version }: { readonly version: string } = JSON.parse(readFileSync(join(packageFolder(), 'package.json'), 'utf8'))
   try {
-    await createProgram(version).parseAsync(words, { from: 'user' })
+    await createProgram(versionOfBuild(packageFolder())).parseAsync(words, { from: 'user' })
     return Number(process.exitCode ?? EXIT.done)
   } catch (error) {
     // Commander has already printed its error.

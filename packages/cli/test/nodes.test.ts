@@ -207,7 +207,7 @@ test('a fleet is listed and watched, and auto starts and moves a workload from a
   await expect.poll(() => watched, patience).toMatchObject({ workloads: [{ id: 'kv', node: 'b' }] })
   expect((await run('migrate', 'kv', '--to', 'auto', '--dir', a.directory)).stdout).toMatch(/kv runs on a .*\n +a is the only node/)
   const { stdout } = await run('fleet', '--dir', a.directory)
-  expect(stdout).toMatch(/^a .* alive .* 0\.75 of 1 .* note=x\\u001by$/m)
+  expect(stdout).toMatch(/^a .* alive +\d+\.\d+\.\d+.* 0\.75 of 1 .* note=x\\u001by$/m)
   expect(stdout).toMatch(/^kv +a +0\.25 /m)
   watcher.close()
   await watching

@@ -14,9 +14,10 @@ afterAll(async () => {
   await rm(home, { recursive: true, force: true })
 })
 
-test('--version says the version of the package', async () => {
+test('--version says the version of the package, and the commit if the build has recorded one', async () => {
   const { version } = JSON.parse(await readFile(join(import.meta.dirname, '..', 'package.json'), 'utf8'))
-  expect(await run('--version')).toEqual({ status: 0, stdout: `${version}\n`, stderr: '' })
+  const commit = await readFile(join(import.meta.dirname, '..', 'dist', 'commit'), 'utf8').catch(() => undefined)
+  expect(await run('--version')).toEqual({ status: 0, stdout: `${[version, commit].filter(Boolean).join('+')}\n`, stderr: '' })
 })
 
 test.each([

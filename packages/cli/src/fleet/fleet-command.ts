@@ -59,7 +59,10 @@ function fleetLines({ name, self, nodes, workloads, group, down = [], problems =
   return [
     `fleet ${name}, as ${self} sees it: ${nodes.filter(({ state }) => state === 'alive').length} of ${nodes.length} alive`,
     ...(group === undefined ? [] : [`group: ${groupText(group)}`]),
-    ...formatTable(['node', 'address', 'state', 'link', right('free cores'), right('free memory'), 'labels'], nodes.map(nodeRow)),
+    ...formatTable(
+      ['node', 'address', 'state', 'version', 'link', right('free cores'), right('free memory'), 'labels'],
+      nodes.map(nodeRow),
+    ),
     '',
     ...(rows.length === 0 ? ['no workloads'] : formatTable(['workload', 'node', right('cores'), right('memory'), ''], rows)),
     ...(problems.length === 0 ? [] : ['', ...problems.map(({ message }) => `! ${message}`)]),
@@ -72,6 +75,7 @@ function nodeRow({
   state,
   isDraining,
   gossips,
+  version,
   domain = 'trusted',
   mode,
   capacity,
@@ -83,6 +87,7 @@ function nodeRow({
     id,
     address === undefined ? '—' : writeAddress(address),
     `${state}${isDraining ? ', draining' : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
+    version ?? '—',
     mode === undefined || state === 'gone' ? '—' : mode,
     hasRoom ? `${free.cpuMilli / 1000} of ${capacity.cpuMilli / 1000}` : '—',
     hasRoom ? `${formatBytes(free.memoryBytes)} of ${formatBytes(capacity.memoryBytes)}` : '—',

@@ -34,6 +34,8 @@ export interface NodeMetadata {
   readonly kinds?: readonly string[]
   /** Which orders for flags it has, and which of its components behave as in v1. A node without this knows neither `flags` nor `trace`. */
   readonly flags?: { readonly digest: string; readonly v1: number }
+  /** For people only: nothing is decided by it. */
+  readonly version?: string
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
@@ -123,6 +125,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     hasJoined: v.boolean(),
     kinds: v.exactOptional(v.array(Name)),
     flags: v.exactOptional(v.object({ digest: v.string(), v1: Amount })),
+    version: v.exactOptional(Name),
   }),
 )
 

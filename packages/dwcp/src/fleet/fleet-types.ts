@@ -19,6 +19,8 @@ export interface FleetMember {
   readonly isSelf: boolean
   /** False for a node of a version without gossip. Only its name, its address and the state of this node's link to it are known. */
   readonly gossips: boolean
+  /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent before 3.0.0, and if an application has bundled DWCP. */
+  readonly version?: string
   /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent for this node itself. */
   readonly mode?: NetworkMode
   readonly capacity?: NodeResources

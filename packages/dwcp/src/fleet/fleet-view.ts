@@ -220,10 +220,12 @@ export class FleetView implements Disposable {
   }
 }
 
-function profileOf(metadata: NodeMetadata | undefined): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining'> {
+function profileOf(
+  metadata: NodeMetadata | undefined,
+): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining' | 'version'> {
   if (metadata === undefined) return { labels: {}, isDraining: false }
-  const { capacity, free, labels, kinds, isDraining } = metadata
-  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds }) }
+  const { capacity, free, labels, kinds, isDraining, version } = metadata
+  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds, version }) }
 }
 
 const byId = (one: { readonly id: string }, other: { readonly id: string }): number => Number(one.id > other.id) - Number(one.id < other.id)

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
-import { disposable, withoutUndefined } from '@dwcp/base'
+import { disposable, packageFolder, versionOfBuild, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
@@ -124,12 +124,22 @@ export function fleetNameOf({ cluster, group, trust }: NodeOptions): string {
   return certified ?? cluster ?? group?.cluster ?? 'dwcp'
 }
 
+let build: Pick<NodeMetadata, 'version'> | undefined
+
+/** Reads the version once, since an upgrade replaces the files while the former build still runs. */
+function ownBuild(): Pick<NodeMetadata, 'version'> {
+  if (build !== undefined) return build
+  const folder = packageFolder(import.meta.url, '@dwcp/core')
+  build = folder === undefined ? {} : { version: versionOfBuild(folder) }
+  return build
+}
+
 export function metadataOf({ flags, group, kinds, options, room }: NodeContext): NodeMetadata {
   const { capacity, labels, isDraining } = room
   const hasJoined = (options.join ?? []).length > 0
   const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
   const obeyed = { digest: flags.digest, v1: v1Mask(flags.status.flags, options.id) }
-  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed }
+  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed, ...ownBuild() }
 }
 
 function workloadsHere(

@@ -33,6 +33,7 @@ describe('membership', () => {
     await acquainted(a, b, c)
     const capacity = { cpuMilli: 1000 * availableParallelism(), ...memory(512) }
     expect(c.fleet.nodes()[0]).toMatchObject({ address: a.address, mode: 'datacenter', capacity, free: capacity, labels: { disk: 'ssd' } })
+    expect(c.fleet.nodes().map(({ version }) => version)).toEqual(Array(3).fill(expect.stringMatching(/^\d+\.\d+\.\d+/)))
     // Gossip alone causes neither probes nor parallel streams.
     expect(b.links('a')).toMatchObject([{ samples: 0, streams: 1 }])
     await eventually(() => expect(b.fleet.links()).toMatchObject([{ from: 'c', to: 'a' }]))

@@ -8,6 +8,7 @@ import { ControlClient } from './control-client.js'
 import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
+import { type LoopState, loopState } from './loop/loop-state.js'
 import { Member } from './loop/member.js'
 import type { Parts } from './loop/parts.js'
 import { controlOperations } from './operations/operations.js'
@@ -103,6 +104,11 @@ export class Control extends ControlClient implements AsyncDisposable {
   /** What the specs say now about tenants, nodes and residence. */
   get rules(): Rules {
     return this.#parts.contents.rules
+  }
+
+  /** What this member knows now, as `plan` takes it. */
+  state(): LoopState {
+    return loopState(this.#parts)
   }
 
   /** Adds an entry to the audit log. Without a majority it is written later, and this waits a second at most. */

@@ -5,6 +5,7 @@ export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, ty
 export type { ControlErrorCode } from './errors.js'
 export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
+export type { LoopState } from './loop/loop-state.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
 export { plan } from './plan/plan.js'
@@ -21,7 +22,19 @@ export type {
   WorkloadState,
 } from './plan/plan-types.js'
 export { readSpecs } from './specs/read-specs.js'
-export type { BackupSpec, NodeSpec, Quota, Spec, SpecResources, TenantSpec, WorkloadSpec } from './specs/spec.js'
+export type {
+  BackupSpec,
+  NodeSpec,
+  PoolMachine,
+  PoolSite,
+  PoolSpec,
+  Quota,
+  Spec,
+  SpecResources,
+  TenantSpec,
+  WorkloadSpec,
+} from './specs/spec.js'
+export { bytesIn, millisecondsIn } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
 export type { BackupStats } from './store/backup-outcomes.js'
 export { type QuotaUse, whyOverQuota } from './tenants/quota.js'

@@ -60,6 +60,31 @@ test('workloads spread over the nodes that may take them, and the rest say for e
   })
 })
 
+test('rented machines are filled last and one by one, and never get a vote', () => {
+  const rented = ['r1', 'r2'].map((id) => node(id, { isVoter: false, labels: { 'dwcp.pool': 'burst' } }))
+  expect(words(planAfter(0, [shop(4, 0.4)], [node('a'), ...rented], []))).toEqual([
+    'start w-0 a',
+    'start w-1 a',
+    'start w-2 r1',
+    'start w-3 r1',
+  ])
+  const voters = [node('a'), node('b'), node('c', { state: 'gone' })]
+  const specs: Spec<string>[] = [{ kind: 'node', name: 'c', replaceAfter: '1s' }]
+  expect(words(planAfter(1000, specs, [...voters, ...rented], []))).toEqual([])
+  expect(words(planAfter(1000, specs, [...voters, ...rented, node('z', { isVoter: false })], []))).toEqual(['replace c z'])
+})
+
+test('a spot machine gets a durable workload only while another kind of node keeps a copy', () => {
+  const spot = (id: string): ObservedNode => node(id, { isVoter: false, labels: { 'dwcp.pool': 'burst', 'dwcp.spot': 'true' } })
+  const small = node('a', { capacity: { cpuMilli: 1, memoryBytes: 2 ** 30 } })
+  const started = (more: object, nodes: ObservedNode[]): readonly string[] => words(planAfter(0, [{ ...shop(1, 0.5), ...more }], nodes, []))
+  expect(started({}, [small, spot('s')])).toEqual([])
+  expect(started({ durable: false }, [small, spot('s')])).toEqual(['start w-0 s'])
+  expect(started({ replicas: 1 }, [small, spot('s')])).toEqual(['start w-0 s'])
+  expect(started({ replicas: 1, nodeLabels: { 'dwcp.pool': 'burst' } }, [small, spot('s'), spot('t')])).toEqual([])
+  expect(words(planAfter(5000, [shop(1, 0.5)], [node('b'), spot('s')], [on('s')]))).toEqual(['move w-0 b'])
+})
+
 test('a node that refuses a start is left out for a while, which grows', () => {
   const [first] = planAfter(0, [shop(1, 0)], [node('a'), node('b')], []).actions as [Action]
   const once = memoAfter(first, new Error('no definition'), 0) as Memo

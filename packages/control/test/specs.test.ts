@@ -22,6 +22,8 @@ const WRITTEN = [
   { kind: 'node', name: 'a' },
 ]
 const CART = 'kind: workload\nname: cart\nprogram: kv\n'
+const POOL = 'kind: pool\nname: burst\nprovider: local\nmachines: [{ type: small, cpu: 1, memory: 1GiB, usdPerHour: 0.1 }]\n'
+const LIMITS = 'limits: { nodes: 1, usdPerHour: 1 }\n'
 
 test.for<[string, string | Uint8Array]>([
   ['YAML', YAML],
@@ -57,6 +59,12 @@ test.for<[string, string]>([
   ['name: a\nkind: Nodes', ':2: there is no kind "Nodes": did you mean "node"?'],
   ['[\n{"kind": "node", "name": "a"},\n{"kind": "node", "name": "b",\n"drian": true}]', ':4: "drian" is unknown: did you mean "drain"?'],
   [`// the shop\n${CART}`, ':1: Implicit keys need to be on a single line; write "key: value"'],
+  [POOL, ':1: "limits" is missing'],
+  [`${POOL}limits: { nodes: 1 }`, ':5: "limits.usdPerHour" is missing'],
+  [`${POOL}${LIMITS}secretAccessKey: abc`, ':6: "secretAccessKey" is unknown'],
+  [`${POOL}${LIMITS}labels: { town: a b }`, ':6: "labels" may have letters'],
+  [`${POOL.replace('local', 'aws')}${LIMITS}`, ':3: "image" is missing, which aws needs'],
+  [`${POOL.replace('local', 'azure')}${LIMITS}project: shop`, ':6: "project" must be <subscription>/<resource group>'],
   ['hello', ':1: a spec must be a mapping'],
   ['a: *nowhere', ':1: Unresolved alias'],
   ['# nothing\n', ' has no spec'],

@@ -125,3 +125,8 @@ export interface FleetLink {
   readonly bytesPerSecond: number
   readonly mode: NetworkMode
 }
+
+/** The label of a rented machine. Its value is the name of the pool. */
+export const POOL_LABEL = 'dwcp.pool'
+/** A node with this label may be taken away at any moment. It keeps no copies for others, and `auto` never chooses it. */
+export const SPOT_LABEL = 'dwcp.spot'

@@ -17,6 +17,7 @@ export type {
   ServicePlace,
   Topology,
 } from './fleet.js'
+export { POOL_LABEL, SPOT_LABEL } from './fleet.js'
 export type {
   Action,
   ClusterId,
@@ -40,6 +41,7 @@ export type {
 } from './identity.js'
 export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } from './log.js'
 export { type Logger, silentLogger } from './logger.js'
+export type { MachineOrder, MachineProvider, RentedMachine } from './machine-provider.js'
 export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'

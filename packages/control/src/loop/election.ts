@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { disposable, LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { POOL_LABEL } from '@dwcp/interface'
 import type { AuditEntry } from '../store/audit-log.js'
 import { LIVE } from '../store/store.js'
 import { Leader } from './leader.js'
@@ -40,7 +41,9 @@ export class Election {
 
   /** A group that declares nothing has no election, whose lease would be written to its log for ever. */
   run(): Promise<void> {
-    const { store } = this.#parts
+    const { node, store } = this.#parts
+    // A rented machine would take the leader's work with it whenever it is given back.
+    if (node.fleet.nodes().some(({ isSelf, labels }) => isSelf && POOL_LABEL in labels)) return Promise.resolve()
     const hasWork = (): boolean => ['specs/', 'uploads/', 'memos/', 'duties/'].some((prefix) => store.has(prefix))
     return this.#while(hasWork, store.closing, (signal) => this.#campaign(signal))
   }

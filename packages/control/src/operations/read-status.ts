@@ -1,3 +1,4 @@
+import * as v from 'valibot'
 import { planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
@@ -43,6 +44,7 @@ const STATES: readonly WorkloadState[] = [
   'finished',
 ]
 const RECORDS_SHOWN = 20
+const PoolState = v.object({ state: v.string(), why: v.string() })
 
 /** Says how the specs do at one moment. */
 export class Status {
@@ -58,6 +60,7 @@ export class Status {
     const { kind, name } = spec
     if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
     if (kind === 'tenant') return { kind, name, spec, state: 'declared', why: '' }
+    if (kind === 'pool') return { kind, name, spec, ...this.#ofPool(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
@@ -80,7 +83,7 @@ export class Status {
   async explain(name: string, signal: AbortSignal): Promise<Explanation> {
     const { audit, contents, node } = this.#parts
     const declared = contents.declared.get(name)
-    const { spec } = contents.spec('workload', name) ?? contents.spec('node', name) ?? contents.spec('backup', name) ?? {}
+    const { spec } = contents.spec('workload', name) ?? contents.specs().find((one) => one.spec.name === name) ?? {}
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
     const records = await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal)
@@ -109,6 +112,15 @@ export class Status {
       return { state: 'waiting', why: `its node ${spec.node} is not there` }
     if (last === undefined) return { state: 'waiting', why: 'its first backup is not written yet' }
     return last.error === undefined ? { state: 'written', why: `the last backup is of ${last.time}` } : { state: 'failed', why: last.error }
+  }
+
+  /** The member that rents the machines writes how each pool does. */
+  #ofPool(name: string): Pick<SpecStatus, 'state' | 'why' | 'node'> {
+    const { node, store } = this.#parts
+    const [renter, said] = [store.get('renter')?.value, store.get(`pools/${name}`)?.value]
+    if (!node.fleet.nodes().some(({ id, state }) => id === renter && state !== 'gone'))
+      return { state: 'waiting', why: 'no member rents machines: start the one that holds the authority with --invite' }
+    return v.is(PoolState, said) ? { state: said.state, why: said.why, node: String(renter) } : { state: 'waiting', why: 'it is new' }
   }
 
   #ofNode(name: string, isDrained = false): Pick<SpecStatus, 'state' | 'why'> {

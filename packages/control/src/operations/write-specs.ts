@@ -180,8 +180,8 @@ function changesOf(
   const changes = specs.map((spec): Change => {
     const { isDeleted, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
     const change = former === undefined ? 'created' : !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
-    if (spec.kind === 'backup' || spec.kind === 'tenant') return { spec, change }
-    if (spec.kind !== 'workload') {
+    if (spec.kind !== 'workload' && spec.kind !== 'node') return { spec, change }
+    if (spec.kind === 'node') {
       const isKnown = node.fleet.nodes().some(({ id }) => id === spec.name)
       return { spec, change, ...(!isKnown && { note: `the fleet has no node ${spec.name} now` }) }
     }

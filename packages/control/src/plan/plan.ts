@@ -3,7 +3,7 @@ import type { NodeResources } from '@dwcp/core'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
 import type { Action, History, Memo, Observed, ObservedWorkload, Plan, StoredSpec, WorkloadReport, WorkloadState } from './plan-types.js'
-import { bestRoom, type Claim, greater, NOTHING, Room } from './rooms.js'
+import { bestRoom, type Claim, greater, NOTHING, ONLY_ON_SPOT, Room } from './rooms.js'
 
 const ATTEMPTS_MAX = 5
 const MOVES_MAX = 2
@@ -18,6 +18,8 @@ const MEASURED_MS = 15_000
 /** With these reasons a workload has ended by no fault of its own. */
 const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)| was declared dead /
 
+type Keepers = { keepersFor(workload: string): readonly string[] }
+
 /** A declared workload that has an owner. */
 interface Placed {
   readonly workload: Declared
@@ -28,7 +30,7 @@ interface Placed {
  * Decides what to do so that the declared workloads run as their specs say. It reads no clock and changes nothing, so the same arguments
  * give the same plan. It never plans an action for a workload that no spec names.
  */
-export function plan(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number): Plan {
+export function plan(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number): Plan & Keepers {
   checkArray('specs', specs)
   checkObject('observed', observed)
   checkObject('history', history)
@@ -59,7 +61,7 @@ class Planner {
     this.#rooms = new Map(observed.nodes.map((node) => [node.id, new Room(node, nodes.get(node.id))]))
   }
 
-  run(): Plan {
+  run(): Plan & Keepers {
     this.#addLoads()
     for (const workload of this.#declared.values()) this.#keepRunning(workload)
     this.#evacuate()
@@ -69,7 +71,13 @@ class Planner {
     for (const [name, why] of halted) this.#tell(name, 'halted', why)
     this.#relieve()
     this.#replaceVoter()
-    return { actions: this.#actions, workloads: this.#reports, since: this.#since, nodesFor: (name) => this.#nodesFor(name) }
+    return {
+      actions: this.#actions,
+      workloads: this.#reports,
+      since: this.#since,
+      nodesFor: (name) => this.#nodesFor(name),
+      keepersFor: (name) => this.#keepersFor(name),
+    }
   }
 
   /** A workload that is starting or moving counts where it will be. */
@@ -167,7 +175,8 @@ class Planner {
       const { seen, workload } = placed
       const room = this.#rooms.get(seen.node)
       const isDrained = room?.node.isDraining && this.#lasts(`draining ${seen.node}`) >= PATIENCE_MS
-      const why = room?.whyForbidden(workload) ?? (isDrained ? 'it is draining' : undefined)
+      const isExposed = room?.isSpot && !this.#mayUseSpot(workload) && this.#lasts(`exposed ${workload.name}`) >= PATIENCE_MS
+      const why = room?.whyForbidden(workload) ?? (isDrained ? 'it is draining' : isExposed ? ONLY_ON_SPOT : undefined)
       if (why === undefined) continue
       const leave = `it must leave ${seen.node}, since ${why}`
       const claim = this.#claim(workload, 1)
@@ -233,7 +242,8 @@ class Planner {
   #replaceVoter(): void {
     const rooms = [...this.#rooms.values()]
     const learner = rooms.find(
-      ({ node, spec }) => !node.isVoter && node.state === 'alive' && !node.isDraining && !node.isUntrusted && !spec?.drain,
+      ({ isRented, node, spec }) =>
+        !isRented && !node.isVoter && node.state === 'alive' && !node.isDraining && !node.isUntrusted && !spec?.drain,
     )
     const [gone] = rooms.filter(({ node: { id, isVoter, state }, spec }) => {
       return isVoter && state === 'gone' && this.#lasts(`gone ${id}`) >= millisecondsIn(spec?.replaceAfter ?? '')
@@ -308,7 +318,26 @@ class Planner {
 
   #claim(workload: Declared, fullRatio: number): Claim {
     const { errors } = this.#memo(workload)
-    return { workload, load: this.#loadOf(workload.name), fullRatio, refused: errors && this.#nowMs < errors.retryMs ? errors.byNode : {} }
+    return {
+      workload,
+      load: this.#loadOf(workload.name),
+      fullRatio,
+      refused: errors && this.#nowMs < errors.retryMs ? errors.byNode : {},
+      mayUseSpot: () => this.#mayUseSpot(workload),
+    }
+  }
+
+  #keepersFor(name: string): readonly string[] {
+    return [...this.#rooms].flatMap(([id, room]) => (room.mayKeep(this.#declared.get(name)) ? [id] : []))
+  }
+
+  /** Spot machines keep no copies for others, so one replica is enough. */
+  #mayUseSpot({ isDurable, name, spec }: Declared): boolean {
+    const { keepers, report } = this.#live(name) ?? {}
+    const { replicas = this.#observed.nodes.filter(({ isVoter }) => isVoter).length >= 3 ? 1 : 0 } = spec
+    // It may have been started in a smaller group, where the default was none.
+    const isAlone = spec.replicas === undefined && keepers?.length === 1 && report?.condition === 'running'
+    return !isDurable || (replicas > 0 && !isAlone && this.#keepersFor(name).length > 0)
   }
 
   /** Notes that a condition holds now, and says for how long it has. */

@@ -1,10 +1,12 @@
 import type { NodeResources } from '@dwcp/core'
+import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface'
 import type { NodeSpec } from '../specs/spec.js'
 import { type Declared, resourcesOf } from './declared.js'
 import type { ObservedNode } from './plan-types.js'
 
 const PROGRAMS = 'wasm'
 const MACHINES = 'qemu'
+export const ONLY_ON_SPOT = 'it is a spot machine, and no other kind would keep a copy'
 
 /** What a workload asks of a node. */
 export interface Claim {
@@ -14,6 +16,8 @@ export interface Claim {
   readonly fullRatio: number
   /** The nodes that have just refused it, with their reasons. */
   readonly refused: Readonly<Record<string, string>>
+  /** Whether it would outlive a spot machine, or has no state to lose. */
+  readonly mayUseSpot: () => boolean
 }
 
 export const NOTHING: NodeResources = { cpuMilli: 0, memoryBytes: 0 }
@@ -27,6 +31,8 @@ export const greater = (one: NodeResources, other: NodeResources = NOTHING): Nod
 export class Room {
   readonly node: ObservedNode
   readonly spec: NodeSpec | undefined
+  readonly isRented: boolean
+  readonly isSpot: boolean
   /** How many workloads are here. */
   count = 0
   readonly #capacity: NodeResources
@@ -39,6 +45,8 @@ export class Room {
     const reserved = resourcesOf(spec?.reserved)
     this.node = node
     this.spec = spec
+    this.isRented = POOL_LABEL in node.labels
+    this.isSpot = SPOT_LABEL in node.labels
     this.#capacity = greater(
       { cpuMilli: node.capacity.cpuMilli - reserved.cpuMilli, memoryBytes: node.capacity.memoryBytes - reserved.memoryBytes },
       { cpuMilli: 1e-3, memoryBytes: 1 },
@@ -91,12 +99,18 @@ export class Room {
     return this.#fits(claim) && this.#whyUnable(claim) === undefined
   }
 
-  #whyUnable({ refused, workload }: Claim): string | undefined {
+  mayKeep(workload: Declared | undefined): boolean {
+    const { isDraining, state } = this.node
+    return state === 'alive' && !isDraining && !this.isSpot && !this.spec?.drain && (workload && this.whyForbidden(workload)) === undefined
+  }
+
+  #whyUnable({ mayUseSpot, refused, workload }: Claim): string | undefined {
     const { id, isDraining, kinds, state } = this.node
     if (state !== 'alive') return `it is ${state}`
     if (kinds.length === 0) return 'its version takes no declared workloads'
     if (!kinds.includes(workload.spec.machine === undefined ? PROGRAMS : MACHINES))
       return workload.spec.machine === undefined ? 'it runs no programs' : 'it was started without --machines'
+    if (this.isSpot && !mayUseSpot()) return ONLY_ON_SPOT
     return this.whyForbidden(workload) ?? (isDraining ? 'it is draining' : Object.hasOwn(refused, id) ? refused[id] : undefined)
   }
 
@@ -105,16 +119,20 @@ export class Room {
   }
 }
 
-/** Prefers a node that keeps a copy already, then one with few workloads of the same spec, and then the emptiest. */
+/**
+ * Prefers a node that keeps a copy already, then one with few workloads of the same spec, and then the emptiest. Rented machines come last,
+ * and the fullest of them first, so that the others can be given back.
+ */
 export function bestRoom(rooms: Iterable<Room>, claim: Claim, keepers: readonly string[] = []): Room | undefined {
   let best: Room | undefined
   let bestCost = Number.POSITIVE_INFINITY
   for (const room of rooms) {
-    const cost =
-      (keepers.includes(room.node.id) ? 0 : 1e6) +
-      2 * room.siblings(claim.workload.spec.name) +
-      room.fullRatio(claim.load) +
-      room.count * 1e-6
+    const cost = room.isRented
+      ? 2e6 - room.fullRatio(claim.load)
+      : (keepers.includes(room.node.id) ? 0 : 1e6) +
+        2 * room.siblings(claim.workload.spec.name) +
+        room.fullRatio(claim.load) +
+        room.count * 1e-6
     if (cost >= bestCost || !room.takes(claim)) continue
     best = room
     bestCost = cost

@@ -2,7 +2,7 @@ import { isUint8Array } from 'node:util/types'
 import { isRecord, nearestWord } from '@dwcp/base'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
-import { bytesIn, millisecondsIn, namesOf, type Quota, type Spec } from './spec.js'
+import { bytesIn, millisecondsIn, namesOf, type PoolSpec, type Quota, type Spec } from './spec.js'
 
 /** A mistake in a list of specs. Its `path` begins with the index of the spec. */
 export interface Mistake {
@@ -14,6 +14,7 @@ export const WORKLOADS_MAX = 10_000
 const MISTAKES_SHOWN = 10
 /** A node takes no more bytes of labels. */
 const LABEL_BYTES_MAX = 512
+const POOL_LABEL_BYTES_MAX = 400
 
 const must =
   (what: string) =>
@@ -72,6 +73,29 @@ const Labels = v.pipe(
   ),
   v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= LABEL_BYTES_MAX, `has more than ${LABEL_BYTES_MAX} bytes`),
 )
+const Usd = numberThat((usd) => usd >= 0 && usd <= 1e6, 'an amount of dollars such as 0.11, without a currency')
+/** These become words of a command line or parts of a URL. */
+const Word = textThat((text) => /^[A-Za-z0-9/][\w./:()-]{0,511}$/.test(text), 'a text of letters, digits and . _ - / : ( )')
+const PoolMachines = v.pipe(
+  v.array(
+    fields({
+      type: Word,
+      cpu: numberThat((cores) => cores >= 0.001 && cores <= 1e6, 'a number of cores such as 2'),
+      memory: textThat((text) => bytesIn(text) > 0, 'an amount such as 8GiB'),
+      usdPerHour: Usd,
+      spot: Flag,
+    }),
+    must('a list such as [{ type: m6i.large, cpu: 2, memory: 8GiB, usdPerHour: 0.11 }]'),
+  ),
+  v.minLength(1, 'is empty'),
+  v.maxLength(32, 'has more than 32 types'),
+)
+const SITE_KEYS = {
+  aws: ['region', 'image', 'subnet'],
+  azure: ['region', 'project', 'image', 'subnet', 'sshKey'],
+  gcp: ['region', 'project', 'image', 'subnet'],
+  local: [],
+} as const
 const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
 
 /** The schema of each kind of spec. */
@@ -120,6 +144,28 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       jurisdiction: v.optional(Name),
       price: v.optional(numberThat((price) => price >= 0 && price <= 1e9, 'the price of an hour such as 0.12, without a currency')),
       tenant: v.optional(TenantName),
+    }),
+  ],
+  [
+    'pool',
+    fields({
+      kind: v.literal('pool'),
+      name: textThat((text) => /^[a-z][a-z0-9-]{0,39}$/.test(text), 'a text of up to 40 small letters, digits and dashes'),
+      provider: oneOf('aws', 'azure', 'gcp', 'local'),
+      region: v.optional(textThat((text) => /^[a-z][a-z0-9-]{0,62}$/.test(text), 'a name such as eu-west-1')),
+      project: v.optional(Word),
+      image: v.optional(Word),
+      subnet: v.optional(Word),
+      securityGroup: v.optional(Word),
+      // The message must not repeat the text, which may be a private key.
+      sshKey: v.optional(v.pipe(v.string('must be a text'), v.regex(/^ssh-\S+ .{1,2000}$/, 'must be a public key: ssh-ed25519 AAAA…'))),
+      jurisdiction: v.optional(Name),
+      tenant: v.optional(TenantName),
+      labels: v.optional(Labels),
+      machines: PoolMachines,
+      limits: fields({ nodes: integer(0, 100), usdPerHour: Usd }),
+      wait: Duration,
+      idle: Duration,
     }),
   ],
   [
@@ -194,7 +240,21 @@ function wrongKind(value: unknown): Mistake {
   return { path: [key], message: `there is no kind "${kind.slice(0, 40)}": did you mean "${nearestWord(kind, kinds)}"?` }
 }
 
+function poolContradictions(spec: PoolSpec): readonly Mistake[] {
+  const { labels = {}, project = '/', provider } = spec
+  const missing = SITE_KEYS[provider].filter((key) => spec[key] === undefined)
+  if (provider === 'azure' && project.split('/').length !== 2)
+    return [{ path: ['project'], message: '"project" must be <subscription>/<resource group> for azure' }]
+  if (JSON.stringify(labels).length > POOL_LABEL_BYTES_MAX || !Object.entries(labels).every((pair) => pair.every(isPlainLabel)))
+    return [{ path: ['labels'], message: `"labels" may have letters, digits and . _ - /, and at most ${POOL_LABEL_BYTES_MAX} bytes` }]
+  return missing.map((key) => ({ path: ['provider'], message: `"${key}" is missing, which ${provider} needs` }))
+}
+
+/** The labels of a pool pass through a command line, and leave room for those that DWCP adds. */
+const isPlainLabel = (text: string): boolean => /^(?!dwcp\.)[\w./-]+$/.test(text)
+
 function contradictions(spec: Spec): readonly Mistake[] {
+  if (spec.kind === 'pool') return poolContradictions(spec)
   if (spec.kind === 'backup' && /:\/\/[^/@]*:[^/]*@/.test(spec.to))
     return [
       { path: ['to'], message: '"to" must not have a password, since every viewer can read a spec: give it to the node as a variable' },

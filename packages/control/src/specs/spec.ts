@@ -99,8 +99,48 @@ export interface BackupSpec {
   readonly tenant?: string | undefined
 }
 
+/** Where machines are rented. The user brings the network and the image, and no credential is ever part of it. */
+export interface PoolSite {
+  readonly provider: 'aws' | 'azure' | 'gcp' | 'local'
+  /** A region of AWS, a location of Azure, or a zone of GCP. */
+  readonly region?: string | undefined
+  /** The project of GCP, or `<subscription>/<resource group>` of Azure. */
+  readonly project?: string | undefined
+  readonly image?: string | undefined
+  readonly subnet?: string | undefined
+  /** For AWS. @defaultValue the default one of the subnet's network */
+  readonly securityGroup?: string | undefined
+  /** The public key of the administrator's account, without which Azure makes no machine. */
+  readonly sshKey?: string | undefined
+}
+
+/** A type of machine that a pool may rent. */
+export interface PoolMachine {
+  readonly type: string
+  /** What workloads may reserve of it. */
+  readonly cpu: number
+  readonly memory: string
+  readonly usdPerHour: number
+  /** Whether the cloud may take it back at any moment. */
+  readonly spot?: boolean | undefined
+}
+
+/** Lets the group rent machines when a workload finds no room. `@dwcp/cloud` carries it out. */
+export interface PoolSpec extends PoolSite, Pick<NodeSpec, 'jurisdiction' | 'tenant'> {
+  readonly kind: 'pool'
+  readonly name: string
+  readonly machines: readonly PoolMachine[]
+  /** Machines count from their order until they are destroyed. */
+  readonly limits: { readonly nodes: number; readonly usdPerHour: number }
+  readonly labels?: Readonly<Record<string, string>> | undefined
+  /** How long a workload finds no room before a machine is ordered. @defaultValue '30s' */
+  readonly wait?: string | undefined
+  /** How long a machine is not needed before it is given back. @defaultValue '10min' */
+  readonly idle?: string | undefined
+}
+
 /** Says what should be. In the store, a program is always given by its digest. */
-export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | TenantSpec
+export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | PoolSpec | TenantSpec
 
 /** The names of the workloads that a spec declares. */
 export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {
@@ -114,6 +154,7 @@ const MILLISECONDS = { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 
 
 /** NaN unless the text is an amount with its unit. */
 export const bytesIn = (text: string): number => amountIn(text, BYTES)
+/** NaN unless the text is a duration with its unit. */
 export const millisecondsIn = (text: string): number => amountIn(text, MILLISECONDS)
 
 function amountIn(text: string, units: Readonly<Record<string, number>>): number {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { Deferred, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
   type CheckpointSummary,
@@ -237,6 +237,7 @@ export class DurableWorkloads implements AsyncDisposable {
       ownership,
       store: this.#store,
       candidates,
+      keepsNoCopies: SPOT_LABEL in this.#parts.room.labels,
       members: () => membersOf(group),
       isHere: (id) => signal.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
       resume: (grant) => this.#inTurn(grant.workload, () => this.#recover(grant)),

@@ -1,4 +1,4 @@
-import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
+import { type Grant, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
 import type { Placer } from '@dwcp/itp'
 import type { Needs } from '../fleet/fleet-messages.js'
 import type { FleetMember, PlacementChoice } from '../fleet/fleet-types.js'
@@ -26,7 +26,11 @@ export function chooseNode(
   const reasons = new Map<NodeId, string>()
   for (const node of nodes) {
     const { id, capacity, free, labels, reputation } = node
-    const why = whyUnfit(node) ?? ruledOut(id) ?? (free && whyNoRoom({ ...node, free }, needs))
+    const why =
+      whyUnfit(node) ??
+      ruledOut(id) ??
+      (SPOT_LABEL in labels ? 'it is a spot machine' : undefined) ??
+      (free && whyNoRoom({ ...node, free }, needs))
     if (why !== undefined || !free || !capacity?.cpuMilli || !capacity.memoryBytes) reasons.set(id, why ?? 'its room is not known')
     else fleet.upsert({ id, capacity, free, labels, reputation, architecture: 'any', gpus: [], taints: [] })
   }
@@ -46,7 +50,7 @@ export function chooseKeepers(members: readonly FleetMember[], needs: Needs, gra
   const kept = grants.flatMap(({ ended, keepers = [] }) => (ended === undefined ? keepers : []))
   return members
     .filter((node) => !node.isSelf && !node.isDraining && (whyUnfit(node) ?? whyUnable(node.kinds, needs)) === undefined)
-    .filter((node) => labels.every(([name, value]) => node.labels[name] === value))
+    .filter((node) => !(SPOT_LABEL in node.labels) && labels.every(([name, value]) => node.labels[name] === value))
     .map(({ id }) => ({ id, copies: kept.filter((keeper) => keeper === id).length }))
     .sort((one, other) => one.copies - other.copies)
     .map(({ id }) => id)

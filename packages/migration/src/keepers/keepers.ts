@@ -43,6 +43,7 @@ export class Keepers implements AsyncDisposable {
     checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
     this.#options = options
+    this.stopDraining()
     this.#subscriptions = [
       transport.receive(CHANNEL, (from, payload) => this.#receive(from.nodeId, payload)),
       transport.receiveObject(CHANNEL, (from, object) => this.#receiveObject(from.nodeId, object)),
@@ -98,7 +99,7 @@ export class Keepers implements AsyncDisposable {
 
   /** Takes copies again after {@link Keepers.drain}. */
   stopDraining(): void {
-    this.#node.isDraining = false
+    this.#node.isDraining = this.#options.keepsNoCopies === true
   }
 
   /** Tells owners and keepers that this node leaves, so that none waits for its silence. Close the workloads first. */

@@ -58,12 +58,7 @@ async function pairs(bytes: number, sealed: boolean, stack: AsyncDisposable[]): 
   const settings = { streams: 1, bytes, ...(sealed ? { tls: { sender, receiver } } : {}) }
   return [
     await pairContender({ name: 'stream, native', ours: true, carrier: 'frames', ...settings }, stack),
-    ...(sealed
-      ? [await pairContender({ name: 'stream, DWCP_CIPHER=vaes', ours: true, carrier: 'frames', around: ownCipher, ...settings }, stack)]
-      : []),
     await pairContender({ name: 'stream, JavaScript', ours: true, carrier: 'frames-js', ...settings }, stack),
     await pairContender({ name: sealed ? 'node:tls' : 'node:net', ours: false, carrier: 'net', ...settings }, stack),
   ]
 }
-
-const ownCipher = (command: readonly string[]): readonly string[] => ['env', 'DWCP_CIPHER=vaes', ...command]

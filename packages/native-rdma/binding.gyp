@@ -51,7 +51,6 @@
         "native/stream/stream_pool.cc",
         "native/stream/stream_seal.cc",
         "native/stream/stream_thread.cc",
-        "native/stream/vaes_gcm.cc",
         "native/system/allocate.cc",
         "native/system/background.cc",
         "native/system/kernel_sync.cc",

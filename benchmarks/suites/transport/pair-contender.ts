@@ -12,8 +12,6 @@ export interface PairSettings {
   readonly carrier: CarrierName
   readonly streams: number
   readonly bytes: number
-  /** Wraps the command lines of both ends, for example in `env` to set variables. */
-  readonly around?: (command: readonly string[]) => readonly string[]
   readonly tls?: { readonly sender: TlsCredentials; readonly receiver: TlsCredentials }
 }
 
@@ -26,9 +24,9 @@ interface EndReport {
 
 /** Starts two processes with one connection or session, which is kept for all runs. The first run compares every byte. */
 export async function pairContender(settings: PairSettings, stack: AsyncDisposable[]): Promise<Contender> {
-  const { around, name, ours, carrier, streams, bytes, tls } = settings
-  const receiver = startPeer(END, around)
-  const sender = startPeer(END, around)
+  const { name, ours, carrier, streams, bytes, tls } = settings
+  const receiver = startPeer(END)
+  const sender = startPeer(END)
   stack.push(sender, receiver)
   const { port } = await receiver.ask<{ port: number }>({ method: 'listen', argument: { carrier, host: HOST, tls: tls?.receiver } })
   await sender.ask({ method: 'connect', argument: { carrier, host: HOST, port, streams, tls: tls?.sender } })

@@ -2,12 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <cstring>
-#include <vector>
 
 #include "../system/library.h"
-#include "vaes_gcm.h"
 
 namespace dwcp {
 namespace {
@@ -227,27 +224,16 @@ std::unique_ptr<AesGcm> Create(AesGcm::Direction direction) {
   return std::make_unique<Gcm>(direction);
 }
 
-// The ciphers of the libraries are audited. This project's own cipher isn't, so it is used only on request.
-bool IsOwnAskedFor() {
-  const char* asked = std::getenv("DWCP_CIPHER");
-  return asked != nullptr && std::strcmp(asked, "vaes") == 0;
-}
-
-// Returns the first of the faster ciphers that agrees with OpenSSL's, or else OpenSSL's.
+// Returns the faster cipher if it agrees with OpenSSL's, or else OpenSSL's.
 const Cipher& Chosen() {
   static const Cipher& chosen = *new Cipher([] {
     using Direction = AesGcm::Direction;
     const Cipher open_ssl = {Create<OpenSslGcm>, ""};
-    std::vector<Cipher> faster;
-    if (IsOwnAskedFor() && CreateVaesGcm(Direction::kSeal) != nullptr) faster.push_back({CreateVaesGcm, "AES-GCM by VAES"});
-    if (Fast().is_usable) faster.push_back({Create<MultiBufferGcm>, std::string("AES-GCM of IPSec_MB ") + Fast().versionText()});
-    for (const Cipher& cipher : faster) {
-      if (Agree(*cipher.create(Direction::kSeal), *open_ssl.create(Direction::kOpen)) &&
-          Agree(*open_ssl.create(Direction::kSeal), *cipher.create(Direction::kOpen))) {
-        return cipher;
-      }
-    }
-    return open_ssl;
+    if (!Fast().is_usable) return open_ssl;
+    const Cipher faster = {Create<MultiBufferGcm>, std::string("AES-GCM of IPSec_MB ") + Fast().versionText()};
+    const bool agree = Agree(*faster.create(Direction::kSeal), *open_ssl.create(Direction::kOpen)) &&
+                       Agree(*open_ssl.create(Direction::kSeal), *faster.create(Direction::kOpen));
+    return agree ? faster : open_ssl;
   }());
   return chosen;
 }

@@ -17,7 +17,7 @@ class AesGcm {
  public:
   enum class Direction : uint8_t { kOpen = 0, kSeal = 1 };
 
-  // Uses IPSec_MB if this host has it and the processor supports it, else OpenSSL. DWCP_CIPHER=vaes asks for the cipher of vaes_gcm.h.
+  // Uses IPSec_MB if this host has it and the processor supports it, else OpenSSL.
   static std::unique_ptr<AesGcm> Create(Direction direction);
   virtual ~AesGcm() = default;
 

@@ -39,7 +39,6 @@
 #include "../system/stop.h"
 #include "../stream/stream_link.h"
 #include "../stream/stream_thread.h"
-#include "../stream/vaes_gcm.h"
 #include "../compression/zstd.h"
 
 namespace {
@@ -580,9 +579,7 @@ void TestCipher() {
     return;
   }
   TestCipherOf(dwcp::AesGcm::Create);
-  const bool has_own = dwcp::CreateVaesGcm(dwcp::AesGcm::Direction::kSeal) != nullptr;
-  if (has_own) TestCipherOf(dwcp::CreateVaesGcm);
-  std::printf("cipher: tested: %s%s\n", dwcp::AesGcmVersion().c_str(), has_own ? "; ours, by VAES" : "");
+  std::printf("cipher: tested: %s\n", dwcp::AesGcmVersion().c_str());
 }
 
 constexpr uint64_t kTestRekeyBytes = 300'000;

@@ -13,7 +13,7 @@ const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol
 
 /** How every package is built: types are written by scripts/dts.mjs. */
 export function library(
-  entry: readonly string[],
+  entry: readonly string[] | Readonly<Record<string, string>>,
   { plugins = [], ...options }: { plugins?: readonly object[]; [name: string]: unknown } = {},
 ): object {
   return {

@@ -34,7 +34,7 @@ export default defineConfig({
         test: {
           ...shared,
           name: 'packages',
-          include: ['packages/*/{src,test}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
+          include: ['packages/*/{src,test,training}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
           exclude: [...configDefaults.exclude, ALONE],
         },
       },

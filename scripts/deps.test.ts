@@ -144,7 +144,7 @@ interface Import {
 }
 
 function importsOf(directory: string): readonly Import[] {
-  return ['src', 'test'].flatMap((folder) => {
+  return ['src', 'test', 'training'].flatMap((folder) => {
     return filesUnder(join(directory, folder)).flatMap((path) => {
       const file = relative(directory, path)
       const isTest = folder === 'test' || /\.test\.[cm]?ts$/.test(file)

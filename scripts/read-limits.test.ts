@@ -5,9 +5,9 @@ import { expect, test } from 'vitest'
 import { publishable } from './workspace.mjs'
 
 const UNLIMITED = /\breadFile(Sync)?\(|node:stream\/consumers|createInterface\(/
-/** The kernel's files are short, and the trainers are tools for developers. */
+/** The kernel's files are short. */
 const EXEMPT_LINE = /['`]\/proc\//
-const EXEMPT_FILE = /\.test\.ts$|^training\//
+const EXEMPT_FILE = /\.test\.ts$/
 
 /** The other places that read without those functions, by what limits them. */
 const LIMITED_BY = {

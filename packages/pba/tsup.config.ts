@@ -1,3 +1,3 @@
 import { library } from '../../tsup.shared.ts'
 
-export default library(['src/index.ts', 'src/advisor.ts', 'src/training/main.ts'])
+export default library({ index: 'src/index.ts', advisor: 'src/advisor.ts', 'training/main': 'training/main.ts' })

@@ -1,8 +1,8 @@
 import { seededRandom } from '@dwcp/base'
-import { DISTRIBUTION_OUTPUTS, HORIZONS } from '../forecast-distribution.js'
-import { INPUTS } from '../link-history.js'
-import { Lstm, layoutOf } from '../lstm.js'
-import { CELLS, SHAPE } from '../model.js'
+import { DISTRIBUTION_OUTPUTS, HORIZONS } from '../src/forecast-distribution.js'
+import { INPUTS } from '../src/link-history.js'
+import { Lstm, layoutOf } from '../src/lstm.js'
+import { CELLS, SHAPE } from '../src/model.js'
 import { type Example, lossGradient } from './example.js'
 import { LstmGradient } from './gradient.js'
 

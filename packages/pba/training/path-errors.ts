@@ -1,8 +1,8 @@
-import type { LinkForecasts } from '../link-forecasts.js'
-import type { PathQuantiles } from '../path-forecast.js'
-import type { PathHistory, PathObservation } from '../path-history.js'
-import { meanOf, meansAhead } from '../scores.js'
-import type { Trace } from '../traces.js'
+import type { LinkForecasts } from '../src/link-forecasts.js'
+import type { PathQuantiles } from '../src/path-forecast.js'
+import type { PathHistory, PathObservation } from '../src/path-history.js'
+import { meanOf, meansAhead } from '../src/scores.js'
+import type { Trace } from '../src/traces.js'
 
 /** The mean errors in percent, by quantity with horizon and then by predictor, and the share of values in the interval if there is one. */
 export type PathErrors = Readonly<Record<string, Readonly<Record<string, number>>>>

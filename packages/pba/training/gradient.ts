@@ -1,4 +1,4 @@
-import { addProduct, type Column, type LstmLayout, type LstmShape, layoutOf, type Passage } from '../lstm.js'
+import { addProduct, type Column, type LstmLayout, type LstmShape, layoutOf, type Passage } from '../src/lstm.js'
 
 /** Computes the gradient of an `Lstm` by truncated back-propagation through time (Williams and Peng 1990). */
 export class LstmGradient {

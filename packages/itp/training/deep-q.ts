@@ -1,5 +1,5 @@
-import { WASTE_INPUTS } from '../scoring/waste-forecast.js'
-import { WasteNetwork } from '../scoring/waste-network.js'
+import { WASTE_INPUTS } from '../src/scoring/waste-forecast.js'
+import { WasteNetwork } from '../src/scoring/waste-network.js'
 import type { Step } from './experience.js'
 import { PriorityTree } from './priority-tree.js'
 

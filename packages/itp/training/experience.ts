@@ -1,11 +1,11 @@
 import type { FleetNode, FleetTask } from '@dwcp/interface'
-import { FleetState } from '../fleet/fleet-state.js'
-import type { Member } from '../fleet/node-state.js'
-import { NodeChooser } from '../placement/choose-node.js'
-import { Geography } from '../scoring/network-distance.js'
-import type { UtilisationPolicy } from '../scoring/utilisation.js'
-import { describeNode, WASTE_INPUTS } from '../scoring/waste-forecast.js'
-import type { WasteNetwork } from '../scoring/waste-network.js'
+import { FleetState } from '../src/fleet/fleet-state.js'
+import type { Member } from '../src/fleet/node-state.js'
+import { NodeChooser } from '../src/placement/choose-node.js'
+import { Geography } from '../src/scoring/network-distance.js'
+import type { UtilisationPolicy } from '../src/scoring/utilisation.js'
+import { describeNode, WASTE_INPUTS } from '../src/scoring/waste-forecast.js'
+import type { WasteNetwork } from '../src/scoring/waste-network.js'
 
 /** The state of a node after it has taken a task, or before its first one. */
 export interface Step {

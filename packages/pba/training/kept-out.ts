@@ -1,8 +1,8 @@
-import { HORIZONS } from '../forecast-distribution.js'
-import { LinkForecasts } from '../link-forecasts.js'
-import type { Lstm } from '../lstm.js'
-import { meanOf, meanScores, replay, type ScoreTable } from '../scores.js'
-import type { Trace } from '../traces.js'
+import { HORIZONS } from '../src/forecast-distribution.js'
+import { LinkForecasts } from '../src/link-forecasts.js'
+import type { Lstm } from '../src/lstm.js'
+import { meanOf, meanScores, replay, type ScoreTable } from '../src/scores.js'
+import type { Trace } from '../src/traces.js'
 import { type PathErrors, replayPath } from './path-errors.js'
 import { replayTransfers, type TransferErrors } from './transfers.js'
 

@@ -1,5 +1,5 @@
-import { HORIZONS } from '../forecast-distribution.js'
-import { sigmoid } from '../lstm.js'
+import { HORIZONS } from '../src/forecast-distribution.js'
+import { sigmoid } from '../src/lstm.js'
 import {
   emptyPathDistribution,
   LOSS,
@@ -10,10 +10,10 @@ import {
   readPathDistribution,
   WINDOW,
   WINDOW_SPREAD,
-} from '../path-forecast.js'
-import type { PathHistory } from '../path-history.js'
-import { meansAhead } from '../scores.js'
-import type { Trace } from '../traces.js'
+} from '../src/path-forecast.js'
+import type { PathHistory } from '../src/path-history.js'
+import { meansAhead } from '../src/scores.js'
+import type { Trace } from '../src/traces.js'
 
 /** The simple forecasts for a path at one step. */
 export type PathKnown = Pick<PathHistory, 'losses' | 'rtts' | 'spread' | 'windows'>

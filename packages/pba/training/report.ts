@@ -1,4 +1,4 @@
-import { meanOf, meanScores, type ScoreTable } from '../scores.js'
+import { meanOf, meanScores, type ScoreTable } from '../src/scores.js'
 import { SCORED_HORIZONS } from './kept-out.js'
 import type { PathErrors } from './path-errors.js'
 import type { TransferErrors } from './transfers.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Lstm, type LstmShape, layoutOf } from '../lstm.js'
+import { Lstm, type LstmShape, layoutOf } from '../src/lstm.js'
 import { LstmGradient } from './gradient.js'
 
 const SHAPE: LstmShape = { inputs: 3, cells: 4, outputs: 2 }

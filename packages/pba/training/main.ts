@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { seededRandom } from '@dwcp/base'
-import { Lstm } from '../lstm.js'
-import { SHAPE } from '../model.js'
-import { parseTraces, type Trace } from '../traces.js'
+import { Lstm } from '../src/lstm.js'
+import { SHAPE } from '../src/model.js'
+import { parseTraces, type Trace } from '../src/traces.js'
 import { examplesOf } from './example.js'
 import { type KeptOut, neededStretches, pathsOf, scoresBySeed, transfersOf } from './kept-out.js'
 import { trainNetwork } from './network.js'
@@ -166,7 +166,7 @@ function write(
   for (const [at, weight] of weights.entries()) bytes.writeFloatLE(weight, 4 * at)
   const filter = families === '' ? '' : ` --families "${families}"`
   const command = `pnpm --filter @dwcp/pba train ${directories.map((directory) => `--traces ${directory}`).join(' ')} --seeds ${seeds} ${byFamily ? '--by-family' : `--parts ${parts}`} --epochs ${epochs}${filter} --write ${name}`
-  const text = `import type { TrainedWeights } from '../model.js'
+  const text = `import type { TrainedWeights } from '../src/model.js'
 
 export const ${name}: TrainedWeights = {
   command: '${command}',

@@ -1,4 +1,4 @@
-import type { Trace } from '../traces.js'
+import type { Trace } from '../src/traces.js'
 
 const [LINKS, OBSERVATIONS] = [48, 400] as const
 const NOISE = [0, 0.003, 0.01, 0.03, 0.1] as const

@@ -1,10 +1,16 @@
-import { DISTRIBUTION_OUTPUTS, emptyDistribution, type ForecastDistribution, HORIZONS, readDistribution } from '../forecast-distribution.js'
-import { MIN_SHARE } from '../horizon.js'
-import { GUESSES, INPUTS, LinkHistory } from '../link-history.js'
-import { sigmoid } from '../lstm.js'
-import { PATH_FROM, SHAPE } from '../model.js'
-import { meanOf, meansAhead } from '../scores.js'
-import type { Trace } from '../traces.js'
+import {
+  DISTRIBUTION_OUTPUTS,
+  emptyDistribution,
+  type ForecastDistribution,
+  HORIZONS,
+  readDistribution,
+} from '../src/forecast-distribution.js'
+import { MIN_SHARE } from '../src/horizon.js'
+import { GUESSES, INPUTS, LinkHistory } from '../src/link-history.js'
+import { sigmoid } from '../src/lstm.js'
+import { PATH_FROM, SHAPE } from '../src/model.js'
+import { meanOf, meansAhead } from '../src/scores.js'
+import type { Trace } from '../src/traces.js'
 import { copyOf, type MeasuredPath, measurePath, type PathKnown, pathLossGradient, weightsGradient } from './path-loss.js'
 
 /** A trace as the neural network sees it, with the values that it should forecast. */

@@ -1,7 +1,7 @@
-import type { LinkForecasts } from '../link-forecasts.js'
-import { SIMPLE_GUESSES } from '../link-history.js'
-import { meanOf } from '../scores.js'
-import type { Trace } from '../traces.js'
+import type { LinkForecasts } from '../src/link-forecasts.js'
+import { SIMPLE_GUESSES } from '../src/link-history.js'
+import { meanOf } from '../src/scores.js'
+import type { Trace } from '../src/traces.js'
 
 /** For each predictor, the errors of the forecast durations of transfers, relative to the real durations. */
 export type TransferErrors = Readonly<Record<string, readonly number[]>>

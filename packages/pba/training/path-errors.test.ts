@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { LinkForecasts } from '../link-forecasts.js'
-import { modelFor } from '../model.js'
+import { LinkForecasts } from '../src/link-forecasts.js'
+import { modelFor } from '../src/model.js'
 import { replayPath } from './path-errors.js'
 
 const observed = (rttMs: number) => ({ bytesPerSecond: 1e6, seconds: 1, rttMs, lossRatio: 0 })

@@ -43,6 +43,12 @@ test.each([
   expect((await run('help', command)).stdout).toBe(stdout)
 })
 
+test('the help of the whole groups all commands by job', async () => {
+  const { stdout } = await run('help')
+  expect(stdout).toMatch(/\nMove workloads:\n {2}migrate .*\n {2}prefetch .*\n {2}drain /)
+  expect(stdout).not.toContain('\nCommands:')
+})
+
 test('the help of the whole lists the exit statuses', async () => {
   expect((await run('--help')).stdout).toContain('3 not possible on this host')
 })

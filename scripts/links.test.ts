@@ -1,5 +1,5 @@
 // Tests that every link from one page of the repository to another leads to a file and a heading that exist.
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize, relative } from 'node:path'
 import { expect, test } from 'vitest'
 import { capture, root } from './workspace.mjs'
@@ -39,6 +39,11 @@ test('code and text name no page of docs/ that is not there', () => {
     return name !== undefined && !existsSync(join(root, name))
   })
   expect(missing).toEqual([])
+})
+
+test('no guide takes more than ten minutes to read, at 200 words a minute', () => {
+  const wordsOf = (name: string): number => readFileSync(join(root, 'docs', 'guides', name), 'utf8').split(/\s+/).length
+  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => wordsOf(name) > 2000)).toEqual([])
 })
 
 function withoutCode(page: string): string {

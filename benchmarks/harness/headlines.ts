@@ -216,7 +216,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '100,000 nodes with 10 fields: memory', ...LARGE_STATE, metric: 'memory' },
     { what: '… and the time to load them', ...LARGE_STATE, metric: 'load' },
   ],
-  placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs given away' }],
+  placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }
 
 /** These contenders are no competitors: they are variants of DWCP, or bounds that no program can reach. */

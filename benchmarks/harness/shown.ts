@@ -8,7 +8,7 @@ const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
   // docs/decisions/009-choosing-codecs.md
   choice: (row) => /^(30 MB|125 MB|1\.25 GB)\/s, learned$/.test(row.case),
   // docs/decisions/011-placement.md
-  placement: (row) => row.metric === 'GPUs given away' || row.case === 'three clouds',
+  placement: (row) => row.metric === 'GPUs allocated' || row.case === 'three clouds',
   // docs/performance.md
   durable: (row) => row.case === 'log bytes',
   state: (row) => row.case.startsWith('updates'),

@@ -8,7 +8,7 @@ const WORKLOADS = ['default', 'gpuspec33', 'multigpu50', 'cpu250', 'gpushare40',
 
 export const suite: Suite = {
   name: 'placement',
-  purpose: 'How much of a cluster is given away, how long a decision takes, and what services cost on three clouds.',
+  purpose: 'How much of a cluster is allocated, how long a decision takes, and what services cost on three clouds.',
   tools: [],
   cases: async (context) => [
     decisionsCase('1,000 nodes', 1000),

@@ -14,9 +14,9 @@ export function clusterCase(name: string, workload: string): Case {
   return {
     name,
     metrics: [
-      { name: 'GPUs given away', unit: '%', better: 'higher', exact: true },
+      { name: 'GPUs allocated', unit: '%', better: 'higher', exact: true },
       { name: 'deviation', unit: '%', better: 'lower', exact: true },
-      { name: 'CPU given away', unit: '%', better: 'higher', exact: true },
+      { name: 'CPU allocated', unit: '%', better: 'higher', exact: true },
       { name: 'tasks moved', unit: '%', better: 'lower', exact: true },
     ],
     runs: 1,
@@ -45,7 +45,7 @@ export function clusterCase(name: string, workload: string): Case {
             slow: true,
             async run() {
               const { gpuAllocationRatio } = await replayOptimum({ nodes, tasks, seed: 1 })
-              return { 'GPUs given away': gpuAllocationRatio }
+              return { 'GPUs allocated': gpuAllocationRatio }
             },
           },
         ],
@@ -59,9 +59,9 @@ function measure(replays: readonly ClusterReplay[]): Measurement {
   const mean = (pick: (replay: ClusterReplay) => number): number => replays.reduce((sum, replay) => sum + pick(replay), 0) / replays.length
   const gpus = mean(({ gpuAllocationRatio }) => gpuAllocationRatio)
   return {
-    'GPUs given away': gpus,
+    'GPUs allocated': gpus,
     deviation: Math.sqrt(mean(({ gpuAllocationRatio }) => (gpuAllocationRatio - gpus) ** 2)),
-    'CPU given away': mean(({ cpuAllocationRatio }) => cpuAllocationRatio),
+    'CPU allocated': mean(({ cpuAllocationRatio }) => cpuAllocationRatio),
     'tasks moved': mean(({ arrived, moved }) => (100 * moved) / arrived),
   }
 }

@@ -19,11 +19,11 @@ beforeAll(async () => {
 })
 afterAll(() => rm(home, { recursive: true, force: true }))
 
-test('prints what was given away over several orders, why tasks have no place, and how long decisions took', async () => {
+test('prints what was allocated over several orders, why tasks have no place, and how long decisions took', async () => {
   const { status, stdout } = await run('place', ...files, '--policy', 'first-fit', '--seeds', '3')
   expect(status).toBe(0)
   expect(stdout).toMatch(/^order 1: [\d.]+ % of GPUs, [\d.]+ % of CPU\norder 2: /)
-  expect(stdout).toMatch(/\nfirst-fit\nGPUs given away +[\d.]+ % ± [\d.]+\nCPU given away/)
+  expect(stdout).toMatch(/\nfirst-fit\nGPUs allocated +[\d.]+ % ± [\d.]+\nCPU allocated/)
   expect(stdout).toMatch(/a decision, p99 +[\d.]+ ms/)
 })
 

@@ -123,8 +123,8 @@ function tell(output: Output, policy: string, runs: readonly Run[]): void {
   const ratioRow = (title: string, ratio: Spread | undefined): readonly (readonly string[])[] =>
     ratio ? [[title, `${percent(ratio.mean)} ± ${ratio.deviation.toFixed(2)}`]] : []
   const rows = [
-    ...ratioRow('GPUs given away', gpu),
-    ...ratioRow('CPU given away', cpu),
+    ...ratioRow('GPUs allocated', gpu),
+    ...ratioRow('CPU allocated', cpu),
     ...[...unplaced].map(([reason, count]) => [`tasks without a place: ${reason}`, count.toFixed(0)]),
     ...latencyMs.map(([name, ms]) => [`a decision, ${name}`, `${ms.toFixed(3)} ms`]),
   ]

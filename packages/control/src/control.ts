@@ -10,13 +10,17 @@ import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
 import { type LoopState, loopState } from './loop/loop-state.js'
 import { Member } from './loop/member.js'
+import { peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
 import { controlOperations } from './operations/operations.js'
 import { Status } from './operations/read-status.js'
 import { whoIs } from './operations/write-specs.js'
+import type { Peer } from './plan/plan-types.js'
+import type { Spec } from './specs/spec.js'
 import { type AuditEntry, AuditLog } from './store/audit-log.js'
 import { type BackupStats, backupStats } from './store/backup-outcomes.js'
 import { Contents } from './store/contents.js'
+import type { Borders } from './store/peers.js'
 import { Store } from './store/store.js'
 import type { Rules } from './tenants/rules.js'
 
@@ -109,6 +113,26 @@ export class Control extends ControlClient implements AsyncDisposable {
   /** What this member knows now, as `plan` takes it. */
   state(): LoopState {
     return loopState(this.#parts)
+  }
+
+  /** The specs, as this member knows them now. */
+  specs(): readonly Spec<string>[] {
+    return this.#parts.contents.specs().flatMap(({ isDeleted, spec }) => (isDeleted ? [] : [spec]))
+  }
+
+  /** Yields now, and whenever the specs or the loop's notes have changed since. It ends when the signal aborts. */
+  changes(signal: AbortSignal): AsyncIterable<void> {
+    return this.#parts.store.changes(signal)
+  }
+
+  /** The clusters whose cards were applied, as the border nodes see them. */
+  peers(): readonly Peer[] {
+    return peersNow(this.#parts)
+  }
+
+  /** Where `@dwcp/federation` keeps what its border nodes know. */
+  get borders(): Borders {
+    return this.#parts.contents.borders
   }
 
   /** Adds an entry to the audit log. Without a majority it is written later, and this waits a second at most. */

@@ -16,15 +16,21 @@ export type {
   Observed,
   ObservedNode,
   ObservedWorkload,
+  Peer,
+  PeerOffer,
   Plan,
   StoredSpec,
   WorkloadReport,
   WorkloadState,
 } from './plan/plan-types.js'
+export { quotaOf } from './specs/peer-spec.js'
 export { readSpecs } from './specs/read-specs.js'
 export type {
   BackupSpec,
   NodeSpec,
+  PeerPrices,
+  PeerQuota,
+  PeerSpec,
   PoolMachine,
   PoolSite,
   PoolSpec,
@@ -34,8 +40,9 @@ export type {
   TenantSpec,
   WorkloadSpec,
 } from './specs/spec.js'
-export { bytesIn, millisecondsIn } from './specs/spec.js'
+export { bytesIn, millisecondsIn, namesOf } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
 export type { BackupStats } from './store/backup-outcomes.js'
+export { type BorderNote, type BorderRecord, type Borders, PeerOfferSchema } from './store/peers.js'
 export { type QuotaUse, whyOverQuota } from './tenants/quota.js'
 export type { Rules } from './tenants/rules.js'

@@ -10,6 +10,8 @@ export {
   type Enrolled,
   type EnrollOptions,
   enroll,
+  type ForeignTrust,
+  foreignTrust,
   foundCluster,
   hasAuthority,
   hasIdentity,

@@ -1,5 +1,6 @@
 export type {
   AmstLimits,
+  AmstTransport,
   BlockSource,
   ChannelHandler,
   DatagramStats,
@@ -20,10 +21,12 @@ export type {
   StreamCount,
   StreamStats,
   TransferJournal,
+  TransportOptions,
 } from '@dwcp/amst'
 export {
   type ConnectOptions,
   connect,
+  createTransport,
   fileSource,
   keyExchangeOptions,
   type ListenOptions,

@@ -4,6 +4,7 @@ export { authoritySigner } from './authority-signer.js'
 export type { IssuedCertificate } from './authority-state.js'
 export { createEphemeralCredentials, type EphemeralCredentials } from './ephemeral.js'
 export { SECURITY_ERROR_CODES, type SecurityError, type SecurityErrorCode } from './errors.js'
+export { type ForeignTrust, foreignTrust } from './foreign-trust.js'
 export {
   discardIdentity,
   hasIdentity,

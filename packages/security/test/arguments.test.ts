@@ -56,6 +56,11 @@ test('each export refuses wrong arguments with an error that says what is wrong'
       [(x) => s.enroll(at, request, { domain: x }), ['Trusted', 7]],
       [(x) => s.enroll(at, joining, { binding: x }), NO_BYTES],
     ],
+    foreignTrust: [
+      [(x) => s.foreignTrust(x, 0), [undefined, ...NO_OBJECT]],
+      [(x) => s.foreignTrust({ cluster: 'lab', authority: x, statements: [] }, 0), NO_TEXT],
+      [(x) => s.foreignTrust({ cluster: 'lab', authority: root, statements: x }, 0), NO_LIST],
+    ],
     foundCluster: [
       [(x) => s.foundCluster(x, { cluster: 'lab' }), NO_TEXT],
       [(x) => s.foundCluster(place(), x), [undefined, ...NO_OBJECT]],

@@ -22,7 +22,7 @@ export type Security = 'tls1.3' | 'plaintext'
 
 /** This node's name and credentials. Give either `tls` or `plaintext`. */
 export interface SecurityOptions {
-  /** This node's name. With `tls` it must be the common name (CN) in its certificate. */
+  /** This node's name. With `tls` it must be the common name (CN) in its certificate, or `<prefix>.<CN>` if `trust` names nodes so. */
   readonly nodeId: NodeId
   /** The credentials for mutual TLS 1.3. A `CredentialSource` can replace them at any time; open sessions continue. */
   readonly tls?: TlsCredentials | CredentialSource
@@ -57,7 +57,8 @@ export function securityFor(options: SecurityOptions, host: string): Security {
     keyExchangeOptions(options.postQuantum)
     if (options.plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
     const names = namesIn(credentialsOf(options.tls).cert)
-    if (names.length !== 1 || names[0] !== options.nodeId) {
+    const isQualified = options.trust !== undefined && options.nodeId.endsWith(`.${names[0]}`)
+    if (names.length !== 1 || (names[0] !== options.nodeId && !isQualified)) {
       throw amstError(
         'ERR_AMST_IDENTITY',
         `the certificate names "${names.join('", "')}" and nodeId is "${options.nodeId}": they must be equal`,
@@ -158,9 +159,10 @@ export function identify(socket: Socket, claimed: NodeId, options: SecurityOptio
   if (!(socket instanceof TLSSocket)) return { nodeId: claimed, roles: [], domain }
   const [certificate] = chainOf(socket)
   const names = certificate ? namesIn(certificate.toString()) : []
-  if (!certificate || names.length !== 1 || names[0] !== claimed)
+  const trusted = checkTrust(socket, options)
+  if (!certificate || names.length !== 1 || (names[0] !== claimed && trusted?.nodeId !== claimed))
     throw amstError('ERR_AMST_IDENTITY', `the peer claims to be "${claimed}" and its certificate names "${names.join('", "')}"`)
-  return checkTrust(socket, options) ?? { nodeId: claimed, keyId: keyIdOf(certificate), roles: [], domain }
+  return trusted ?? { nodeId: claimed, keyId: keyIdOf(certificate), roles: [], domain }
 }
 
 /**

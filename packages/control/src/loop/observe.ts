@@ -1,6 +1,6 @@
 import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import { plan } from '../plan/plan.js'
-import type { History, Observed, ObservedNode, ObservedWorkload, Plan, StoredSpec } from '../plan/plan-types.js'
+import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec } from '../plan/plan-types.js'
 import { NOTHING } from '../plan/rooms.js'
 import { sourceOf } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
@@ -36,6 +36,10 @@ function reportOf({ contents, store }: Parts, { demand, durable, id, migration }
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {
   const { capacity = NOTHING, domain, isDraining = false, kinds = [], labels = {}, reputation, state = 'gone' } = member ?? {}
   return { id, state, isVoter, capacity, labels, kinds, isDraining: isDraining || reputation === 0, isUntrusted: domain === 'untrusted' }
+}
+
+export function peersNow({ contents, node }: Parts): readonly Peer[] {
+  return contents.borders.peers((id) => node.fleet.nodes().some((one) => one.id === id && one.state !== 'gone'))
 }
 
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */

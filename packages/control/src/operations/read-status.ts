@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { planNow } from '../loop/observe.js'
+import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
 import { type BackupSpec, namesOf, type Spec } from '../specs/spec.js'
@@ -61,6 +61,7 @@ export class Status {
     if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
     if (kind === 'tenant') return { kind, name, spec, state: 'declared', why: '' }
     if (kind === 'pool') return { kind, name, spec, ...this.#ofPool(name) }
+    if (kind === 'peer') return { kind, name, spec, ...this.#ofPeer(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
@@ -121,6 +122,11 @@ export class Status {
     if (!node.fleet.nodes().some(({ id, state }) => id === renter && state !== 'gone'))
       return { state: 'waiting', why: 'no member rents machines: start the one that holds the authority with --invite' }
     return v.is(PoolState, said) ? { state: said.state, why: said.why, node: String(renter) } : { state: 'waiting', why: 'it is new' }
+  }
+
+  #ofPeer(name: string): Pick<SpecStatus, 'state' | 'why'> {
+    const { isLinked, why = '' } = peersNow(this.#parts).find(({ spec }) => spec.name === name) ?? {}
+    return { state: isLinked ? 'linked' : 'unlinked', why }
   }
 
   #ofNode(name: string, isDrained = false): Pick<SpecStatus, 'state' | 'why'> {

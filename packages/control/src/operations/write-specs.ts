@@ -180,6 +180,9 @@ function changesOf(
   const changes = specs.map((spec): Change => {
     const { isDeleted, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
     const change = former === undefined ? 'created' : !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
+    if (spec.kind === 'peer' && spec.name === node.fleet.name)
+      mistakes.push(`${spec.name}: this cluster has that name itself; apply the card in the other one, which needs another name`)
+    if (spec.kind === 'peer' && !spec.quota && !spec.tenants) return { spec, change, note: 'it has no quota, so it can run nothing here' }
     if (spec.kind !== 'workload' && spec.kind !== 'node') return { spec, change }
     if (spec.kind === 'node') {
       const isKnown = node.fleet.nodes().some(({ id }) => id === spec.name)

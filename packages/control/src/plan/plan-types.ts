@@ -1,5 +1,5 @@
 import type { NodeResources } from '@dwcp/core'
-import type { Spec } from '../specs/spec.js'
+import type { PeerPrices, PeerQuota, PeerSpec, Spec } from '../specs/spec.js'
 
 /** A spec as the store has it. */
 export interface StoredSpec {
@@ -46,10 +46,35 @@ export interface ObservedWorkload {
   readonly use?: NodeResources | undefined
 }
 
+/** What another cluster tells this one. It is a hint: that cluster decides when it is asked to take a workload. */
+export interface PeerOffer {
+  /** The revision of that cluster's store. */
+  readonly revision: number
+  /** What is free on each of its roomiest nodes. */
+  readonly room: readonly (NodeResources & { readonly jurisdiction?: string | undefined })[]
+  readonly prices?: PeerPrices | undefined
+  /** The quotas that it has given this cluster, for a tenant or for workloads without one. */
+  readonly admits: readonly { readonly tenant?: string | undefined; readonly quota: PeerQuota }[]
+  /** How many workloads it exports. */
+  readonly exported: number
+}
+
+/** A cluster whose card was applied. */
+export interface Peer {
+  readonly spec: PeerSpec
+  readonly isLinked: boolean
+  /** Which border nodes have a link, or why none has. */
+  readonly why: string
+  readonly offer?: PeerOffer | undefined
+  /** Without a link, the last time at which the offer is known to have held. */
+  readonly heardMs?: number | undefined
+}
+
 /** The group, as one of its members sees it. */
 export interface Observed {
   readonly nodes: readonly ObservedNode[]
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
+  readonly peers?: readonly Peer[]
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }

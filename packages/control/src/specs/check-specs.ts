@@ -1,7 +1,8 @@
 import { isUint8Array } from 'node:util/types'
-import { isRecord, nearestWord } from '@dwcp/base'
+import { isRecord, nearestWord, readAddress } from '@dwcp/base'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
+import { hasOwnAuthority } from './peer-spec.js'
 import { bytesIn, millisecondsIn, namesOf, type PoolSpec, type Quota, type Spec } from './spec.js'
 
 /** A mistake in a list of specs. Its `path` begins with the index of the spec. */
@@ -96,6 +97,40 @@ const SITE_KEYS = {
   gcp: ['region', 'project', 'image', 'subnet'],
   local: [],
 } as const
+const ClusterName = textThat((text) => /^[A-Za-z0-9][\w-]{0,63}$/.test(text), 'the name of a cluster, which has no dot')
+const PeerQuota = fields({ workloads: v.optional(integer(0, WORKLOADS_MAX)), cpu: Cores, memory: Bytes })
+const mappingOf = <T>(
+  key: v.GenericSchema<string>,
+  value: v.GenericSchema<unknown, T>,
+  example: string,
+  most: number,
+): v.GenericSchema<unknown, Record<string, T>> =>
+  v.pipe(
+    v.custom<Record<string, unknown>>(isRecord, must(`a mapping such as { ${example} }`)),
+    v.record(key, value),
+    v.minEntries(1, 'is empty'),
+    v.maxEntries(most, `has more than ${most} entries`),
+  )
+const PeerSchema = fields({
+  kind: v.literal('peer'),
+  name: ClusterName,
+  authority: textThat((text) => text.length <= 16_384, 'the certificates that dwcp peer card prints'),
+  nodes: mappingOf(
+    textThat((text) => /^[A-Za-z0-9][\w.-]{0,63}$/.test(text), 'the name of a node'),
+    textThat((text) => text.length <= 300 && (readAddress(text)?.port ?? 0) > 0, 'an address such as 192.0.2.1:7420'),
+    "east: '192.0.2.1:7420'",
+    16,
+  ),
+  gateway: v.optional(
+    textThat(
+      (text) => /^https?:\/\/[!-~]{1,500}$/.test(text) && !/[@?#]/.test(text) && URL.canParse(text),
+      'a URL such as https://example.com',
+    ),
+  ),
+  quota: v.optional(PeerQuota),
+  tenants: v.optional(mappingOf(TenantName, fields({ quota: PeerQuota }), 'shop: { quota: { cpu: 2 } }', 64)),
+  prices: v.optional(fields({ usdPerCoreHour: v.optional(Usd), usdPerGibHour: v.optional(Usd) })),
+})
 const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
 
 /** The schema of each kind of spec. */
@@ -116,9 +151,12 @@ const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<stri
       nodeLabels: v.optional(Labels),
       domain: v.optional(oneOf('trusted', 'any')),
       jurisdictions: Jurisdictions,
+      peers: listOf(ClusterName, 'paris'),
+      export: Flag,
       upgradePause: Duration,
     }),
   ],
+  ['peer', PeerSchema],
   [
     'backup',
     fields({
@@ -254,6 +292,13 @@ function poolContradictions(spec: PoolSpec): readonly Mistake[] {
 const isPlainLabel = (text: string): boolean => /^(?!dwcp\.)[\w./-]+$/.test(text)
 
 function contradictions(spec: Spec): readonly Mistake[] {
+  if (spec.kind === 'peer' && !hasOwnAuthority(spec))
+    return [
+      {
+        path: ['authority'],
+        message: `"authority" is not that of a cluster ${spec.name}: keep it and the name as dwcp peer card prints them`,
+      },
+    ]
   if (spec.kind === 'pool') return poolContradictions(spec)
   if (spec.kind === 'backup' && /:\/\/[^/@]*:[^/]*@/.test(spec.to))
     return [
@@ -267,7 +312,10 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (machine !== undefined && program !== undefined) return [{ path: ['machine'], message: 'give "program" or "machine", not both' }]
   if (machine !== undefined && durable) return [{ path: ['durable'], message: 'a machine cannot be durable' }]
   if (spec.count !== undefined && spec.shards !== undefined) return [{ path: ['shards'], message: 'give "count" or "shards", not both' }]
-  const unfit = [...(durable ? [] : ['replicas', 'whenFewer', 'upgradePause']), ...(machine === undefined ? [] : ['count', 'shards'])]
+  const unfit = [
+    ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
+    ...(machine === undefined ? [] : ['count', 'shards']),
+  ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)
     .map(([key]) => ({

@@ -30,6 +30,10 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly domain?: 'trusted' | 'any' | undefined
   /** Where its owner, its keepers and its backups may be. Its tenant's list holds too. @defaultValue anywhere */
   readonly jurisdictions?: readonly string[] | undefined
+  /** The clusters to which `auto` and the loop may hand it over, if no node here can take it. @defaultValue none */
+  readonly peers?: readonly string[] | undefined
+  /** Lists it in the catalogue that all peers get. */
+  readonly export?: boolean | undefined
   /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
   readonly upgradePause?: string | undefined
 }
@@ -139,8 +143,34 @@ export interface PoolSpec extends PoolSite, Pick<NodeSpec, 'jurisdiction' | 'ten
   readonly idle?: string | undefined
 }
 
+/** The most that a peer may run here. What is left out has no limit. */
+export type PeerQuota = Pick<Quota, 'cpu' | 'memory' | 'workloads'>
+
+/** What a cluster asks of a peer. It is a notice, and nothing is billed. */
+export interface PeerPrices {
+  readonly usdPerCoreHour?: number | undefined
+  readonly usdPerGibHour?: number | undefined
+}
+
+/** The card of another cluster, with the terms that this one's administrator has added. `@dwcp/federation` carries it out. */
+export interface PeerSpec {
+  readonly kind: 'peer'
+  readonly name: string
+  /** The certificates of its authority in PEM. */
+  readonly authority: string
+  /** The addresses of its border nodes, by their names. No other node of it may connect. */
+  readonly nodes: Readonly<Record<string, string>>
+  /** The URL to which callers of a workload that was handed over to it are sent on. */
+  readonly gateway?: string | undefined
+  /** What it may run here without a tenant. @defaultValue nothing */
+  readonly quota?: PeerQuota | undefined
+  /** What it may run here for each of these tenants. @defaultValue nothing */
+  readonly tenants?: Readonly<Record<string, { readonly quota: PeerQuota }>> | undefined
+  readonly prices?: PeerPrices | undefined
+}
+
 /** Says what should be. In the store, a program is always given by its digest. */
-export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | PoolSpec | TenantSpec
+export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | PeerSpec | PoolSpec | TenantSpec
 
 /** The names of the workloads that a spec declares. */
 export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {

@@ -6,6 +6,7 @@ import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
 import type { Spec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
+import { Borders } from './peers.js'
 import type { LiveEntry, Store } from './store.js'
 
 const Ms = v.optional(v.number())
@@ -31,6 +32,7 @@ export const specKey = ({ kind, name }: { readonly kind: string; readonly name: 
 
 /** What the mirror of the store says. An entry that this version cannot read is left out, and so is left alone. */
 export class Contents {
+  readonly borders: Borders
   readonly #store: Store
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
   #declared: { readonly revision: number; readonly workloads: ReadonlyMap<string, Declared> } | undefined
@@ -38,6 +40,7 @@ export class Contents {
 
   constructor(store: Store) {
     this.#store = store
+    this.borders = new Borders(store, (name) => this.spec('peer', name)?.spec)
   }
 
   get isPaused(): boolean {

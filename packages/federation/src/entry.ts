@@ -1,0 +1,49 @@
+import { namesOf, type PeerOffer, PeerOfferSchema, type PeerSpec } from '@dwcp/control'
+import * as v from 'valibot'
+import type { Parts } from './parts.js'
+import { STATEMENTS_MAX } from './peer-trust.js'
+
+/** A workload whose spec says `export: true`. */
+export interface ExportedWorkload {
+  readonly name: string
+  readonly isRunning: boolean
+}
+
+/** What a cluster tells a peer about itself. */
+export interface Entry {
+  readonly offer: PeerOffer
+  readonly workloads: readonly ExportedWorkload[]
+  /** The rotations of its authority, and the revocations of its border nodes. */
+  readonly statements: readonly string[]
+}
+
+export const ENTRY_BYTES_MAX: number = 4 << 20
+const ROOMS_MAX = 64
+
+export const EntrySchema: v.GenericSchema<unknown, Entry> = v.object({
+  offer: PeerOfferSchema,
+  workloads: v.array(v.object({ name: v.pipe(v.string(), v.regex(/^[\w./~-]{1,160}$/)), isRunning: v.boolean() })),
+  statements: v.pipe(v.array(v.pipe(v.string(), v.maxLength(2048))), v.maxLength(STATEMENTS_MAX)),
+})
+
+/** Reads how this cluster does now, and gives the function that makes its entry for a peer. The revision is added when it is sent. */
+export function describeCluster({ control, node }: Parts, statements: readonly string[]): (peer: PeerSpec) => Entry {
+  const running = new Set(node.fleet.workloads().map(({ id }) => id))
+  const workloads = control
+    .specs()
+    .flatMap((spec) => (spec.kind === 'workload' && spec.export ? namesOf(spec) : []))
+    .map((name) => ({ name, isRunning: running.has(name) }))
+  const room = node.fleet
+    .nodes()
+    .flatMap(({ free, id, isDraining, state }) => {
+      const { drain, jurisdiction, tenant } = control.rules.node(id) ?? {}
+      if (free === undefined || state !== 'alive' || isDraining || drain || tenant !== undefined) return []
+      return { cpuMilli: Math.max(0, free.cpuMilli), memoryBytes: Math.max(0, free.memoryBytes), jurisdiction }
+    })
+    .sort((one, other) => other.cpuMilli - one.cpuMilli)
+    .slice(0, ROOMS_MAX)
+  return ({ prices, quota, tenants = {} }) => {
+    const admits = [...(quota ? [{ quota }] : []), ...Object.entries(tenants).map(([tenant, terms]) => ({ tenant, ...terms }))]
+    return { offer: { revision: 0, room, prices, admits, exported: workloads.length }, workloads, statements }
+  }
+}

@@ -258,6 +258,9 @@ importers:
       '@dwcp/compliance':
         specifier: workspace:*
         version: link:../compliance
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@peculiar/x509':
         specifier: 2.2.0
         version: 2.2.0
@@ -581,6 +584,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@seriousme/openapi-schema-validator':
         specifier: 2.11.0
         version: 2.11.0
@@ -710,6 +716,9 @@ importers:
       '@dwcp/compliance':
         specifier: workspace:*
         version: link:../compliance
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -879,6 +888,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

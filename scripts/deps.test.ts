@@ -75,7 +75,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Private packages that tests may use as well. */
-const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim']
+const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/process']
 
 const all = packages()
 

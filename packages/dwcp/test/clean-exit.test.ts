@@ -1,6 +1,7 @@
 import { shareOf } from '@dwcp/sim'
+import { unlessEnded } from '@dwcp/sim/process'
 import { afterEach, describe, expect, test } from 'vitest'
-import { NodeFleet, unlessEnded } from './node-fleet.ts'
+import { NodeFleet } from './node-fleet.ts'
 import { isFinal, type Seen } from './settled.ts'
 import { Witness } from './witness.ts'
 

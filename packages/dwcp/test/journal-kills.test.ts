@@ -1,6 +1,7 @@
 import { shareOf } from '@dwcp/sim'
+import { unlessEnded } from '@dwcp/sim/process'
 import { afterEach, describe, expect, test } from 'vitest'
-import { NodeFleet, type NodeProcess, unlessEnded, type WriteFault } from './node-fleet.ts'
+import { NodeFleet, type NodeProcess, type WriteFault } from './node-fleet.ts'
 import { diedWithSource, diedWithTarget, hasMoved, hasStayed, type Seen, settled } from './settled.ts'
 import { Witness } from './witness.ts'
 

@@ -1,11 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process'
-import { EventEmitter, once } from 'node:events'
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { reservePort } from '@dwcp/sim'
+import { type AnsweringProcess, startProcess } from '@dwcp/sim/process'
 import type { MigrationPhase, WorkloadStatus } from '../src/index.ts'
 
 /** A signal that one node sends to another process, or to itself, in the middle of a migration. */
@@ -67,64 +68,9 @@ interface Calls {
 
 export type WriteFault = 'before' | 'torn' | 'after'
 
-/** The process has ended before it answered. */
-class ProcessEnded extends Error {}
-
-/** Resolves to undefined if the process has ended before it answered. */
-export async function unlessEnded<T>(call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (error instanceof ProcessEnded) return undefined
-    throw error
-  }
-}
-
 /** The parent's side of a node-process.mjs. */
-export class NodeProcess {
-  readonly pid: number
-  readonly exited: Promise<unknown>
-  readonly #child: ChildProcess
-  readonly #replies = new EventEmitter()
-  #lastId = 0
-  #dead = false
-
-  constructor(child: ChildProcess) {
-    this.#child = child
-    this.pid = child.pid ?? 0
-    this.#replies.setMaxListeners(0)
-    this.exited = once(child, 'exit')
-    void this.exited.then(() => {
-      this.#dead = true
-      const ended = new ProcessEnded(`process ${this.pid} has ended`)
-      for (const name of this.#replies.eventNames()) if (name !== 'error') this.#replies.emit(name, undefined, ended)
-    })
-    child.on('message', (message: { id?: number; result?: unknown; failure?: { code?: string; message: string }; loaded?: boolean }) => {
-      if (message.loaded) this.#replies.emit('loaded')
-      if (message.id === undefined) return
-      const { id, result, failure } = message
-      this.#replies.emit(String(id), result, failure === undefined ? undefined : Object.assign(new Error(failure.message), failure))
-    })
-  }
-
-  /** Resolves when the process has loaded its code and waits for calls. */
-  get loaded(): Promise<unknown> {
-    return once(this.#replies, 'loaded')
-  }
-
-  async call<Name extends keyof Calls>(name: Name, value: Calls[Name]['takes']): Promise<Calls[Name]['gives']> {
-    if (this.#dead) throw new ProcessEnded(`process ${this.pid} has ended`)
-    const id = ++this.#lastId
-    const reply = once(this.#replies, String(id))
-    this.#child.send({ id, name, value }, () => undefined)
-    const [result, failure] = await reply
-    if (failure !== undefined) throw failure
-    return result
-  }
-
-  kill(signal: NodeJS.Signals = 'SIGKILL'): void {
-    this.#child.kill(signal)
-  }
+export interface NodeProcess extends AnsweringProcess {
+  call<Name extends keyof Calls>(name: Name, value: Calls[Name]['takes']): Promise<Calls[Name]['gives']>
 }
 
 export interface FleetOptions {
@@ -149,15 +95,11 @@ export class NodeFleet implements AsyncDisposable {
   /** The ports of the wires, by the names of the calling and the called node. */
   readonly #wires = new Map<string, number>()
   readonly #wiring: ChildProcess[] = []
-  readonly #onExit = (): void => {
-    for (const each of [...this.#all, ...this.#wiring]) each.kill('SIGKILL')
-  }
   #spare: Promise<NodeProcess> | undefined
 
   private constructor(root: string, options: FleetOptions) {
     this.root = root
     this.#options = options
-    process.once('exit', this.#onExit)
   }
 
   static async open(options: FleetOptions = {}): Promise<NodeFleet> {
@@ -236,7 +178,6 @@ export class NodeFleet implements AsyncDisposable {
     spare?.kill()
     for (const each of [...this.#all, ...this.#wiring]) each.kill('SIGKILL')
     await Promise.all([...this.#all].map((each) => each.exited))
-    process.removeListener('exit', this.#onExit)
     await rm(this.root, { recursive: true, force: true })
   }
 
@@ -251,15 +192,15 @@ export class NodeFleet implements AsyncDisposable {
   }
 
   async #fork(): Promise<NodeProcess> {
-    const child = fork(fileURLToPath(new URL('./node-process.mjs', import.meta.url)), {
-      execArgv: [...(this.#options.execArgv ?? [])],
-      env: { ...process.env, ...this.#options.env },
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    const { execArgv = [], env } = this.#options
+    const file = fileURLToPath(new URL('./node-process.mjs', import.meta.url))
+    const child = startProcess([process.execPath, ...execArgv, file], { env, stdout: 'ignore' })
+    const forked: NodeProcess = Object.assign(child, {
+      call: <Answer>(method: string, argument: unknown) => child.ask<Answer>({ method, argument }),
     })
-    const forked = new NodeProcess(child)
     this.#all.add(forked)
     void forked.exited.then(() => this.#all.delete(forked))
-    await forked.loaded
+    await forked.ready()
     return forked
   }
 }

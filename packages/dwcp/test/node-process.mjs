@@ -1,14 +1,15 @@
 // One node in a process of its own. It does what its parent asks over IPC. It writes each slice that runs here, each change of state
 // and each signal that it sends to a file at once, so that a SIGKILL does not lose them.
+
 import { openSync, readFileSync, writeSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
+import { answerParent } from '@dwcp/sim/process'
 import { loadWorkload, startNode } from '../dist/index.js'
 
 /** The file for signals and changes of state. Slices, of which there are many, have a file of their own. */
 let events
 let slices
 let node
-let leaving = false
 const QUICK_GROUP = { electionTimeoutMs: 500, heartbeatMs: 50, ownership: { timeoutMs: 1000 } }
 
 const write = (event) => writeSync(events, `${JSON.stringify({ ...event, node: node?.id, pid: process.pid, atMs: Date.now() })}\n`)
@@ -58,7 +59,6 @@ const calls = {
     const after = (fromMs) => reach(fromMs + blow.delayMs).then(() => strike(blow, phase))
     let struck = blow !== undefined && due === undefined ? after(startedMs) : undefined
     const onProgress = (progress) => {
-      if (progress.phase !== phase) process.send({ phase: progress.phase, workload })
       phase = progress.phase
       if (phase !== due) return
       due = undefined
@@ -105,21 +105,8 @@ async function watch() {
 }
 
 async function leave() {
-  leaving = true
   await node.close()
-  process.disconnect()
+  leaveParent()
 }
 
-async function answer({ id, name, value }) {
-  try {
-    const result = await calls[name](value)
-    if (process.connected) process.send({ id, result })
-  } catch (error) {
-    if (process.connected) process.send({ id, failure: { code: error.code, message: error.message } })
-  }
-}
-
-process.on('message', (call) => void answer(call))
-// Without its parent it has no reason to be; one that leaves by itself ends when nothing holds it.
-process.on('disconnect', () => leaving || process.exit())
-process.send({ loaded: true })
+const leaveParent = answerParent(calls)

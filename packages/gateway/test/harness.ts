@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { type DwcpNode, startNode } from '@dwcp/core'
-import type { Clock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { onTestFinished } from 'vitest'
 
@@ -27,25 +26,6 @@ export async function startPair(): Promise<{ readonly a: DwcpNode; readonly b: D
     await rm(home, { recursive: true, force: true })
   }
   return { a, b, close }
-}
-
-/** A clock that moves only when it is told to. */
-export function manualClock(): Clock & { advance(ms: number): void } {
-  const timers = new Set<{ readonly atMs: number; readonly run: () => void }>()
-  let nowMs = Date.now()
-  return {
-    nowMs: () => nowMs,
-    monotonicMs: () => nowMs,
-    after(ms, run) {
-      const timer = { atMs: nowMs + ms, run }
-      timers.add(timer)
-      return { [Symbol.dispose]: () => void timers.delete(timer) }
-    },
-    advance(ms) {
-      nowMs += ms
-      for (const timer of [...timers]) if (timer.atMs <= nowMs && timers.delete(timer)) timer.run()
-    },
-  }
 }
 
 /** Sends a GET with any headers, which fetch does not allow. Its answer is not read yet. */

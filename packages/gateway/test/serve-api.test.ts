@@ -3,13 +3,14 @@ import { once } from 'node:events'
 import { get } from 'node:https'
 import { type DwcpNode, defineOperation, ROLES, type Role } from '@dwcp/core'
 import { kv } from '@dwcp/core/samples'
+import { ManualClock } from '@dwcp/sim'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { OAuth2Issuer } from 'oauth2-mock-server'
 import * as v from 'valibot'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type ApiClient, createApiClient } from '../src/client.ts'
 import { addTokenOperations, type Gateway, serveApi, serveProgram } from '../src/index.ts'
-import { buildRoom, collect, manualClock, open, startPair, statusOf, WAIT } from './harness.ts'
+import { buildRoom, collect, open, startPair, statusOf, WAIT } from './harness.ts'
 
 let pair: Awaited<ReturnType<typeof startPair>>
 let a: DwcpNode
@@ -164,7 +165,7 @@ test('bytes reach a workload, and a feed is streamed', async () => {
 })
 
 test('a token is kept as a digest, expires, and is revoked on all nodes with its streams', async () => {
-  const clock = manualClock()
+  const clock = new ManualClock(Date.now())
   await using timed = await serveApi(pair.b, { clock })
   const { token } = await as('admin').call('token.create', { name: 'ci', role: 'viewer' })
   const brief = createApiClient(timed.url, { token: await create('brief', 'viewer', 3_600_000) })
@@ -184,7 +185,7 @@ test('a token is kept as a digest, expires, and is revoked on all nodes with its
   await (await pair.b.kv).get('dwcp/tokens/ci')
   await fails(ci.call('status', {}), 'ERR_GATEWAY_TOKEN')
   expect(await brief.call('status', {})).toMatchObject({ id: 'b' })
-  clock.advance(2 * 3_600_000)
+  clock.jump(2 * 3_600_000)
   await watching
   await fails(brief.call('status', {}), 'ERR_GATEWAY_TOKEN', 'expired')
   await fails(as('admin').call('token.revoke', { name: 'ci' }), 'ERR_GATEWAY_NOT_FOUND')
@@ -194,13 +195,13 @@ test('a token is kept as a digest, expires, and is revoked on all nodes with its
 })
 
 test('each token has its own rate, and so have unknown tokens', async () => {
-  const clock = manualClock()
+  const clock = new ManualClock(Date.now())
   await using limited = await serveApi(a, { requestsPerSecond: 2, clock })
   const ask = async (token: string): Promise<number> => (await post(`${limited.url}/v1/status`, token)).status
   expect([await ask(tokens.viewer), await ask(tokens.viewer), await ask(tokens.viewer), await ask(tokens.admin)]).toEqual([
     200, 200, 429, 200,
   ])
-  clock.advance(500)
+  clock.jump(500)
   expect([await ask(tokens.viewer), await ask(tokens.viewer)]).toEqual([200, 429])
   for (let count = 0; count < 20; count++) expect(await ask('unknown')).toBe(401)
   expect([await ask('unknown'), await ask(tokens.caller)]).toEqual([429, 200])

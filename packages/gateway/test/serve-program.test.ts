@@ -1,9 +1,10 @@
 import { once } from 'node:events'
 import { connectClient, type DwcpNode, type ProgramCalls } from '@dwcp/core'
 import { silentLogger } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { serveProgram } from '../src/index.ts'
-import { buildRoom, collect, idsOf, manualClock, open, startPair, statusOf, WAIT } from './harness.ts'
+import { buildRoom, collect, idsOf, open, startPair, statusOf, WAIT } from './harness.ts'
 import type Room from './room.ts'
 
 let pair: Awaited<ReturnType<typeof startPair>>
@@ -92,7 +93,7 @@ test('a reader whose events are gone, or who names no event, is told so', async 
 })
 
 test('a slow reader holds nobody up and misses nothing, and one that takes nothing is dropped', async () => {
-  const clock = manualClock()
+  const clock = new ManualClock(Date.now())
   await using web = await serveProgram(a, 'room', { feeds: ['large'], clock })
   const url = `${web.url}/feeds/large`
   const [quick, slow, stalled] = [collect(await open(url)), await open(url), await open(url)]
@@ -101,7 +102,7 @@ test('a slow reader holds nobody up and misses nothing, and one that takes nothi
   await hasAll(quick)
   const late = collect(slow)
   await hasAll(late)
-  for (let beat = 0; beat < 3; beat++) clock.advance(10_000)
+  for (let beat = 0; beat < 3; beat++) clock.jump(10_000)
   await expect(once(stalled.resume(), 'end')).rejects.toThrow('aborted')
   expect([idsOf(quick()), idsOf(late()), slow.destroyed]).toEqual([upTo(100), upTo(100), false])
 })

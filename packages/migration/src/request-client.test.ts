@@ -1,8 +1,8 @@
 import { createMemoryNetwork } from '@dwcp/compliance'
 import { DwcpError, type NodeId, systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { encode } from '@msgpack/msgpack'
 import { afterEach, describe, expect, test } from 'vitest'
-import { createVirtualClock } from '../test/virtual-clock.ts'
 import { createRequestClient, type RequestClient } from './request-client.ts'
 
 const open: RequestClient[] = []
@@ -47,7 +47,7 @@ describe('asking', () => {
 
   test('asks again after twice as long each time, up to a second', async () => {
     const network = createMemoryNetwork()
-    const clock = createVirtualClock()
+    const clock = new ManualClock(0)
     const askedAtMs: number[] = []
     network.transport('b').receive('q', () => askedAtMs.push(clock.nowMs()))
     const client = createRequestClient({ transport: network.transport('a'), channel: 'q', clock, answer: async () => 1 })

@@ -1,7 +1,7 @@
 import { DwcpError, type Grant, isDwcpError, type MessageTransport, type NodeId, type Ownership } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { createJournalOwnership } from '../src/index.ts'
 import { createMemoryJournal, type Disk } from './memory-journal.ts'
-import { createVirtualClock } from './virtual-clock.ts'
 
 type Side = 'a' | 'b'
 
@@ -44,7 +44,7 @@ export interface TransferModel {
 const LIMIT_MS = 60_000
 
 export function openTransferModel(): TransferModel {
-  const clock = createVirtualClock()
+  const clock = new ManualClock(0)
   const trace: string[] = []
   const pending: Pending[] = []
   const disks: Record<Side, Disk> = { a: new Map(), b: new Map() }
@@ -62,7 +62,11 @@ export function openTransferModel(): TransferModel {
   const start = (side: Side): Life => {
     const life: { current?: Life } = {}
     const alive = (): boolean => life.current?.alive !== false
-    const mine = { ...clock, after: (delayMs: number, callback: () => void) => clock.after(delayMs, () => alive() && callback()) }
+    const mine = {
+      nowMs: () => clock.nowMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs: number, callback: () => void) => clock.after(delayMs, () => alive() && callback()),
+    }
     const journal = createMemoryJournal({
       disk: disks[side],
       onDisk: (record) =>

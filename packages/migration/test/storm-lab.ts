@@ -1,10 +1,10 @@
 import { createMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
 import { type Clock, isDwcpError, type NodeId, type Ownership, type Workload } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { createJournalOwnership, createMigrator, type Migrator, type OwnershipRecord } from '../src/index.ts'
 import { createPlainCodec } from './lab.ts'
 import { createMemoryJournal, type Disk } from './memory-journal.ts'
 import { createStormNetwork, type StormNetwork, type StormTransport } from './storm-network.ts'
-import { createVirtualClock, type VirtualClock } from './virtual-clock.ts'
 
 /** One life of a node. Its memory is lost when it dies, and its disk stays. */
 export interface Life {
@@ -18,7 +18,7 @@ export interface Life {
 }
 
 export interface StormLab {
-  readonly clock: VirtualClock
+  readonly clock: ManualClock
   readonly network: StormNetwork
   readonly lives: Map<NodeId, Life>
   readonly disks: Map<NodeId, Disk>
@@ -47,7 +47,7 @@ const note = (record: OwnershipRecord): string =>
   `${record.workload} ${record.state} e${record.epoch}${record.state === 'held' ? (record.active ? ' active' : '') : record.state === 'moved' ? ` ${record.owner}` : record.state === 'offered' ? ` to ${record.to} #${record.attempts}` : ''}`
 
 export function openStormLab(random: (below: number) => number): StormLab {
-  const clock = createVirtualClock()
+  const clock = new ManualClock(0)
   const network = createStormNetwork(clock, random)
   const lives = new Map<NodeId, Life>()
   const disks = new Map<NodeId, Disk>()
@@ -119,8 +119,8 @@ export function openStormLab(random: (below: number) => number): StormLab {
       const self: { life?: Life } = {}
       const alive = (): boolean => self.life?.alive !== false
       const mine: Clock = {
-        nowMs: clock.nowMs,
-        monotonicMs: clock.monotonicMs,
+        nowMs: () => clock.nowMs(),
+        monotonicMs: () => clock.monotonicMs(),
         after: (delayMs, callback) => clock.after(delayMs, () => alive() && callback()),
       }
       const journal = createMemoryJournal({

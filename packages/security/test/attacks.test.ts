@@ -120,7 +120,7 @@ test('nodes meet over TLS 1.3, also across a rotation of the authority that one 
   // The cross certificate alone is enough for the old trust store, and no more than the old authority is needed.
   await trust.accept(statements)
   expect(trust.authenticate(chainOf(a.credentials()), clock.nowMs()).nodeId).toBe('a')
-  clock.advance(5 * 367 * DAY_MS)
+  clock.jump(5 * 367 * DAY_MS)
   await expect(authority.issue(await a.request())).rejects.toMatchObject({ code: 'ERR_SECURITY_EXPIRED' })
   expect(await authority.rotate()).toEqual([])
 })

@@ -1,9 +1,10 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type Disk, nodeDisk } from '../src/disk.ts'
 import { createAuthority, createTrustStore, installBundle, openAuthority, openIdentity, openTrustStore } from '../src/index.ts'
-import { cluster, place, testClock } from './place.ts'
+import { cluster, place } from './place.ts'
 
 /** Simulates a process that is killed before step `at`, or in the middle of it if it is a write. All later steps do nothing. */
 function dyingDisk(at: number): Disk & { readonly died: boolean } {
@@ -117,7 +118,7 @@ test('a revocation, killed at any step, holds or can be repeated', async () => {
 })
 
 test('an authority, killed at any step of its making, of a certificate or of its rotation, can go on', async () => {
-  const clock = testClock()
+  const clock = new ManualClock(Date.now())
   let directory = place()
   await atEveryStep(
     (disk) => createAuthority(directory, { cluster: 'lab', clock, disk }),

@@ -130,11 +130,11 @@ test('a certificate is taken only for this name and key, in date, and from that 
   await expect(
     identity.install({ cluster: 'lab', certificate: own, authorities: stranger.authority.certificates().join('') }),
   ).rejects.toMatchObject({ code: 'ERR_SECURITY_UNTRUSTED' })
-  clock.advance(8 * 86_400_000)
+  clock.jump(8 * 86_400_000)
   await expect(identity.install({ cluster: 'lab', certificate: own, authorities })).rejects.toMatchObject({ code: 'ERR_SECURITY_EXPIRED' })
-  clock.advance(-9 * 86_400_000)
+  clock.jump(-9 * 86_400_000)
   await expect(identity.install({ cluster: 'lab', certificate: own, authorities })).rejects.toMatchObject({ code: 'ERR_SECURITY_EXPIRED' })
-  clock.advance(86_400_000)
+  clock.jump(86_400_000)
   await identity.install({ cluster: 'lab', certificate: own, authorities })
   const installed = identity.certificate()
   expect(installed?.renewAtMs).toBeLessThan((installed?.notAfterMs ?? 0) - 2 * 86_400_000)
@@ -150,13 +150,13 @@ test('the next certificate is told to whoever listens, also where another proces
   const issued = { cluster: 'lab', certificate: renewed.certificate, authorities: authority.certificates().join('') }
   // This acts like another process, which shares only the files.
   await (await openIdentity(home, { clock })).install(issued)
-  clock.advance(1000)
+  clock.jump(1000)
   expect((await next).value?.cert).toBe(renewed.certificate)
   expect(identity.credentials().cert).toBe(renewed.certificate)
   const waiting = rotations.next()
   await rotations.return?.()
   expect(await waiting).toEqual({ done: true, value: undefined })
-  clock.advance(5000)
+  clock.jump(5000)
 })
 
 test('a signature is worth something for its purpose only', async () => {

@@ -1,4 +1,5 @@
 import { systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import {
   acceptAuthority,
@@ -11,10 +12,10 @@ import {
   rotateAuthority,
   shareAuthority,
 } from '../src/index.ts'
-import { chainOf, place, testClock } from './place.ts'
+import { chainOf, place } from './place.ts'
 
 test('a cluster is founded, nodes join by request and by token, the authority rotates, one is revoked everywhere', async () => {
-  const clock = testClock()
+  const clock = new ManualClock(Date.now())
   const home = place()
   const own = await foundCluster(home, { cluster: 'lab', nodeId: 'op', clock })
   expect(own).toMatchObject({ cluster: 'lab' })
@@ -100,7 +101,7 @@ test('a second holder of the authority renews, invites and revokes, and follows 
 })
 
 test('a cluster that was founded and rotated while the clock was ahead by months works once it is right', async () => {
-  const [home, forA, ahead] = [place(), place(), { clock: testClock(Date.now() + 200 * 86_400_000) }]
+  const [home, forA, ahead] = [place(), place(), { clock: new ManualClock(Date.now() + 200 * 86_400_000) }]
   await foundCluster(home, { cluster: 'lab', nodeId: 'op', ...ahead })
   await rotateAuthority(home, ahead)
   using trust = await openTrustStore(home)

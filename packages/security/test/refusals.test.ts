@@ -1,10 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { nodeDisk } from '../src/disk.ts'
 import * as security from '../src/index.ts'
-import { place, testClock } from './place.ts'
+import { place } from './place.ts'
 
 const { acceptAuthority, enroll, foundCluster, installBundle, openAuthority, openIdentity, openTrustStore, revokeMember } = security
 const DAY_MS = 86_400_000
@@ -25,7 +26,7 @@ test('a change of trust or identity that is refused changes no file', async () =
   await authority.issue(await (await openIdentity(place(), { nodeId: 'c' })).request())
   const { token } = await trust.invite()
   const [joining, taken] = [await newcomer.joinRequest(token), await namesake.joinRequest(token)]
-  const later = { clock: testClock(Date.now() + 6 * 366 * DAY_MS) }
+  const later = { clock: new ManualClock(Date.now() + 6 * 366 * DAY_MS) }
   // This bundle has news for a, and a certificate for another node.
   const { bundle } = await enroll(home, await (await openIdentity(place(), { nodeId: 'd' })).request())
   const foreignBundle = (await enroll(foreign, await member.request())).bundle
@@ -70,13 +71,13 @@ test('a change of trust or identity that is refused changes no file', async () =
 })
 
 test('the eighth rotation is refused whole, and an expired key is kept while there is room', async () => {
-  const [home, clock] = [place(), testClock()]
+  const [home, clock] = [place(), new ManualClock(Date.now())]
   await foundCluster(home, { cluster: 'lab', clock })
   const authority = await openAuthority(home, { clock })
   const operator = new X509Certificate(authority.certificates()[0] ?? '').publicKey
-  clock.advance(4 * 366 * DAY_MS)
+  clock.jump(4 * 366 * DAY_MS)
   await security.rotateAuthority(home, { clock })
-  clock.advance(2 * 366 * DAY_MS)
+  clock.jump(2 * 366 * DAY_MS)
   await security.rotateAuthority(home, { clock })
   expect(await security.authoritySigner(home, [operator.export({ type: 'spki', format: 'der' }).toString('base64')])).toBeDefined()
   while (authority.certificates().length < 8) await authority.rotate()

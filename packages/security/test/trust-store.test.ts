@@ -47,7 +47,7 @@ test('a change by another process is told within the poll, without anybody askin
   const change = trust.changes()[Symbol.asyncIterator]().next()
   using elsewhere = await openTrustStore(directory, { clock })
   await elsewhere.revoke(keyId)
-  clock.advance(200)
+  clock.jump(200)
   expect((await change).value).toMatchObject({ kind: 'revoked', nodeId: 'a' })
 })
 
@@ -68,7 +68,7 @@ test('a token admits once, within its time, and no other name or key in its plac
 
   const late = await trust.invite({ lifetimeMs: 1000 })
   const forC = await trust.invite({ nodeId: 'c' })
-  clock.advance(1000)
+  clock.jump(1000)
   await expect(trust.admit(await b.joinRequest(late.token))).rejects.toMatchObject({ code: 'ERR_SECURITY_TOKEN', message: /expired/ })
   await expect(trust.admit(await b.joinRequest(forC.token))).rejects.toMatchObject({ code: 'ERR_SECURITY_TOKEN', message: /"c"/ })
   const other = await cluster()

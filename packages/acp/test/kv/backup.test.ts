@@ -1,10 +1,10 @@
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { encodeCommand } from '../../src/kv/command-codec.js'
 import { type Kv } from '../../src/kv/kv.js'
 import { SnapshotReader } from '../../src/kv/snapshot.js'
 import { KvStore } from '../../src/kv/store.js'
 import { openKv } from '../../src/open-kv.js'
-import { ManualClock } from './manual-clock.js'
 import { MemoryGroup } from './memory-group.js'
 
 /** A backup as older software wrote it, without a digest. */

@@ -1,7 +1,7 @@
 import { createMemoryNetwork } from '@dwcp/compliance'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { joinGroup, openKv } from '../../src/index.ts'
-import { ManualClock } from './manual-clock.js'
 import { MemoryGroup } from './memory-group.js'
 
 test('a lock is held while the time of day jumps by months', async () => {

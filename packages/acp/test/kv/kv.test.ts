@@ -1,8 +1,8 @@
 import { isDwcpError } from '@dwcp/interface'
+import { ManualClock, settled } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type Kv } from '../../src/kv/kv.js'
 import { openKv } from '../../src/open-kv.js'
-import { ManualClock, settled } from './manual-clock.js'
 import { type Fate, MemoryGroup } from './memory-group.js'
 
 const text = (bytes: Uint8Array | undefined): string | undefined => (bytes === undefined ? undefined : new TextDecoder().decode(bytes))

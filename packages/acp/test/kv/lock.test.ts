@@ -1,8 +1,8 @@
 import { DwcpError, type LogPartition, type ReplicatedLog } from '@dwcp/interface'
+import { ManualClock, settled } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { Lock } from '../../src/kv/lock.js'
 import { openKv } from '../../src/open-kv.js'
-import { ManualClock, settled } from './manual-clock.js'
 import { MemoryGroup } from './memory-group.js'
 
 /** A member whose connection to the group can be cut. */

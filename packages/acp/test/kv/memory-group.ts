@@ -1,7 +1,8 @@
 // A replicated log in one process, with several members and faults on demand. It has the contract of a group without its consensus
 // protocol.
+
 import { DwcpError, type LogPartition, type LogStatus, type ReplicatedLog, type StateMachine } from '@dwcp/interface'
-import type { ManualClock } from './manual-clock.js'
+import { type ManualClock } from '@dwcp/sim'
 
 /** The outcome of a proposal. The proposer cannot tell `lost` from `unanswered`, but only the second one was applied. */
 export type Fate = 'done' | 'refused' | 'lost' | 'unanswered' | 'forgotten'

@@ -1,10 +1,10 @@
 import { isDwcpError } from '@dwcp/interface'
+import { ManualClock, settled } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WaitingWatchers } from '../../src/kv/waiting-watchers.js'
 import type { KvChange } from '../../src/kv/watch.js'
 import { openKv } from '../../src/open-kv.js'
-import { ManualClock, settled } from './manual-clock.js'
 import { MemoryGroup } from './memory-group.js'
 
 const seen = ({ key, revision, version }: KvChange): string => `${revision} ${key} ${version}`

@@ -1,6 +1,6 @@
 // Random faults in a real group, in virtual time: links break, members are killed, and transfers are taken back or cancelled.
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { ManualClock } from '../kv/manual-clock.ts'
 import { Keeper } from './keeper.ts'
 import { GroupLab, MEMBERS } from './lab.ts'
 import { seeded } from './seeded.ts'

@@ -1,8 +1,9 @@
 // Tests in virtual time when a member notices that it is cut off from its group, and what happens to the workloads of dead nodes.
+
 import type { GrantChange } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import type { GroupOwnership, GroupOwnershipOptions } from '../../src/ownership/group-ownership.ts'
-import { ManualClock } from '../kv/manual-clock.ts'
 import { GroupLab, MEMBERS } from './lab.ts'
 
 const STEP_MS = 10

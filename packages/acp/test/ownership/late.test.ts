@@ -1,7 +1,7 @@
 import { isDwcpError } from '@dwcp/interface'
+import { ManualClock, settled } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type GroupOwnership, ownershipOf } from '../../src/ownership/group-ownership.ts'
-import { ManualClock, settled } from '../kv/manual-clock.ts'
 import { type Fate, MemoryGroup } from '../kv/memory-group.ts'
 import { Keeper } from './keeper.ts'
 import { LateLog, type LateMember } from './late-log.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Clock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { encodeLabelled } from '../protocol/frame-bodies.ts'
 import { TokenBucket } from '../scheduling/token-bucket.ts'
@@ -13,36 +13,6 @@ const secretOf = (isCaller: boolean): DatagramSecret => ({
   isCaller,
 })
 
-/** A clock that the test moves forward. */
-class ManualClock implements Clock {
-  #nowMs = 0
-  readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>()
-
-  nowMs(): number {
-    return this.#nowMs
-  }
-
-  monotonicMs(): number {
-    return this.#nowMs
-  }
-
-  after(delayMs: number, callback: () => void): Disposable {
-    const timer = { atMs: this.#nowMs + delayMs, callback }
-    this.#timers.add(timer)
-    return { [Symbol.dispose]: () => void this.#timers.delete(timer) }
-  }
-
-  pass(ms: number): void {
-    for (const endMs = this.#nowMs + ms; ; ) {
-      const [next] = [...this.#timers].filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
-      this.#nowMs = next?.atMs ?? endMs
-      if (!next) return
-      this.#timers.delete(next)
-      next.callback()
-    }
-  }
-}
-
 const CALLER = { address: '192.0.2.1', port: 1000 }
 const MOVED = { address: '192.0.2.9', port: 9 }
 const LISTENER = { address: '192.0.2.2', port: 2000 }
@@ -55,7 +25,7 @@ interface Sent {
 
 /** Two ends of a datagram path. Their datagrams wait until the test forwards them. */
 class Wire {
-  readonly clock = new ManualClock()
+  readonly clock = new ManualClock(0)
   readonly sent: Sent[] = []
   readonly heard: { readonly atCaller: Buffer[]; readonly atListener: Buffer[] } = { atCaller: [], atListener: [] }
   callerAt: UdpAddress = CALLER

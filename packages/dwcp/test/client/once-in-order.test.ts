@@ -1,11 +1,13 @@
 // Set DWCP_SEED to repeat the faults of a run. Their timing against the requests still varies.
+
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as wait } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
+import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient, kv, loadWorkload, type WorkloadClient } from '../../src/index.ts'
-import { NodeFleet, unlessEnded } from '../node-fleet.ts'
+import { NodeFleet } from '../node-fleet.ts'
 import { Chain } from './chain.ts'
 import { openStage } from './stage.ts'
 

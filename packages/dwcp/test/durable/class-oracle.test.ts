@@ -1,5 +1,6 @@
 // A durable class on three members in processes of their own, with clients that never stop calling and reading. DWCP_CLASS_FAULTS says how
 // many faults it goes through, and DWCP_SEED which.
+
 import { once, setMaxListeners } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -8,10 +9,11 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as wait } from 'node:timers/promises'
 import { buildProgram } from '@dwcp/program'
+import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient } from '../../src/index.ts'
 import { type Chance, openChance } from '../chance.ts'
-import { NodeFleet, unlessEnded } from '../node-fleet.ts'
+import { NodeFleet } from '../node-fleet.ts'
 import type Ledger from './ledger.ts'
 import type { Entry, Way } from './ledger.ts'
 

@@ -1,7 +1,8 @@
 import { shareOf } from '@dwcp/sim'
+import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import type { MigrationPhase } from '../../src/index.ts'
-import { NodeFleet, unlessEnded, type WriteFault } from '../node-fleet.ts'
+import { NodeFleet, type WriteFault } from '../node-fleet.ts'
 import { Counter } from './counter.ts'
 
 interface Plan {

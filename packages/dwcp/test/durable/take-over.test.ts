@@ -1,8 +1,10 @@
 // Three members in processes of their own. Each client raises its number by compare-and-swap, so a lost or repeated answer shows at once.
+
 import { kv } from '@dwcp/migration'
+import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient } from '../../src/index.ts'
-import { NodeFleet, unlessEnded } from '../node-fleet.ts'
+import { NodeFleet } from '../node-fleet.ts'
 
 const MEMBERS = ['a', 'b', 'c']
 const workload = 'store'

@@ -1,6 +1,7 @@
 import { joinGroup, openKv, openWal, operatorSigner } from '@dwcp/acp'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import type { KeyValueInput, KeyValueOutput } from '@dwcp/sim'
+import { answerParent } from '@dwcp/sim/process'
 import type { Place, Question } from './fleet.ts'
 
 /** One member of a group. It does with its store what the parent process asks. */
@@ -60,10 +61,4 @@ async function answer(question: Question): Promise<unknown> {
   return apply(question)
 }
 
-process.on('message', ({ number, question }: { readonly number: number; readonly question: Question }) => {
-  answer(question).then(
-    (result) => process.send?.({ number, result }),
-    (error: unknown) => process.send?.({ number, error: String(error) }),
-  )
-})
-process.send?.('ready')
+answerParent({ answer })

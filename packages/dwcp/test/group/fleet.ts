@@ -1,5 +1,3 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +6,7 @@ import type { GroupStatus, MemberChanges } from '@dwcp/acp'
 import type { TlsCredentials } from '@dwcp/interface'
 import type { KeyValueInput } from '@dwcp/sim'
 import { reservePort } from '@dwcp/sim'
+import { type AnsweringProcess, startProcess, unlessEnded } from '@dwcp/sim/process'
 import { build } from 'tsup'
 import { onTestFinished } from 'vitest'
 import { openRelay, type Relay } from './relay.ts'
@@ -37,60 +36,31 @@ export type Question =
 /** Stands for the answer of a member that ended before it answered. */
 export const ENDED: unique symbol = Symbol('ended')
 
-interface Answer {
-  readonly number: number
-  readonly result?: unknown
-  readonly error?: string
-}
-
 /** A member in a process of its own, from its start until it is killed. */
 export class Member {
   readonly ready: Promise<unknown>
-  readonly #child: ChildProcess
-  readonly #waiting = new Map<number, (answer: Answer | typeof ENDED) => void>()
-  #asked = 0
+  readonly #process: AnsweringProcess
 
-  constructor([program, ...words]: readonly [string, ...string[]], place: Place) {
-    this.#child = spawn(program, [...words, JSON.stringify(place)], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-    this.ready = Promise.race([once(this.#child, 'message'), once(this.#child, 'exit')])
-    this.#child.on('message', (answer: Answer | 'ready') => {
-      if (answer === 'ready') return
-      this.#waiting.get(answer.number)?.(answer)
-      this.#waiting.delete(answer.number)
-    })
-    this.#child.once('exit', () => {
-      for (const end of this.#waiting.values()) end(ENDED)
-      this.#waiting.clear()
-    })
+  constructor(command: readonly string[], place: Place) {
+    this.#process = startProcess([...command, JSON.stringify(place)])
+    this.ready = unlessEnded(this.#process.ready())
   }
 
   get isAlive(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null
+    return this.#process.isAlive
   }
 
   /** Sends a question to the member. @returns {@link ENDED} if the member ended before it answered. Rejects with the member's error. */
-  async ask(question: Question): Promise<unknown> {
-    if (!this.isAlive) return ENDED
-    this.#asked += 1
-    const number = this.#asked
-    const answer = await new Promise<Answer | typeof ENDED>((resolve) => {
-      this.#waiting.set(number, resolve)
-      this.#child.send({ number, question }, () => undefined)
-    })
-    if (answer === ENDED) return ENDED
-    if (answer.error !== undefined) throw new Error(answer.error)
-    return answer.result
+  ask(question: Question): Promise<unknown> {
+    return unlessEnded(this.#process.ask({ method: 'answer', argument: question }), ENDED)
   }
 
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child.kill(signal)
+    this.#process.kill(signal)
   }
 
   async kill(): Promise<void> {
-    if (!this.isAlive) return
-    const exited = once(this.#child, 'exit')
-    this.#child.kill('SIGKILL')
-    await exited
+    await this.#process[Symbol.asyncDispose]()
   }
 }
 
@@ -138,7 +108,7 @@ export class GroupFleet {
       addresses[id] = { host: hosts?.address(sideOf(at)) ?? '127.0.0.1', port: await reservePort() }
     const place = { directory, addresses, first: ids, pbft, electionTimeoutMs: hosts ? 1000 : 300 }
     const fleet = new GroupFleet(ids, program, place, hosts)
-    // A paused member does not notice that its parent has ended, so it is killed.
+    // The disks can only be unmounted when their members are gone.
     const end = (): void => {
       for (const member of fleet.#members.values()) void member.kill()
       fleet.disks?.[Symbol.dispose]()

@@ -1,7 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { shareOf } from '@dwcp/sim'
+import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Blow, NodeFleet, unlessEnded } from '../node-fleet.ts'
+import { type Blow, NodeFleet } from '../node-fleet.ts'
 import { isFinal, type Seen } from '../settled.ts'
 import { Witness } from '../witness.ts'
 

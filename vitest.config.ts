@@ -15,7 +15,10 @@ const scripts = { testTimeout: 120_000, isolate: false }
 const ssr = { resolve: { conditions: ['@dwcp/source', 'node', 'import', 'default'] } }
 
 const shared = {
-  testTimeout: 30_000,
+  // These limits only end what hangs. A busy machine must not reach them.
+  testTimeout: 60_000,
+  hookTimeout: 60_000,
+  expect: { poll: { timeout: 20_000 } },
   // The files of a package share a process, which saves a quarter of their time. A file that mocks modules or loads them anew resets them.
   isolate: false,
   pool: processPerPackage,

@@ -117,14 +117,17 @@ test('a call into an epoch that nobody leads is forgotten, also by who ends mean
   await using caller = testGroup.network.transport('caller')
   for (const id of MEMBERS) caller.send(id, 'acp.main.epoch', callInto(99))
   const { disk } = testGroup.member('a')
-  await vi.waitFor(() => expect([...disk.values()].filter((log) => log.id.group === 'main')).toHaveLength(2), { interval: 1 })
+  await vi.waitFor(() => expect([...disk.values()].filter((log) => log.id.group === 'main')).toHaveLength(2), {
+    interval: 1,
+    timeout: 20_000,
+  })
   // This is the disk that a crash would leave.
   const left = new Map(disk)
   await testGroup.leave('a')
   await testGroup.join('a', left)
   for (const id of MEMBERS) {
     await testGroup.member(id).log.propose(text(id), { id, version })
-    await vi.waitFor(() => expect([...testGroup.member(id).disk.values()].filter((log) => log.id.group === 'main')).toHaveLength(1))
+    await expect.poll(() => [...testGroup.member(id).disk.values()].filter((log) => log.id.group === 'main')).toHaveLength(1)
     expect(testGroup.member(id).group.status().epoch).toBe(1)
   }
 })

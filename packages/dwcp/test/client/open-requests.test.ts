@@ -1,5 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { connectClient, kv, loadWorkload, type WorkloadAnswer } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 import { Chain } from './chain.ts'
@@ -90,7 +90,7 @@ test('a node asks a workload wherever it runs, and passes on the tenant and the 
   await Promise.all(chains.map((chain) => chain.finish()))
   await expect(a.request('none', kv.count())).rejects.toMatchObject({ code: 'ERR_CORE_UNKNOWN_WORKLOAD' })
   await b.end('store')
-  await vi.waitFor(() => expect(a.request('store', kv.count())).rejects.toMatchObject({ code: 'ERR_CORE_WORKLOAD_ENDED' }))
+  await expect.poll(() => a.request('store', kv.count()).catch((error) => error.code)).toBe('ERR_CORE_WORKLOAD_ENDED')
   await a.close()
   await expect(a.request('store', kv.count())).rejects.toMatchObject({ code: 'ERR_CORE_CLOSED' })
 })

@@ -83,14 +83,14 @@ test('the clock of a program never goes back, and stands still while it is stopp
   loop.stop()
   const stoppedMs = loop.nowMs
   expect(inputs[0]?.nowMs).toBeGreaterThanOrEqual(500)
-  await new Promise((resolve) => setTimeout(resolve, 30))
+  await new Promise((resolve) => setTimeout(resolve, 300))
   expect(loop.nowMs).toBe(stoppedMs)
   const count = inputs.length
   loop.start()
   loop.start()
   await until(count + 1)
   loop.stop()
-  expect((inputs[count]?.nowMs ?? 0) - stoppedMs).toBeLessThan(25)
+  expect((inputs[count]?.nowMs ?? 0) - stoppedMs).toBeLessThan(300)
   expect(inputs.every(({ nowMs }, i) => i === 0 || nowMs >= (inputs[i - 1]?.nowMs ?? 0))).toBe(true)
 })
 

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { randomIntegers } from '../harness/data.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { corpusFile } from './corpora-folder.js'
 import { hexDigits, nodeName, oneOf } from './node-documents.js'
-import type { BuiltPair } from './pairs.js'
 
 const SEED = 2
 const LINES = 90_000

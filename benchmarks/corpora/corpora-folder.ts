@@ -44,3 +44,11 @@ export async function withScratch<Result>(use: (folder: string) => Promise<Resul
     await rm(folder, { recursive: true, force: true })
   }
 }
+
+/** Two versions of some data, each in a file. Without `before` the data is sent for the first time. */
+export interface BuiltPair {
+  readonly before?: string
+  readonly after: string
+  /** Describes the data to the reader of a table. */
+  readonly kind: string
+}

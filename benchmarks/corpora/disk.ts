@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProgram } from '../harness/program.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { corpusFile, withScratch } from './corpora-folder.js'
 import { debianPackage, debianPair } from './packages.js'
-import type { BuiltPair } from './pairs.js'
 import { unpackDebian } from './releases.js'
 
 const IMAGE_SIZE = '128M'

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { runProgram } from '../harness/program.js'
 import { BENCHMARKS } from '../harness/results.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { CorpusAbsent, corpusFile, isPresent } from './corpora-folder.js'
-import type { BuiltPair } from './pairs.js'
 
 /** The folder with packed RAM dumps of two 256 MiB guests (kvA: redis, dbB: sqlite). They are not part of this repository. */
 const DUMPS_FOLDER: string = process.env['DWCP_VM_DUMPS'] ?? resolve(BENCHMARKS, '../../shared/data/vm')

@@ -1,9 +1,9 @@
 import { copyFile, writeFile } from 'node:fs/promises'
 import { randomBytes } from '../harness/data.js'
 import { runProgram } from '../harness/program.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { corpusFile } from './corpora-folder.js'
 import { debianPackage, npmTarball } from './packages.js'
-import type { BuiltPair } from './pairs.js'
 
 const SEED = 5
 const RANDOM_BYTES = 8 * 2 ** 20

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { randomIntegers } from '../harness/data.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { corpusFile } from './corpora-folder.js'
-import type { BuiltPair } from './pairs.js'
 
 const SEED = 1
 const NODES = 6000

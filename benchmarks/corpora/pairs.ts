@@ -1,17 +1,10 @@
 import { clusterLog } from './cluster-log.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { diskPair } from './disk.js'
 import { type DumpName, guestPair } from './guest-memory.js'
 import { compressedDebian, compressedNpm, randomData, webAssembly } from './incompressible.js'
 import { nodeDocuments } from './node-documents.js'
 import { debianRelease, npmRelease } from './releases.js'
-
-/** Two versions of some data, each in a file. Without `before` the data is sent for the first time. */
-export interface BuiltPair {
-  readonly before?: string
-  readonly after: string
-  /** Describes the data to the reader of a table. */
-  readonly kind: string
-}
 
 export type PairContent = 'release' | 'disk' | 'memory' | 'state' | 'incompressible'
 

@@ -1,9 +1,9 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProgram } from '../harness/program.js'
+import type { BuiltPair } from './corpora-folder.js'
 import { CORPORA_FOLDER, corpusFile, isPresent, withScratch } from './corpora-folder.js'
 import { debianPackage, debianPair, npmTarball } from './packages.js'
-import type { BuiltPair } from './pairs.js'
 
 /** All files get the same time and owner and a fixed order, so that two versions differ only by their contents. */
 const PLAIN_TAR = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner']

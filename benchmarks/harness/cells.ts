@@ -1,5 +1,4 @@
-import { isOfCase } from './merge.js'
-import { keepsLimit, type Row } from './rows.js'
+import { isOfCase, keepsLimit, type Row } from './rows.js'
 
 /** With more peers than this, a table has a line for each of them instead of a column. */
 const PEER_COLUMNS_MOST = 4

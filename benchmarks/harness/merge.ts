@@ -1,4 +1,5 @@
 import type { Machine } from './machine.js'
+import { isOfCase } from './rows.js'
 import type { SuiteResult } from './run-suite.js'
 
 /**
@@ -26,9 +27,4 @@ export function mergeResults(kept: SuiteResult | undefined, fresh: SuiteResult):
     cases: { ...kept.cases, ...fresh.cases },
     rows: [...rows, ...fresh.rows],
   }
-}
-
-/** In a row, the case is followed by the name of our contender if the case has several of ours. */
-export function isOfCase(rowCase: string, caseName: string): boolean {
-  return rowCase === caseName || rowCase.startsWith(`${caseName}, `)
 }

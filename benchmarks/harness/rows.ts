@@ -78,3 +78,8 @@ export function keepsLimit({ ratio, limit, better }: Row): boolean {
   if (limit === undefined || ratio === undefined) return true
   return better === 'lower' ? ratio <= limit : ratio >= limit
 }
+
+/** In a row, the case is followed by the name of our contender if the case has several of ours. */
+export function isOfCase(rowCase: string, caseName: string): boolean {
+  return rowCase === caseName || rowCase.startsWith(`${caseName}, `)
+}

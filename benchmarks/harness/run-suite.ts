@@ -1,8 +1,7 @@
 import { loadavg } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import { describeMachine, type Machine } from './machine.js'
-import { isOfCase } from './merge.js'
-import { type Measured, type Row, rowsOf } from './rows.js'
+import { isOfCase, type Measured, type Row, rowsOf } from './rows.js'
 import type { Case, Contender, DataNote, Measurement, Suite, SuiteContext } from './suite.js'
 
 /** How one case was measured. The cases of one result may have been run at different times. */

@@ -1,6 +1,6 @@
 import { headlineCases } from './headlines.js'
-import { isOfCase } from './merge.js'
 import type { Row } from './rows.js'
+import { isOfCase } from './rows.js'
 import type { SuiteResult } from './run-suite.js'
 
 /** The rows that the text of a page quotes, besides those of the headlines. */

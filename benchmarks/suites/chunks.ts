@@ -1,6 +1,7 @@
+import type { BuiltPair } from '../corpora/corpora-folder.js'
 import { CorpusAbsent } from '../corpora/corpora-folder.js'
 import { foundPairs } from '../corpora/found-pairs.js'
-import { type BuiltPair, PAIRS, type Pair } from '../corpora/pairs.js'
+import { PAIRS, type Pair } from '../corpora/pairs.js'
 import type { Case, Suite, SuiteContext } from '../harness/suite.js'
 import { CUTTING } from './chunks/cutting.js'
 import { GIVEN } from './chunks/given.js'

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { type ChunkMode, createMemoryStore } from '@dwcp/hde'
-import type { BuiltPair, Pair } from '../../corpora/pairs.js'
+import type { BuiltPair } from '../../corpora/corpora-folder.js'
+import type { Pair } from '../../corpora/pairs.js'
 import { entropyBitsPerByte } from '../../harness/data.js'
 import type { Case, Contender, OpenCase } from '../../harness/suite.js'
 import { ask, keptAs } from './exchange.js'

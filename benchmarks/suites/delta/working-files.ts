@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { copyFile, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { BuiltPair } from '../../corpora/pairs.js'
+import type { BuiltPair } from '../../corpora/corpora-folder.js'
 import { removeAtExit } from '../../harness/cleanup.js'
 import { memoryFolder } from '../../harness/memory-folder.js'
 import { runProgram } from '../../harness/program.js'

@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { clusterLog, clusterLogSteps } from '../../corpora/cluster-log.js'
+import type { BuiltPair } from '../../corpora/corpora-folder.js'
 import { CORPORA_FOLDER } from '../../corpora/corpora-folder.js'
 import { diskPair } from '../../corpora/disk.js'
 import { dumpFile, foundGuests, foundPairs } from '../../corpora/found-pairs.js'
 import { type DumpName, guestMemory } from '../../corpora/guest-memory.js'
 import { nodeDocuments } from '../../corpora/node-documents.js'
-import type { BuiltPair, PairContent } from '../../corpora/pairs.js'
+import type { PairContent } from '../../corpora/pairs.js'
 import { debianRelease, npmRelease } from '../../corpora/releases.js'
 
 export type Kind = 'VM' | 'disk' | 'release' | 'log' | 'documents'

@@ -22,8 +22,8 @@ export {
 export { type DeltaSummary, inspectDelta } from './delta/inspect.js'
 export type { DeltaLevel, LevelChoice } from './delta/levels.js'
 export { decodeObject, encodeObject, type ObjectDecodeOptions, type ObjectEncodeOptions } from './dictionaries/objects.js'
-export { createDictionaryStore, type DictionaryStore, type DictionaryStoreOptions } from './dictionaries/store.js'
-export type { SampleForm } from './dictionaries/training.js'
+export { createDictionaryStore, type DictionaryStoreOptions } from './dictionaries/store.js'
+export type { DictionaryStore, SampleForm } from './dictionaries/store-types.js'
 export { type ChangeDecodeOptions, type ChangeEncodeOptions, type ChangeValue, decodeChanges, encodeChanges } from './documents/changes.js'
 export {
   type DocumentDecodeOptions,

@@ -135,7 +135,7 @@ function meanOf(values: readonly number[]): number {
 function weightsFile(command: string, { learned, rule, ruleName }: Unseen, { weights }: WasteNetwork): string {
   const bytes = Buffer.alloc(4 * weights.length)
   for (const [at, weight] of weights.entries()) bytes.writeFloatLE(weight, 4 * at)
-  return `import type { TrainedWeights } from './load-weights.js'
+  return `import type { TrainedWeights } from './trained-weights.js'
 
 export const waste: TrainedWeights = {
   command: '${command}',

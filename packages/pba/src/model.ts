@@ -5,21 +5,12 @@ import { Lstm, type LstmShape } from './lstm.js'
 import { PATH_OUTPUTS } from './path-forecast.js'
 import { datacenter } from './weights/datacenter.js'
 import { internet } from './weights/internet.js'
+import type { TrainedWeights } from './weights/trained-weights.js'
 
 export const CELLS = 24
 /** The index of the first output for the path. The outputs for the rate come first, for each horizon. */
 export const PATH_FROM: number = HORIZONS.length * DISTRIBUTION_OUTPUTS
 export const SHAPE: LstmShape = { inputs: INPUTS, cells: CELLS, outputs: PATH_FROM + HORIZONS.length * PATH_OUTPUTS }
-
-/** A trained network, as this package contains it. */
-export interface TrainedWeights {
-  /** The command that trained the weights. */
-  readonly command: string
-  /** The weights as little-endian float32, in base64. */
-  readonly weights: string
-  /** The initial stretch of the interval for each horizon, as logarithms. It is what links without training needed. */
-  readonly stretches: readonly number[]
-}
 
 export interface Model {
   readonly lstm: Lstm

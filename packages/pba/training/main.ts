@@ -166,7 +166,7 @@ function write(
   for (const [at, weight] of weights.entries()) bytes.writeFloatLE(weight, 4 * at)
   const filter = families === '' ? '' : ` --families "${families}"`
   const command = `pnpm --filter @dwcp/pba train ${directories.map((directory) => `--traces ${directory}`).join(' ')} --seeds ${seeds} ${byFamily ? '--by-family' : `--parts ${parts}`} --epochs ${epochs}${filter} --write ${name}`
-  const text = `import type { TrainedWeights } from '../src/model.js'
+  const text = `import type { TrainedWeights } from './trained-weights.js'
 
 export const ${name}: TrainedWeights = {
   command: '${command}',

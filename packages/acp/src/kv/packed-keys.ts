@@ -1,6 +1,6 @@
 import { KV_LIMITS } from './command.js'
 import { KvReader } from './kv-codec.js'
-import type { Version } from './revisions.js'
+import type { KvEntry } from './reply.js'
 import type { Span } from './selection.js'
 
 /** The records of one frame of a snapshot, in the order of their keys. */
@@ -165,4 +165,9 @@ function compareKey({ bounds, bytes }: Page, place: number, key: string): number
   }
   const own = keyAt(bytes, start)
   return own < key ? -1 : Number(own > key)
+}
+
+/** A key as one revision wrote it. If that deleted it, `value` is undefined, and `createRevision`, `version` and `lease` are 0. */
+export interface Version extends Omit<KvEntry, 'value'> {
+  readonly value: Uint8Array | undefined
 }

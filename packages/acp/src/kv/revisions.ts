@@ -1,15 +1,10 @@
 import { malformed } from './kv-codec.js'
 import { KvError } from './kv-error.js'
+import type { Version } from './packed-keys.js'
 import { PackedKeys } from './packed-keys.js'
-import type { KvEntry } from './reply.js'
 import { isWithin, type Span } from './selection.js'
 import { apart, Slab } from './slab.js'
 import { SortedKeys } from './sorted-keys.js'
-
-/** A key as one revision wrote it. If that deleted it, `value` is undefined, and `createRevision`, `version` and `lease` are 0. */
-export interface Version extends Omit<KvEntry, 'value'> {
-  readonly value: Uint8Array | undefined
-}
 
 interface Linked extends Version {
   value: Uint8Array | undefined

@@ -4,8 +4,9 @@ import { KV_LIMITS } from './command.js'
 import { readSettings, writeSettings } from './command-codec.js'
 import { KvReader, KvWriter, malformed } from './kv-codec.js'
 import { Leases } from './leases.js'
+import type { Version } from './packed-keys.js'
 import { readVersion } from './packed-keys.js'
-import { Revisions, type Version } from './revisions.js'
+import { Revisions } from './revisions.js'
 
 export interface KvState {
   readonly settings: KvSettings

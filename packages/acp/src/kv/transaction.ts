@@ -1,8 +1,9 @@
 import { assertAccess } from './access.js'
 import { type Command, type Condition, KV_LIMITS, type Operation, type Range } from './command.js'
 import { KvError } from './kv-error.js'
+import type { Version } from './packed-keys.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
-import { Revisions, type Version } from './revisions.js'
+import { Revisions } from './revisions.js'
 import { overlap, spanOf } from './selection.js'
 import type { KvState } from './snapshot.js'
 

@@ -1,5 +1,6 @@
 import { assertAccess, type KvSettings } from './access.js'
-import type { Revisions, Version } from './revisions.js'
+import type { Version } from './packed-keys.js'
+import type { Revisions } from './revisions.js'
 import { type Selection, type Span, spanOf } from './selection.js'
 import type { KvState } from './snapshot.js'
 import { WaitingWatchers } from './waiting-watchers.js'

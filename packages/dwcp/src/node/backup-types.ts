@@ -1,5 +1,6 @@
 import type { TlsCredentials, WorkloadId } from '@dwcp/interface'
-import type { RunOptions } from './node-options.js'
+import type { NodeResources } from '../fleet/fleet-types.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
 
 /** What the checkpoint of a durable workload holds. */
 export interface CheckpointReport {
@@ -8,7 +9,12 @@ export interface CheckpointReport {
   readonly memoryDigest: string
   readonly memoryBytes: number
   /** The options with which `run` starts it as it was kept. */
-  readonly options: Pick<RunOptions, 'demand' | 'domain' | 'durable' | 'nodeLabels'>
+  readonly options: {
+    readonly demand?: Partial<NodeResources>
+    readonly domain?: 'trusted' | 'any'
+    readonly durable?: boolean | DurableOptions
+    readonly nodeLabels?: Readonly<Record<string, string>>
+  }
 }
 
 /**

@@ -3,15 +3,19 @@ import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId, type 
 import { moduleTraits } from '@dwcp/migration'
 import * as v from 'valibot'
 import { settingsFor } from '../durable/settings.js'
+import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
 import type { Launch } from '../fleet/launches.js'
+import type { WorkloadNames } from '../fleet/workload-names.js'
 import { bytesOf, digestOf } from '../kinds/image.js'
 import { RETRY_MS } from '../limits.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { StartedWorkload } from './node-options.js'
-import type { SchedulerParts } from './scheduler.js'
+import type { NodeContext, Runtime } from './runtime.js'
+
+type Parts = NodeContext & Runtime & { readonly calls: FleetCalls; readonly names: WorkloadNames }
 
 interface DurableRun {
   readonly launch: Launch
@@ -26,7 +30,7 @@ const MAX_LOOKUPS = 20
 const POLL_MS = 10
 
 /** Starts a durable workload, unless it exists. Start scripts of several nodes may do that at the same time. */
-export async function runDurable(parts: SchedulerParts, run: DurableRun): Promise<StartedWorkload> {
+export async function runDurable(parts: Parts, run: DurableRun): Promise<StartedWorkload> {
   const { clock, crashRecovery, group } = parts
   const { launch, signal } = run
   checkOptions(parts, run)
@@ -45,14 +49,14 @@ export async function runDurable(parts: SchedulerParts, run: DurableRun): Promis
   }
 }
 
-function checkOptions({ group, options: { id } }: SchedulerParts, { options, launch }: DurableRun): void {
+function checkOptions({ group, options: { id } }: Parts, { options, launch }: DurableRun): void {
   const unknown = Object.keys(options).find((name) => !DURABLE_OPTIONS.includes(name))
   if (unknown !== undefined) throw new RangeError(`durable has no "${unknown}": choose from ${DURABLE_OPTIONS.join(', ')}`)
   if (settingsFor(options, launch.needs).replicas > 0 && group === undefined)
     throw new DwcpError('ERR_CORE_NO_GROUP', `replicas need a group, and node ${id} is a member of none: start it with "group"`)
 }
 
-async function findExisting(parts: SchedulerParts, run: DurableRun): Promise<WorkloadStatus | undefined> {
+async function findExisting(parts: Parts, run: DurableRun): Promise<WorkloadStatus | undefined> {
   const { clock, closing, durable, group, options, table } = parts
   const { workload } = run.launch
   await group?.ownership.current(workload)
@@ -73,7 +77,7 @@ async function findExisting(parts: SchedulerParts, run: DurableRun): Promise<Wor
 type Place = Pick<Grant, 'owner' | 'epoch' | 'keepers'>
 
 async function locate(
-  { group, migrator, names, options, ownership }: SchedulerParts,
+  { group, migrator, names, options, ownership }: Parts,
   { asksFleet, launch }: DurableRun,
 ): Promise<Place | undefined> {
   const known = ownership.known(launch.workload)
@@ -91,7 +95,7 @@ async function locate(
 }
 
 async function askOwner(
-  { calls, closing, network, table }: SchedulerParts,
+  { calls, closing, network, table }: Parts,
   { launch, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {

@@ -14,7 +14,7 @@ import { corrupt, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { readerOf } from '../reader-of.js'
 import { digestOf, missingDictionary, NAME_BYTES, nameOfDigest, partialDigestOf } from './name.js'
-import type { DictionaryStore } from './store.js'
+import type { DictionaryStore } from './store-types.js'
 
 const DEFAULT_OBJECT_BYTES = 16 << 20
 

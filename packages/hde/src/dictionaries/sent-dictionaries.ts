@@ -2,7 +2,7 @@ import type { Digest } from '@dwcp/interface'
 import { framed } from '../delta/format.js'
 import type { FrameReader } from '../delta/frame-reader.js'
 import { packObject, unpackObject } from './objects.js'
-import type { DictionaryStore } from './store.js'
+import type { DictionaryStore } from './store-types.js'
 
 /** The first bytes of a frame with a dictionary, as in docs/wire/dictionaries.md. */
 export const DICTIONARY_MAGIC: Uint8Array = new TextEncoder().encode('DWCPdict')

@@ -6,9 +6,7 @@ import { documentDictionary, loadDictionary } from '../documents/loaded-dictiona
 import { DEFAULT_DOCUMENT_LIMITS } from '../documents/session.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { packObject } from './objects.js'
-
-/** The form of samples: any bytes, or documents as JSON text or MessagePack. @public */
-export type SampleForm = 'bytes' | 'json' | 'msgpack'
+import type { SampleForm } from './store-types.js'
 
 const MIN_SAMPLES = 16
 /** One sample in this many is used to test dictionaries, and not to train them. */

@@ -1,7 +1,7 @@
 import { checkArray, checkBytes, checkFields, checkString, listOf, oneOf, withMethods } from '@dwcp/base'
 import { checkOptions, withLimits } from '../arguments.js'
 import { missingDictionary, partialDigestOf } from '../dictionaries/name.js'
-import type { DictionaryStore } from '../dictionaries/store.js'
+import type { DictionaryStore } from '../dictionaries/store-types.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { decodeBatch, encodeBatch, type LoadedDictionary } from './batch.js'
 import { type Form, JSON_TEXTS, JSON_VALUES, MSGPACK } from './forms.js'

@@ -15,7 +15,7 @@ import {
 } from '../delta/encoder.js'
 import { encodeObject, namesDictionary } from '../dictionaries/objects.js'
 import { pinDictionary, SentDictionaries } from '../dictionaries/sent-dictionaries.js'
-import type { DictionaryStore } from '../dictionaries/store.js'
+import type { DictionaryStore } from '../dictionaries/store-types.js'
 import type { DocumentLimits } from '../documents/session.js'
 import { type DocumentSet, encodeDocumentSet, usesDictionary } from './document-set.js'
 import { encodePageSet, type PageSet } from './page-set.js'

@@ -1,4 +1,4 @@
-import type { TrainedWeights } from './load-weights.js'
+import type { TrainedWeights } from './trained-weights.js'
 
 export const waste: TrainedWeights = {
   command:

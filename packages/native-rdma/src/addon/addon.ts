@@ -2,19 +2,13 @@ import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf, packageFolder } from '@dwcp/base'
 import type { FabricAddon } from './fabric-addon.js'
+import type { NativeHandle } from './native-handle.js'
 
 /** Which implementation a capability uses, and why. @public */
 export interface Backend {
   readonly kind: 'native' | 'js'
   /** For example `libzstd.so.1 1.5.4`, or why the native implementation is not used. */
   readonly reason: string
-}
-
-declare const held: unique symbol
-
-/** An opaque handle of a native object. The object is freed when the handle is collected or its environment ends. */
-export interface NativeHandle<Kind extends string> {
-  readonly [held]: Kind
 }
 
 /** The parts of the addon. Each may be unavailable on a host. */

@@ -1,4 +1,4 @@
-import type { NativeHandle } from './addon.js'
+import type { NativeHandle } from './native-handle.js'
 
 type Endpoint = NativeHandle<'endpoint'>
 type Link = NativeHandle<'link'>

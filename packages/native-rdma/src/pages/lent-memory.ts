@@ -1,19 +1,12 @@
 import { isArrayBuffer } from 'node:util/types'
-import { type Addon, addonWith, loadAddon, type NativeHandle } from '../addon/addon.js'
+import { type Addon, addonWith, loadAddon } from '../addon/addon.js'
 import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { unavailable } from '../addon/errors.js'
+import type { NativeHandle } from '../addon/native-handle.js'
 import { runJob } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
 import { checkPageBytes, checkPageNumbers } from './page-arguments.js'
-
-/**
- * A memory that its thread lends to native jobs of every thread in this process. Jobs find it by its number. The object is plain data and
- * may be posted to other threads. @public
- */
-export interface LentMemory {
-  readonly lent: number
-  readonly lengthBytes: number
-}
+import type { LentMemory } from './page-image-types.js'
 
 /** The owner's handle of a lent memory. @public */
 export interface MemoryLoan {

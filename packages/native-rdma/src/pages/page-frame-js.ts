@@ -4,11 +4,10 @@ import { isDwcpError } from '@dwcp/interface'
 import { closed, corrupt } from '../addon/errors.js'
 import { chosenCodecs } from '../compression/codec-choice.js'
 import type { PageHash } from '../hash/hash-contract.js'
-import type { LentMemory } from './lent-memory.js'
 import { applyPageDelta } from './page-delta.js'
 import { PACK_METHODS, PAGE_OUTCOMES, requireRoom } from './page-frame.js'
 import type { JsPageImage } from './page-image-js.js'
-import type { PageFrame, PageReader } from './page-image-types.js'
+import type { LentMemory, PageFrame, PageReader } from './page-image-types.js'
 
 const WHAT = 'a frame of pages'
 const HASH_BYTES = 16

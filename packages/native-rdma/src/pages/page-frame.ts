@@ -1,7 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { checkBorrowable } from '../addon/check-arguments.js'
-import type { LentMemory } from './lent-memory.js'
-import type { PageFrame } from './page-image-types.js'
+import type { LentMemory, PageFrame } from './page-image-types.js'
 
 /** How a page is described in a frame, numbered as in docs/wire/hde.md. */
 export const PAGE_OUTCOMES = { zero: 0, unchanged: 1, duplicate: 2, delta: 3, full: 4 } as const

@@ -1,13 +1,14 @@
 import { isUint8Array } from 'node:util/types'
-import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
+import type { Addon, Backend } from '../addon/addon.js'
 import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { closed } from '../addon/errors.js'
+import type { NativeHandle } from '../addon/native-handle.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
-import type { LentMemory } from './lent-memory.js'
 import { checkPageBytes, checkPageNumbers, checkPages, checkRegions } from './page-arguments.js'
 import { PACK_METHODS, requireRoom } from './page-frame.js'
 import type {
+  LentMemory,
   OwnedPages,
   PackedPages,
   PackOptions,

@@ -1,5 +1,4 @@
 import type { Backend } from '../addon/addon.js'
-import type { LentMemory } from './lent-memory.js'
 
 /** A region of a memory. The pages of all regions are numbered consecutively. @public */
 export interface PageRegion {
@@ -183,4 +182,13 @@ export interface PageImages {
   batch(image: PageImage | undefined): PageBatch
   /** Without an image no page is unchanged, a duplicate or a delta. */
   reader(image: PageImage | undefined): PageReader
+}
+
+/**
+ * A memory that its thread lends to native jobs of every thread in this process. Jobs find it by its number. The object is plain data and
+ * may be posted to other threads. @public
+ */
+export interface LentMemory {
+  readonly lent: number
+  readonly lengthBytes: number
 }

@@ -1,7 +1,8 @@
 import { checkArray } from '@dwcp/base'
-import type { Addon, NativeHandle } from '../addon/addon.js'
+import type { Addon } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
 import { closed, rdmaError } from '../addon/errors.js'
+import type { NativeHandle } from '../addon/native-handle.js'
 import { checkWait, type Jobs, type RdmaWaitOptions, TIMEOUT_MS, watch } from './rdma-jobs.js'
 import { parseRemote, type RdmaRegion, type Regions } from './rdma-region.js'
 

@@ -1,4 +1,4 @@
-import type { TrainedWeights } from '../model.js'
+import type { TrainedWeights } from './trained-weights.js'
 
 export const internet: TrainedWeights = {
   command:

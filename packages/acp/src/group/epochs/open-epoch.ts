@@ -1,13 +1,14 @@
 // Opens this member's part in one epoch, from the end of the one before, from an invitation, or from what it has stored.
+
 import type { CommandId, NodeId } from '@dwcp/interface'
 import { type PbftConfiguration, votersOnly } from '../../pbft/data/configuration.js'
 import { Pbft } from '../../pbft/pbft.js'
 import { Signatures } from '../../pbft/signatures.js'
 import { configurationFrom, NO_MEMBERS } from '../../raft/configuration.js'
 import { RAFT_DEFAULTS } from '../../raft/options.js'
-import { type Index, isVoter } from '../../raft/quorum.js'
+import { isVoter } from '../../raft/quorum.js'
 import { Raft } from '../../raft/raft.js'
-import type { RecoveredLog, Wal, WalLog } from '../../wal/wal.js'
+import type { Wal, WalLog } from '../../wal/wal.js'
 import { EpochDriver } from '../epoch-driver.js'
 import type { EpochEnd, EpochEnvironment } from '../epoch-environment.js'
 import { isFull } from '../ordered-writes.js'
@@ -27,6 +28,7 @@ import { drawRecoveryNumber, MemberLog } from '../state/member-log.js'
 import { beginEpoch, firstMembers, isSame } from './first-state.js'
 import { Founding } from './founding.js'
 import type { GroupSettings } from './group-options.js'
+import type { EpochOrigin } from './stored-epochs.js'
 import { isDamaged, recoverRaft } from './stored-epochs.js'
 
 /** This member's part in one epoch. */
@@ -37,17 +39,6 @@ export interface Epoch {
   readonly pbft: PbftConfiguration | undefined
   /** Leaves the epoch and deletes its stored data. Call it when no member needs that any more. */
   end(): Promise<void>
-}
-
-/** How an epoch comes to be opened. With none of these, it is opened as it is stored, or as an empty one of Raft. */
-export interface EpochOrigin {
-  /** How the epoch before ended. */
-  readonly end?: EpochEnd | undefined
-  /** The configuration that other members have named. */
-  readonly pbft?: PbftConfiguration | undefined
-  /** The epoch's log, if it was just read. */
-  readonly recovered?: RecoveredLog | undefined
-  readonly commitIndex?: Index | undefined
 }
 
 const ENVELOPE_BYTES = 4096

@@ -1,12 +1,14 @@
 // Finds out which epochs a member continues when it starts.
+import type { PbftConfiguration } from '../../pbft/data/configuration.js'
+import type { Index } from '../../raft/quorum.js'
 import type { RecoveredLog, Wal } from '../../wal/wal.js'
+import type { EpochEnd } from '../epoch-environment.js'
 import type { MemberRecord } from '../pbft/member-record.js'
 import { configurationIn, isPbftLog } from '../pbft/pbft-log.js'
 import { readAsRaft } from '../pbft/read-as-raft.js'
 import { MemberLog, type StoredMember } from '../state/member-log.js'
 import { forceNewCluster } from './first-state.js'
 import type { GroupSettings } from './group-options.js'
-import type { EpochOrigin } from './open-epoch.js'
 
 export interface StoredEpoch extends EpochOrigin {
   readonly number: number
@@ -80,4 +82,15 @@ export async function recoverRaft(
     if (taken) return taken
   }
   throw new RangeError(`"${transport.self}" has no stored data of a group "${name}" in the cluster "${recoverFromCluster}"`)
+}
+
+/** How an epoch comes to be opened. With none of these, it is opened as it is stored, or as an empty one of Raft. */
+export interface EpochOrigin {
+  /** How the epoch before ended. */
+  readonly end?: EpochEnd | undefined
+  /** The configuration that other members have named. */
+  readonly pbft?: PbftConfiguration | undefined
+  /** The epoch's log, if it was just read. */
+  readonly recovered?: RecoveredLog | undefined
+  readonly commitIndex?: Index | undefined
 }

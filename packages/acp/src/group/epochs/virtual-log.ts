@@ -23,7 +23,8 @@ import { groupError } from '../state/group-errors.js'
 import { EpochChanges } from './epoch-changes.js'
 import { checkNames, type GroupSettings } from './group-options.js'
 import { Invitations } from './invitations.js'
-import type { Epoch, EpochOpener, EpochOrigin } from './open-epoch.js'
+import type { Epoch, EpochOpener } from './open-epoch.js'
+import type { EpochOrigin } from './stored-epochs.js'
 
 export interface VirtualLogEnvironment extends GroupSettings {
   readonly opener: EpochOpener

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import type { JsonSchema } from '@valibot/to-json-schema'
 import { beforeAll, expect, test } from 'vitest'
 import { startControl } from '../packages/control/src/index.ts'
-import { type DwcpNode, ROLES, type Role, startNode } from '../packages/dwcp/src/index.ts'
+import { type DwcpNode, foundCluster, ROLES, type Role, startNode } from '../packages/dwcp/src/index.ts'
+import { startFederation } from '../packages/federation/src/index.ts'
 import { addTokenOperations, type Gateway, serveApi } from '../packages/gateway/src/index.ts'
 import { root } from './workspace.mjs'
 
@@ -35,9 +36,12 @@ beforeAll(async () => {
   node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
   const control = startControl(node)
   addTokenOperations(node)
+  const directory = join(dataDirectory, 'identity')
+  await foundCluster(directory, { cluster: 'lab', nodeId: 'a' })
+  const federation = await startFederation(node, control, { directory })
   api = await serveApi(node)
   return async () => {
-    for (const part of [api, control, node]) await part[Symbol.asyncDispose]()
+    for (const part of [api, federation, control, node]) await part[Symbol.asyncDispose]()
     rmSync(dataDirectory, { recursive: true, force: true })
   }
 }, 60_000)

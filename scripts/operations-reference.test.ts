@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema'
 import { expect, onTestFinished, test } from 'vitest'
 import { startControl } from '../packages/control/src/index.ts'
-import { type OperationDescription, startNode } from '../packages/dwcp/src/index.ts'
+import { foundCluster, type OperationDescription, startNode } from '../packages/dwcp/src/index.ts'
+import { startFederation } from '../packages/federation/src/index.ts'
 import { root } from './workspace.mjs'
 
 const PAGE = join(root, 'docs/reference/node-operations.md')
@@ -43,8 +44,12 @@ test('each operation converts to JSON Schema, and the reference lists it as it i
   onTestFinished(() => rmSync(dataDirectory, { recursive: true, force: true }))
   await using node = await startNode({ id: 'a', dataDirectory, plaintext: true, group: { members: ['a'] } })
   const own = node.operations.list()
-  await using _control = startControl(node)
+  await using control = startControl(node)
   const added = `## The control plane\nA node has these while [@dwcp/control](../../packages/control/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(own.length))}`
+  const [directory, before] = [join(dataDirectory, 'identity'), node.operations.list().length]
+  await foundCluster(directory, { cluster: 'lab', nodeId: 'a' })
+  await using _federation = await startFederation(node, control, { directory })
+  const peers = `## Federation\nA node has these while [@dwcp/federation](../../packages/federation/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(before))}`
   const [introduction] = readFileSync(PAGE, 'utf8').split(MARK)
-  await expect(`${introduction}${MARK}\n${tableOf(own)}\n${added}`).toMatchFileSnapshot(PAGE)
+  await expect(`${introduction}${MARK}\n${tableOf(own)}\n${added}\n${peers}`).toMatchFileSnapshot(PAGE)
 })

@@ -1,6 +1,7 @@
 import { messageOf } from '@dwcp/base'
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { PEER_COLUMNS, peerCells } from '../src/specs/peer-text.js'
 import { api } from './connection.js'
 import { clockTime } from './rate-chart.js'
 
@@ -13,7 +14,7 @@ const POLL_MS = 2000
 /** Without a majority, the store does not answer. */
 const TIMEOUT_MS = 8000
 const MAX_ROWS = 200
-const TONES: Readonly<Record<string, string>> = { running: 'alive', failed: 'gone', halted: 'gone' }
+const TONES: Readonly<Record<string, string>> = { running: 'alive', linked: 'alive', failed: 'gone', halted: 'gone' }
 
 /** Asks again and again while the node is live. After a failure it keeps the last answer. */
 function usePolled<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>, isLive: boolean): Polled<T> {
@@ -113,7 +114,44 @@ export function Declared({ isLive }: { readonly isLive: boolean }): VNode {
           </article>
         ))}
       </Panel>
+      {specs.some(({ kind }) => kind === 'peer') && <Peers isLive={isLive} />}
     </>
+  )
+}
+
+/** Shows the other clusters, and what the catalogue says of them. */
+function Peers({ isLive }: { readonly isLive: boolean }): VNode {
+  const { value, failure } = usePolled((options) => api.call('peer.list', {}, options), isLive)
+  return (
+    <Panel title="Peers" failure={failure} empty={value === undefined && ''}>
+      <table>
+        <thead>
+          <tr>
+            {['Cluster', 'State', ...PEER_COLUMNS, 'Link'].map((title) => (
+              <th key={title}>{title}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {value?.peers.map((peer) => (
+            <tr key={peer.name}>
+              <td>
+                <b>{peer.name}</b>
+              </td>
+              <td>
+                <span class={`badge ${peer.isLinked ? 'alive' : 'gone'}`}>{peer.isLinked ? 'linked' : 'unlinked'}</span>
+              </td>
+              {peerCells(peer).map((cell, index) => (
+                <td key={PEER_COLUMNS[index]} class="prose">
+                  {cell}
+                </td>
+              ))}
+              <td class="muted prose">{peer.why}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Panel>
   )
 }
 

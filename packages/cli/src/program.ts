@@ -26,6 +26,7 @@ import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
 import { addAuditCommand } from './specs/audit-command.js'
 import { addBackupCommand } from './specs/backup-command.js'
+import { addPeerCommand } from './specs/peer-command.js'
 import { addSpecCommands } from './specs/spec-commands.js'
 import { addStateCommand } from './state/state-command.js'
 import { addTelemetryCommand } from './telemetry-command.js'
@@ -77,6 +78,7 @@ export function createProgram(version: string): Command {
   addIdentityCommand(program)
   addTrustCommand(program)
   addTokenCommand(program)
+  addPeerCommand(program)
   program.commandsGroup('Send files:')
   addTransferCommands(program)
   addDeltaCommand(program)

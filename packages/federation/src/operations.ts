@@ -1,5 +1,5 @@
 import { writeAddress } from '@dwcp/base'
-import type { PeerOffer, PeerSpec } from '@dwcp/control'
+import { type PeerOffer, PeerOfferSchema, type PeerSpec } from '@dwcp/control'
 import { type AddedOperation, defineOperation } from '@dwcp/core'
 import type { Address } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -61,7 +61,6 @@ export function peerOperations(
   peers: (signal: AbortSignal) => Promise<readonly PeerStatus[]>,
 ): Readonly<Record<string, AddedOperation>> {
   const reading = { right: 'view', role: 'viewer', args: v.object({}) } as const
-  const described = (name: string): v.GenericSchema<object> => v.pipe(v.object({}), v.description(name))
   return {
     'peer.card': defineOperation({
       summary: 'Gives the card of this cluster, which another cluster applies as a spec.',
@@ -79,7 +78,7 @@ export function peerOperations(
             isLinked: v.boolean(),
             why: v.string(),
             ageMs: v.optional(v.number()),
-            offer: v.optional(described('PeerOffer')),
+            offer: v.optional(v.pipe(PeerOfferSchema, v.description('PeerOffer'))),
             workloads: v.optional(v.array(v.object({ name: v.string(), isRunning: v.boolean() }))),
           }),
         ),

@@ -10,7 +10,7 @@ import type { FleetFeed } from './fleet-feed.js'
 
 const MAX_BODY_BYTES = 4096
 /** The operations of the API that a login allows: those that the page needs, and no more. */
-const OPERATIONS = ['fleet-migrate', 'spec.list', 'audit.list', 'flags', 'flags.rollout-status']
+const OPERATIONS = ['fleet-migrate', 'spec.list', 'audit.list', 'peer.list', 'flags', 'flags.rollout-status']
 const FILE_TYPES = { 'index.html': 'text/html', 'main.js': 'text/javascript', 'main.css': 'text/css', 'icon.svg': 'image/svg+xml' }
 const HEADERS = {
   'content-security-policy':

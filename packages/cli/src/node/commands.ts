@@ -43,6 +43,7 @@ interface NodeFlags
   readonly group?: readonly string[]
   readonly cluster?: string
   readonly successorOf?: string
+  readonly federation?: Address
   readonly drainTimeout?: number
   readonly logLevel: LogLevel
   readonly log?: 'text' | 'json'
@@ -114,6 +115,9 @@ function nodeFlags(command: Command): Command {
       'the name of the fleet, unless --identity gives it, and of the group, which starts with an empty log under a new name (default: dwcp)',
     )
     .option('--successor-of <cluster>', 'start the log with this node’s data of that cluster, if the majority of its members is lost')
+    .option('--federation <host:port>', 'the port for other clusters, such as 0.0.0.0:7420; needs --group and --identity', (text) =>
+      parseAddress(text, '--federation'),
+    )
     .option(
       '--drain-timeout <duration>',
       'how long durable workloads may take to move away when the node is stopped; 0s keeps them here (default: 60s)',
@@ -153,6 +157,8 @@ function nodeFlags(command: Command): Command {
 
 async function start(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
   const { join, advertise, capacity, labels, carriers, machines, libvirtSockets } = flags
+  if (flags.federation && (flags.group === undefined || flags.identity === undefined))
+    throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
   using interruption = listenForInterruption()
   const security = await readSecurity(flags)
   const id = checkNodeId(
@@ -188,7 +194,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     signal: AbortSignal.any([interruption.signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
-    ...withoutUndefined({ flags: flags.flags, drainTimeoutMs: flags.drainTimeout, jsonLog }),
+    ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),
     ...withoutUndefined({ group: await groupOf(flags, security), program }),
   })
 }

@@ -1,19 +1,17 @@
 import { once } from 'node:events'
 import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DurableOptions, DwcpNode, NodeGroupOptions, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
+import type { DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
-import type { Gateways } from '../gateway/gateway-flags.js'
 import { watchGroup } from '../group/group-watch.js'
 import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
-import type { Security } from '../security-flags.js'
 import { showDrain } from './drain-command.js'
 import { logChanges } from './log-changes.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
-import { loadServices, serveHttp } from './node-services.js'
+import { loadServices, type ServiceOptions, serveHttp } from './node-services.js'
 
 interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
   readonly source: string
@@ -22,7 +20,7 @@ interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
   readonly upgrade?: boolean
 }
 
-export interface ForegroundOptions extends Gateways {
+export interface ForegroundOptions extends ServiceOptions {
   readonly id: string
   readonly directory: string
   /** The address to listen on. By default the node chooses the host, and takes `preferredPort`, or any free port if that one is taken. */
@@ -35,12 +33,7 @@ export interface ForegroundOptions extends Gateways {
   >
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
-  readonly security: Security
-  /** The directory of the node's identity and trust store. */
-  readonly membership?: string
   readonly invitation?: OpenInvitation
-  /** The node's group, given by the first members. The list is empty if the members add this node later. */
-  readonly group?: NodeGroupOptions
   readonly program?: Program
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number

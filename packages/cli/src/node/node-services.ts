@@ -1,7 +1,20 @@
+import { writeAddress } from '@dwcp/base'
 import type { DwcpNode, NodeGroupOptions } from '@dwcp/core'
+import type { Address } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import type { Gateways } from '../gateway/gateway-flags.js'
+import type { Security } from '../security-flags.js'
 import type { NodeLog } from './node-log.js'
+
+export interface ServiceOptions extends Gateways {
+  readonly security: Security
+  /** The directory of the node's identity and trust store. */
+  readonly membership?: string
+  /** The node's group, given by the first members. The list is empty if the members add this node later. */
+  readonly group?: NodeGroupOptions
+  /** The port for other clusters. */
+  readonly federation?: Address
+}
 
 /** What runs beside a node, above `@dwcp/core`. */
 type Service = Disposable | AsyncDisposable | undefined
@@ -11,11 +24,12 @@ type Service = Disposable | AsyncDisposable | undefined
  * whatever adds operations must do that before the first `await`.
  */
 export async function loadServices(
-  { api, group }: Gateways & { readonly group?: NodeGroupOptions },
+  { api, federation: listen, group, membership: directory, security }: ServiceOptions,
   { logger, tell }: NodeLog,
 ): Promise<(node: DwcpNode) => Promise<AsyncDisposable>> {
   const gateway = (api ?? group) && (await import('@dwcp/gateway'))
   const plane = group && (await import('@dwcp/control'))
+  const peers = group && directory !== undefined ? await import('@dwcp/federation') : undefined
   const telemetry = api && (await import('@dwcp/telemetry'))
   return async (node) => {
     const started: Service[] = []
@@ -28,6 +42,12 @@ export async function loadServices(
       const control = plane?.startControl(node, { logger })
       started.push(control)
       if (group) started.push(gateway?.addTokenOperations(node))
+      if (peers && control && directory !== undefined) {
+        const federation = await peers.startFederation(node, control, { directory, listen, postQuantum: security.postQuantum, logger })
+        started.push(federation)
+        const { address } = federation
+        if (address) tell('federation', 'info', `other clusters reach it at ${writeAddress(address)}`, { event: 'federation', address })
+      }
       if (api && gateway && telemetry) {
         const monitor = telemetry.openMonitor(node, { control })
         started.push(monitor)

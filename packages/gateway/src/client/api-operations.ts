@@ -108,4 +108,8 @@ export interface ApiOperations {
   'token.list': { args: Record<string, unknown>; result: { tokens: ReadonlyArray<{ name: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string }> } }
   /** Makes a token invalid on all nodes of the group. */
   'token.revoke': { args: { name: string }; result: null }
+  /** Gives the card of this cluster, which another cluster applies as a spec. */
+  'peer.card': { args: Record<string, unknown>; result: { kind: "peer"; name: string; authority: string; nodes: Record<string, string> } }
+  /** Lists the peers, each with its link, its room, its prices and what it admits of this cluster. */
+  'peer.list': { args: Record<string, unknown>; result: { peers: ReadonlyArray<{ name: string; isLinked: boolean; why: string; ageMs?: number; offer?: { revision: number; room: ReadonlyArray<{ cpuMilli: number; memoryBytes: number; jurisdiction?: string }>; prices?: { usdPerCoreHour?: number; usdPerGibHour?: number }; admits: ReadonlyArray<{ tenant?: string; quota: { workloads?: number; cpu?: number; memory?: string } }>; exported: number }; workloads?: ReadonlyArray<{ name: string; isRunning: boolean }> }> } }
 }

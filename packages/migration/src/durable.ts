@@ -10,6 +10,7 @@ export type {
   DurableStore,
   DurableTarget,
   DurableWorkload,
+  LogShipping,
   StoredWorkload,
 } from './durable/durable-types.js'
 export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'

@@ -1,5 +1,4 @@
 // Whole checkpoints outside a node's disk, as a backup holds them.
-import { randomUUID } from 'node:crypto'
 import { checkIterable, LinkedAbort, untilAborted } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { invalidState } from '../wasm/errors.js'
@@ -8,6 +7,8 @@ import type { CheckpointSummary, DurableSettings } from './durable-types.js'
 import type { Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { MemoryDigest } from './memory-digest.js'
+
+export type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
 
 /** Reads a whole checkpoint, and verifies its module and its memory. It runs nothing. @throws `ERR_MIGRATION_STATE_INVALID` */
 export async function inspectCheckpoint(bytes: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
@@ -23,11 +24,7 @@ export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<C
 }
 
 /** Gives the last checkpoint of a disk to `sink`, until one of the signals aborts. */
-export async function lendCheckpoint(
-  disk: LocalDisk,
-  sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>,
-  signals: readonly (AbortSignal | undefined)[],
-): Promise<void> {
+export async function lendCheckpoint(disk: LocalDisk, sink: CheckpointSink, signals: readonly (AbortSignal | undefined)[]): Promise<void> {
   using ending = new LinkedAbort(...signals)
   const bytes = encodeParts(disk.read(true))
   try {
@@ -41,11 +38,11 @@ export async function lendCheckpoint(
 export async function* reborn(
   { hash, limits }: Runtime,
   bytes: AsyncIterable<Uint8Array>,
-  { term, settings }: { readonly term: number; readonly settings: DurableSettings },
+  { term, life, settings }: { readonly term: number; readonly life: string; readonly settings: DurableSettings },
 ): AsyncGenerator<CheckpointPart> {
   for await (const part of whole(new MemoryDigest(hash).verify(decodeParts(bytes, limits)))) {
     if (part.kind !== 'state') yield part
-    else yield { kind: 'state', state: { ...part.state, term, profile: { ...part.state.profile, life: randomUUID(), settings } } }
+    else yield { kind: 'state', state: { ...part.state, term, profile: { ...part.state.profile, life, settings } } }
   }
 }
 

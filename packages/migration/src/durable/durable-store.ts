@@ -133,9 +133,9 @@ class FileStore implements DurableStore {
 
   restore(
     checkpoint: AsyncIterable<Uint8Array>,
-    { id, epoch, settings }: Parameters<DurableStore['restore']>[1],
+    { id, epoch, ...profile }: Parameters<DurableStore['restore']>[1],
   ): Promise<DurableWorkload> {
-    return this.#load(id, epoch, async (disk) => [await this.#restore(disk, checkpoint, epoch, settings), []])
+    return this.#load(id, epoch, async (disk) => [await this.#restore(disk, checkpoint, epoch, profile), []])
   }
 
   async rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary> {
@@ -207,8 +207,13 @@ class FileStore implements DurableStore {
     await this.#wal.close()
   }
 
-  async #restore(disk: LocalDisk, bytes: AsyncIterable<Uint8Array>, term: number, settings?: Partial<DurableSettings>): Promise<Instance> {
-    await disk.write(reborn(this.#runtime, bytes, { term, settings: durableSettings(settings) }), this.#closed.signal)
+  async #restore(
+    disk: LocalDisk,
+    bytes: AsyncIterable<Uint8Array>,
+    term: number,
+    { life = randomUUID(), settings }: { readonly life?: string; readonly settings?: Partial<DurableSettings> } = {},
+  ): Promise<Instance> {
+    await disk.write(reborn(this.#runtime, bytes, { term, life, settings: durableSettings(settings) }), this.#closed.signal)
     return recover(this.#runtime, disk, [])
   }
 

@@ -86,6 +86,8 @@ export interface DurableWorkload extends WasmWorkload {
    * @throws `ERR_WORKLOAD_STATE` during a move or an upgrade.
    */
   copy(sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<void>
+  /** Begins a hand-over. @throws `ERR_WORKLOAD_STATE` during another one, a move or an upgrade. */
+  handOver(): LogShipping
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
   revive(): Promise<void>
   /**
@@ -94,6 +96,24 @@ export interface DurableWorkload extends WasmWorkload {
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
    */
   upgrade(module: Uint8Array): Promise<void>
+}
+
+/** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */
+export interface LogShipping {
+  /** Gives a new checkpoint to `sink`, as `copy` does. */
+  send(sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<void>
+  /** The records behind that checkpoint that were not taken yet. @throws `ERR_WORKLOAD_TRAPPED` if the program has failed since. */
+  take(): readonly Uint8Array[]
+  /** Makes the program give up this share of its running time, so that the copy catches up. */
+  throttle(ratio: number): Promise<void>
+  /** Stops the program, and tells requests to come again. Its last records can be taken then. */
+  stop(): Promise<void>
+  /** Resolves when all required disks have all records. */
+  safe(): Promise<void>
+  /** On the copy, which must not have started: carries records out, and adds them to its own log. @throws `ERR_WORKLOAD_DIVERGED` */
+  replay(records: readonly Uint8Array[]): Promise<void>
+  /** Ends the hand-over, and lets the program go on here. */
+  resume(): Promise<void>
 }
 
 /** A workload on this node's disk. All but `id` is undefined if the copy is known to be damaged. */
@@ -131,7 +151,7 @@ export interface DurableStore extends AsyncDisposable {
   /** Like `create`, but the new workload begins with a checkpoint that `copy` has given. @throws `ERR_MIGRATION_STATE_INVALID` */
   restore(
     checkpoint: AsyncIterable<Uint8Array>,
-    options: { readonly id: string; readonly epoch: number; readonly settings?: Partial<DurableSettings> },
+    options: { readonly id: string; readonly epoch: number; readonly settings?: Partial<DurableSettings>; readonly life?: string },
   ): Promise<DurableWorkload>
   /** Restores a checkpoint under an unused `id`, reads it back from the worker without running it, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary>

@@ -5,15 +5,16 @@ import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } 
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
-import { lendCheckpoint } from './checkpoint-copies.js'
+import { type CheckpointSink, lendCheckpoint } from './checkpoint-copies.js'
 import { CheckpointSchedule } from './checkpoint-schedule.js'
 import { isDamage, isDiskFull } from './disk-health.js'
 import { DiskSet } from './disk-set.js'
 import { type Profile, requirementsOf } from './durable-settings.js'
-import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload } from './durable-types.js'
+import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping } from './durable-types.js'
 import { exportWithLog } from './export-with-log.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
+import { Shipping } from './log-shipping.js'
 import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
 import { Revivals } from './revivals.js'
@@ -170,12 +171,15 @@ export class KeptWorkload implements DurableWorkload {
     return this.#exclusive(() => this.#checkpoint())
   }
 
-  copy(sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<void> {
-    return this.#exclusive(async () => {
-      this.#checkSettled()
-      await this.#checkpoint()
-      await lendCheckpoint(this.#options.disk, sink, [signal, this.#ending.signal])
-    })
+  copy(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
+    return this.#lend(sink, signal, () => this.#checkSettled())
+  }
+
+  handOver(): LogShipping {
+    this.#checkSettled()
+    this.#move = 'copying'
+    const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#lend.bind(this), () => (this.#move = 'stopped')]
+    return new Shipping(this.#instance, this.#disks, { ending: this.#ending.signal, exclusive, lend, onStop, resume: () => this.resume() })
   }
 
   async revive(): Promise<void> {
@@ -243,10 +247,8 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   release(): Promise<void> {
-    return this.end(
-      { kind: 'moved' },
-      wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id }),
-    )
+    const reason = wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id })
+    return this.end({ kind: 'moved' }, reason)
   }
 
   close(): Promise<void> {
@@ -263,12 +265,8 @@ export class KeptWorkload implements DurableWorkload {
 
   /** Stops the workload on this node, because its disk cannot be used. */
   fail(cause: unknown): void {
-    const error = wasmError(
-      WORKLOAD_ERROR_CODES.find((code) => code === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED',
-      messageOf(cause),
-      {},
-      cause,
-    )
+    const code = WORKLOAD_ERROR_CODES.find((known) => known === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED'
+    const error = wasmError(code, messageOf(cause), {}, cause)
     void this.end({ kind: 'failed', error: endingError(error) }, error)
   }
 
@@ -393,6 +391,14 @@ export class KeptWorkload implements DurableWorkload {
     })
   }
 
+  #lend(sink: CheckpointSink, signal: AbortSignal | undefined, check?: () => void): Promise<void> {
+    return this.#exclusive(async () => {
+      check?.()
+      await this.#checkpoint()
+      await lendCheckpoint(this.#options.disk, sink, [signal, this.#ending.signal])
+    })
+  }
+
   /** The error with which requests are refused while the log cannot grow. */
   get #full(): unknown {
     const { error } = this.#schedule
@@ -435,8 +441,7 @@ export class KeptWorkload implements DurableWorkload {
 
   #checkSettled(): void {
     this.#ending.signal.throwIfAborted()
-    if (this.#move !== undefined || this.#isUpgrading) {
+    if (this.#move !== undefined || this.#isUpgrading)
       throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" is being ${this.#isUpgrading ? 'upgraded' : 'moved'}; try again afterwards`)
-    }
   }
 }

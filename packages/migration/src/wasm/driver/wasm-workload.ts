@@ -152,7 +152,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     const since = control.since !== undefined && arrived?.digest === control.since ? arrived : undefined
     const onExported = (exported: ExportedState): void => void (this.#exported = exported)
     try {
-      const stop = (stopSignal: AbortSignal): Promise<Uint32Array> => this.#stop(stopSignal)
+      const stop = (stopSignal: AbortSignal): Promise<Uint32Array> => this.stop(stopSignal)
       yield* exportState({ thread, module, hash, maxMemoryBytes, stop, since, onExported, onCheckpoint }, narrowed)
     } finally {
       if (this.#exporting === ending) this.#exporting = undefined
@@ -200,7 +200,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
     return this.close()
   }
 
-  async #stop(signal: AbortSignal): Promise<Uint32Array> {
+  /** Stops the program until `resume`. @returns the pages that it has written since an export has last asked. */
+  async stop(signal: AbortSignal): Promise<Uint32Array> {
     const { stopTimeoutMs } = this.#options
     const timeout = AbortSignal.timeout(stopTimeoutMs)
     const before = this.#phase

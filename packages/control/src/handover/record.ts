@@ -1,0 +1,65 @@
+// What a cluster remembers about the hand-overs of one workload. docs/wire/handover.md describes the protocol.
+import * as v from 'valibot'
+
+/** One attempt to hand a workload over. */
+export interface Attempt {
+  readonly id: string
+  /** The other cluster. */
+  readonly cluster: string
+  /** Tells this cluster's copy from any other workload of that name. */
+  readonly life: string
+}
+
+export interface HandOverRecord {
+  /** While this is present, the copy must not run. A copy that is `spare` was given away or refused, and is to be deleted. */
+  readonly open?: (Attempt & { readonly step: 'offered' | 'arriving' | 'spare' }) | undefined
+  /** The cluster that has taken the workload from this one. */
+  readonly awayAt?: string | undefined
+  /** The cluster against whose quota it counts here. */
+  readonly guestOf?: string | undefined
+  /** The last attempt that this cluster has accepted from each other one. */
+  readonly accepted: readonly (readonly [cluster: string, attempt: string])[]
+}
+
+/** The source writes `offer`, and then `give` or `keep`. The target writes `arrive`, and then `accept` or `refuse`. */
+export type HandOverEvent = 'offer' | 'give' | 'keep' | 'arrive' | 'accept' | 'refuse' | 'clear'
+
+const Text = v.string()
+export const RecordSchema: v.GenericSchema<HandOverRecord> = v.object({
+  open: v.optional(v.object({ id: Text, cluster: Text, life: Text, step: v.picklist(['offered', 'arriving', 'spare']) })),
+  awayAt: v.optional(Text),
+  guestOf: v.optional(Text),
+  accepted: v.array(v.tuple([Text, Text])),
+})
+
+export const NO_RECORD: HandOverRecord = { accepted: [] }
+
+/** The record after an event. It is the given object if the event comes too late, or is about another attempt. */
+export function after(record: HandOverRecord, event: HandOverEvent, attempt: Attempt): HandOverRecord {
+  const { awayAt, open } = record
+  const { cluster, id } = attempt
+  if (open === undefined) {
+    if (event === 'arrive') return { ...record, open: { ...attempt, step: 'arriving' } }
+    return event === 'offer' && awayAt === undefined ? { ...record, open: { ...attempt, step: 'offered' } } : record
+  }
+  if (open.id !== id || open.cluster !== cluster) return record
+  switch (`${open.step} ${event}`) {
+    case 'offered give':
+      return { ...record, open: { ...open, step: 'spare' }, awayAt: cluster }
+    case 'arriving refuse':
+      return { ...record, open: { ...open, step: 'spare' } }
+    case 'arriving accept': {
+      const accepted = [...record.accepted.filter(([from]) => from !== cluster), [cluster, id] as const]
+      // A workload that comes back is what it was before it left.
+      return { accepted, guestOf: awayAt === undefined ? cluster : record.guestOf }
+    }
+    case 'offered keep':
+    case 'spare clear':
+      return { ...record, open: undefined }
+    default:
+      return record
+  }
+}
+
+export const hasAccepted = ({ accepted }: HandOverRecord, { cluster, id }: Omit<Attempt, 'life'>): boolean =>
+  accepted.some(([from, attempt]) => from === cluster && attempt === id)

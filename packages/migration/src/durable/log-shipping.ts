@@ -1,0 +1,89 @@
+import { wasmError } from '../wasm/errors.js'
+import type { CheckpointSink } from './checkpoint-copies.js'
+import type { DiskSet } from './disk-set.js'
+import type { LogShipping } from './durable-types.js'
+import type { Instance } from './instance.js'
+
+interface ShippingOptions {
+  readonly ending: AbortSignal
+  /** Runs a task while no checkpoint is taken. */
+  exclusive(task: () => Promise<void>): Promise<void>
+  lend(sink: CheckpointSink, signal: AbortSignal | undefined): Promise<void>
+  onStop(): void
+  resume(): Promise<void>
+}
+
+/** A record holds up to 100 ms of work, and a worker that is silent for long is ended. */
+const REPLAY_RECORDS = 16
+
+/** Either end of a hand-over. It holds for one instance, so a trap ends it. */
+export class Shipping implements LogShipping {
+  readonly #instance: Instance
+  readonly #disks: DiskSet
+  readonly #options: ShippingOptions
+  #unsent: ReturnType<DiskSet['follow']> | undefined
+  #behindCheckpoint: readonly Uint8Array[] = []
+
+  constructor(instance: Instance, disks: DiskSet, options: ShippingOptions) {
+    this.#instance = instance
+    this.#disks = disks
+    this.#options = options
+  }
+
+  send(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
+    return this.#options.lend((bytes) => {
+      this.#checkHealthy()
+      this.#behindCheckpoint = this.#disks.records.map(({ data }) => data)
+      this.#unsent = this.#disks.follow()
+      return sink(bytes)
+    }, signal)
+  }
+
+  take(): readonly Uint8Array[] {
+    this.#checkHealthy()
+    const records = [...this.#behindCheckpoint, ...(this.#unsent?.take() ?? []).map(({ data }) => data)]
+    this.#behindCheckpoint = []
+    return records
+  }
+
+  throttle(ratio: number): Promise<void> {
+    return this.#instance.thread.call('throttle', ratio)
+  }
+
+  async stop(): Promise<void> {
+    const { thread, workload } = this.#instance
+    // The answers of the last slices arrive before the other requests are refused, so that their clients need not ask the copy.
+    await thread.call('stop', undefined)
+    await workload.stop(this.#options.ending)
+    this.#options.onStop()
+  }
+
+  safe(): Promise<void> {
+    return this.#disks.safe()
+  }
+
+  replay(records: readonly Uint8Array[]): Promise<void> {
+    return this.#options.exclusive(async () => {
+      for (let first = 0; first < records.length; first += REPLAY_RECORDS) {
+        const batch = records.slice(first, first + REPLAY_RECORDS)
+        await this.#instance.thread.call('replay', batch)
+        // The worker counts only the records that it has made itself.
+        this.#instance.startIndex += batch.length
+        for (const data of batch) this.#disks.append(data)
+      }
+    })
+  }
+
+  async resume(): Promise<void> {
+    this.#unsent?.[Symbol.dispose]()
+    // An instance that has trapped is gone, and so is its throttle.
+    this.throttle(0).catch(() => undefined)
+    await this.#options.resume()
+  }
+
+  #checkHealthy(): void {
+    const { failure, isRetired, workload } = this.#instance
+    this.#options.ending.throwIfAborted()
+    if (isRetired || failure !== null) throw wasmError('ERR_WORKLOAD_TRAPPED', `"${workload.id}" has failed, and cannot be handed over now`)
+  }
+}

@@ -16,6 +16,7 @@ export type CoreErrorCode =
   | 'ERR_CORE_DENIED'
   | 'ERR_CORE_FILE'
   | 'ERR_CORE_FLAGS'
+  | 'ERR_CORE_HANDED_OVER'
   | 'ERR_CORE_NO_ANSWER'
   | 'ERR_CORE_NO_GROUP'
   | 'ERR_CORE_NO_IMAGE'

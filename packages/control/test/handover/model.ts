@@ -11,7 +11,7 @@ export const MISTAKES = [
   'the target holds the name before it owns it',
   'the hold is lifted before the spare copy has ended',
   'a node begins a second hand-over of the same workload',
-  'the target forgets what it has accepted when the workload leaves',
+  'the target forgets what it has accepted',
 ] as const
 export type Mistake = (typeof MISTAKES)[number]
 
@@ -85,11 +85,8 @@ const STEPS = {
       task.answers = copy.answers
       return true
     },
-    function offer({ at, attempt }, world, mistake) {
-      const isOffered = write(world[at], 'offer', attempt)
-      if (mistake === 'the target forgets what it has accepted when the workload leaves')
-        world[at].record = { ...world[at].record, accepted: [] }
-      return isOffered
+    function offer({ at, attempt }, world) {
+      return write(world[at], 'offer', attempt)
     },
     function checkOwner(task, world, mistake) {
       return own(task, world) !== undefined || mistake === 'the source does not check that it still owns the workload'
@@ -114,8 +111,9 @@ const STEPS = {
       return copy !== undefined && Object.assign(copy, { answers: task.answers, mode: 'loading' })
     },
     () => false,
-    function accept({ at, attempt }, world) {
-      return write(world[at], 'accept', attempt)
+    function accept({ at, attempt }, world, mistake) {
+      write(world[at], 'accept', attempt)
+      if (mistake === 'the target forgets what it has accepted') world[at].record = { ...world[at].record, accepted: [] }
     },
   ],
   ask: [

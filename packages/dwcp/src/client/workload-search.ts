@@ -1,4 +1,5 @@
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { handedOverError } from '../workloads/handed-over.js'
 import { encodeMessage, type Fate, type LocationReply } from '../workloads/request-messages.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'
 
@@ -188,6 +189,8 @@ export class WorkloadSearch {
 
 function endError(workload: WorkloadId, { state, reason = '' }: Fate): DwcpError {
   const details = { workload, reason }
+  const handedOver = handedOverError(workload, reason)
+  if (handedOver !== undefined) return handedOver
   return state === 'lost'
     ? new DwcpError('ERR_CORE_WORKLOAD_LOST', `workload ${workload} was ${reason}`, { details })
     : new DwcpError('ERR_CORE_WORKLOAD_ENDED', `workload ${workload} has ended: ${reason}`, { details })

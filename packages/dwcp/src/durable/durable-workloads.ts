@@ -14,12 +14,21 @@ import {
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import type { ForeignArrival } from '../workloads/handed-over.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
+import { Holds } from './holds.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
 import { RollBack } from './roll-back.js'
 import { needsIn, settingsFor } from './settings.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
+
+interface Origin {
+  /** What the disk had, if the workload was loaded from it. */
+  readonly found?: DiskContent | undefined
+  /** A workload that is new or has migrated is never held. */
+  readonly mayBeHeld?: boolean
+}
 
 /**
  * Keeps the durable workloads of a node in line with ownership: what the node owns runs, and files that nobody needs are deleted. In a
@@ -27,6 +36,7 @@ import { isOldCopy, WorkloadMarks } from './workload-marks.js'
  */
 export class DurableWorkloads implements AsyncDisposable {
   readonly loaded: LoadedWorkloads
+  readonly holds: Holds
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
@@ -45,7 +55,8 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#store = store
     this.#rollBack = parts.group ? undefined : new RollBack(parts)
     this.#marks = new WorkloadMarks(parts)
-    this.loaded = new LoadedWorkloads(parts, store)
+    this.holds = new Holds(parts, this.#closing.signal)
+    this.loaded = new LoadedWorkloads(parts, store, (id) => this.holds.has(id))
     setMaxListeners(0, this.#closing.signal)
   }
 
@@ -113,22 +124,26 @@ export class DurableWorkloads implements AsyncDisposable {
   async begin(
     options: WasmRunOptions | { readonly id: WorkloadId; readonly checkpoint: WorkloadImage },
     durable: DurableOptions,
+    arrival?: ForeignArrival,
   ): Promise<void> {
     const { ownership, room } = this.#parts
     const { id } = options
     const settings = settingsFor(durable, room.needsOf(id))
     await this.#started
+    if (arrival === undefined && (await this.holds.read(id)) === '')
+      throw new DwcpError('ERR_CORE_HANDED_OVER', `${id} was handed over to another cluster; dwcp delete ${id} frees its name here`)
     await this.#inTurn(id, async () => {
       // The copy of an ended workload must not be taken for the state of this one.
       if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.#store.remove(id)
       let workload: DurableWorkload | undefined
       try {
         const created = await ownership.create(id, { durable: true })
-        const first = { id, settings, epoch: created.epoch }
+        await arrival?.hold()
+        const first = { id, settings, epoch: created.epoch, ...(arrival && { life: arrival.life }) }
         workload = await ('checkpoint' in options
           ? this.#store.restore(options.checkpoint.stream(), first)
           : this.#store.create({ ...options, ...first }))
-        await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)))
+        await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)), { mayBeHeld: arrival !== undefined })
       } catch (error) {
         await workload?.close()
         // This is not awaited, since it may take long to reach a group.
@@ -200,12 +215,12 @@ export class DurableWorkloads implements AsyncDisposable {
     return this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
   }
 
-  /** Ends a workload, and then deletes its files. */
-  end(id: WorkloadId, reason: string): Promise<void> {
+  /** Ends a workload, and then deletes its files. @param only - Another workload of that name is left alone. */
+  end(id: WorkloadId, reason: string, only?: DurableWorkload): Promise<void> {
     const { ownership } = this.#parts
     return this.#inTurn(id, async () => {
       const grant = this.owned(id)
-      if (grant === undefined)
+      if (grant === undefined || (only !== undefined && only !== this.loaded.get(id)))
         throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${id} has just moved or ended`, { details: { workload: id } })
       await this.loaded.release(id)
       await this.#untilKnown(() => ownership.end(grant, reason))
@@ -270,7 +285,7 @@ export class DurableWorkloads implements AsyncDisposable {
     try {
       const found = (await this.#store.find(id))?.content
       await this.#marks.check(id, found, this.#closing.signal)
-      await this.#run(await this.#store.recover(id, epoch), grant, found)
+      await this.#run(await this.#store.recover(id, epoch), grant, { found, mayBeHeld: true })
     } catch (error) {
       this.#closing.signal.throwIfAborted()
       this.loaded.failures.set(id, error)
@@ -278,9 +293,9 @@ export class DurableWorkloads implements AsyncDisposable {
     }
   }
 
-  /** @param found - What the disk had, if the workload was loaded from it. */
-  async #run(workload: DurableWorkload, grant: Grant, found?: DiskContent): Promise<void> {
+  async #run(workload: DurableWorkload, grant: Grant, { found, mayBeHeld }: Origin = {}): Promise<void> {
     try {
+      const held = mayBeHeld ? await this.holds.stopIfHeld(workload) : undefined
       this.#closing.signal.throwIfAborted()
       const oldCopy = this.#marks.begin(workload, grant, found)
       if (oldCopy !== undefined) {
@@ -289,7 +304,8 @@ export class DurableWorkloads implements AsyncDisposable {
       }
       this.keepers?.lead(workload, grant)
       this.loaded.add(workload, grant)
-      await workload.start(grant)
+      if (held === undefined) await workload.start(grant)
+      else this.holds.keep(workload, held)
     } catch (error) {
       await Promise.all([this.loaded.release(workload.id), workload.release(grant)])
       throw error

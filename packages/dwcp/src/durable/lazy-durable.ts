@@ -5,6 +5,7 @@ import { DwcpError, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwc
 import type { KindOptions } from '../kinds/kinds.js'
 import { programOf } from '../kinds/programs.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import { ForeignArrival } from '../workloads/handed-over.js'
 import type { DurableParts } from './durable-parts.js'
 import type { DurableWorkloads } from './durable-workloads.js'
 
@@ -54,9 +55,9 @@ export class LazyDurable implements AsyncDisposable {
 
   /** Starts a new durable workload. */
   async begin(spec: WorkloadSpec, options: DurableOptions): Promise<void> {
-    const { id, image, isCheckpoint } = spec
+    const { arrival, id, image, isCheckpoint } = spec
     const program = isCheckpoint === true && image ? { id, checkpoint: image } : await programOf(spec, this.#parts.options.wasm)
-    await (await this.open()).begin(program, options)
+    await (await this.open()).begin(program, options, arrival instanceof ForeignArrival ? arrival : undefined)
   }
 
   /** Gives a new checkpoint of a workload of this node to `sink`. @returns false if its program has finished. */

@@ -13,10 +13,12 @@ export class LoadedWorkloads {
   readonly failures: Map<WorkloadId, unknown> = new Map()
   readonly #parts: DurableParts
   readonly #store: DurableStore
+  readonly #isHeld: (id: WorkloadId) => boolean
   readonly #workloads = new Map<WorkloadId, { readonly workload: DurableWorkload; readonly grant: Grant }>()
   readonly #watch: Disposable | undefined
 
-  constructor(parts: DurableParts, store: DurableStore) {
+  constructor(parts: DurableParts, store: DurableStore, isHeld: (id: WorkloadId) => boolean) {
+    this.#isHeld = isHeld
     this.#parts = parts
     this.#store = store
     this.#watch = parts.group?.ownership.watchDurable((id) => this.releaseIfLost(id))
@@ -73,7 +75,7 @@ export class LoadedWorkloads {
   }
 
   /** Describes a durable workload that this node owns. */
-  describe({ workload: id, keepers = [] }: Grant): Pick<WorkloadStatus, 'durable' | 'reason'> {
+  describe({ workload: id, keepers = [] }: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
     const workload = this.get(id)
     const stats = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
@@ -91,6 +93,7 @@ export class LoadedWorkloads {
       checkpointAgeMs,
       ...withoutUndefined({ lastTrap: stats?.lastTrap }),
     }
+    if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,

@@ -52,7 +52,7 @@ export class WorkloadMarks {
     if (content === undefined || end === undefined || this.#accepted.has(id)) return
     const note = this.#noteOf(id)
     if (existsSync(note) && String(await readFileLimited(note, { maxBytes: 1024 })) === content.life) throw oldCopy(id, 'a client')
-    const entry = await (await this.#store(signal))?.get(KEY_PREFIX + id, { signal })
+    const entry = await (await groupStore(this.#parts, signal))?.get(KEY_PREFIX + id, { signal })
     const [life, epoch, index] = Buffer.from(entry?.value ?? [])
       .toString()
       .split(' ')
@@ -104,7 +104,7 @@ export class WorkloadMarks {
 
   /** Lets an old copy go on. */
   async accept(id: WorkloadId, signal: AbortSignal): Promise<void> {
-    await (await this.#store(signal))?.delete(KEY_PREFIX + id, { signal })
+    await (await groupStore(this.#parts, signal))?.delete(KEY_PREFIX + id, { signal })
     await this.#removeNote(id)
     this.#accepted.add(id)
   }
@@ -114,7 +114,7 @@ export class WorkloadMarks {
     this.#accepted.delete(id)
     this.#shown.delete(id)
     if (this.#hasWitnesses)
-      this.#store(signal)
+      groupStore(this.#parts, signal)
         .then((kv) => kv?.delete(KEY_PREFIX + id, { signal }))
         .catch(() => undefined)
     await this.#removeNote(id)
@@ -159,17 +159,12 @@ export class WorkloadMarks {
     if (due.length === 0 || !this.#hasWitnesses) return
     for (const { run } of due) run.stored = { index: run.stored?.index ?? -1, atMs }
     try {
-      const kv = await this.#store(signal)
+      const kv = await groupStore(this.#parts, signal)
       await Promise.all(due.map(async ({ id, run, life, index }) => kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })))
       for (const { run, index } of due) run.stored = { index, atMs }
     } catch (error) {
       if (!signal.aborted) this.#parts.logger.warn({ error }, 'the group could not note how far the durable workloads have come')
     }
-  }
-
-  async #store(signal: AbortSignal): Promise<Kv | undefined> {
-    const kv = this.#parts.group && (await unlessAborted(signal, this.#parts.group.kv))
-    return kv?.as((await kv.status({ signal })).settings?.administrators ?? [])
   }
 
   async #removeNote(id: WorkloadId): Promise<void> {
@@ -181,6 +176,12 @@ export class WorkloadMarks {
   #noteOf(id: WorkloadId): string {
     return join(this.#parts.dataDirectory, 'durable', `${hash('sha256', id)}.old`)
   }
+}
+
+/** The group's store, with the roles of its administrators. */
+export async function groupStore({ group }: DurableParts, signal: AbortSignal): Promise<Kv | undefined> {
+  const kv = group && (await unlessAborted(signal, group.kv))
+  return kv?.as((await kv.status({ signal })).settings?.administrators ?? [])
 }
 
 /** Whether an error says that the copy of a workload is an old one. */

@@ -34,6 +34,8 @@ export interface NodeMetadata {
   readonly kinds?: readonly string[]
   /** Which orders for flags it has, and which of its components behave as in v1. A node without this knows neither `flags` nor `trace`. */
   readonly flags?: { readonly digest: string; readonly v1: number }
+  /** Whether it keeps a workload stopped that is being handed over to another cluster. */
+  readonly holds?: boolean
   /** For people only: nothing is decided by it. */
   readonly version?: string
 }
@@ -125,6 +127,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     hasJoined: v.boolean(),
     kinds: v.exactOptional(v.array(Name)),
     flags: v.exactOptional(v.object({ digest: v.string(), v1: Amount })),
+    holds: v.exactOptional(v.boolean()),
     version: v.exactOptional(Name),
   }),
 )

@@ -139,7 +139,7 @@ export function metadataOf({ flags, group, kinds, options, room }: NodeContext):
   const hasJoined = (options.join ?? []).length > 0
   const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
   const obeyed = { digest: flags.digest, v1: v1Mask(flags.status.flags, options.id) }
-  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed, ...ownBuild() }
+  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed, holds: true, ...ownBuild() }
 }
 
 function workloadsHere(

@@ -29,6 +29,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { BackupAccess } from './backup-types.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
+import type { HandOverAccess } from './hand-over-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 import type { NodeOperations } from './operation-types.js'
 
@@ -197,6 +198,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly operations: NodeOperations
   /** What `@dwcp/control` makes backups of, and restores them with. */
   readonly backups: BackupAccess
+  /** What `@dwcp/federation` hands workloads over to other clusters with. */
+  readonly handOvers: HandOverAccess
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

@@ -11,6 +11,7 @@ import type { ShardRouter } from '../programs/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../programs/shards.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { fleetOrders } from './fleet-orders.js'
+import { handOverAccess } from './hand-over-access.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
@@ -108,6 +109,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     state,
     backups: parts.backups,
+    handOvers: handOverAccess(parts.runtime, parts.fleet),
     get group() {
       return requireGroup().group
     },

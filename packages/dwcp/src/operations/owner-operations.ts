@@ -1,7 +1,8 @@
 import { withoutUndefined } from '@dwcp/base'
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
+import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
 import { type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Flag, NoResult, Status, Text } from './schemas.js'
@@ -13,7 +14,7 @@ const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.opti
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
   'fleet-migrate': operation({
-    summary: 'Moves a workload to a node of the fleet, or to `auto`.',
+    summary: 'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`.',
     right: 'deploy',
     role: 'deployer',
     args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
@@ -27,6 +28,10 @@ export const OWNER_OPERATIONS: Operations = {
     },
     async handle({ workload, to, ...options }, { fleet: { scheduler, view }, node, signal }) {
       requireMove(workload, node.id, to)
+      if (to.startsWith(CLUSTER_PREFIX)) {
+        if (scheduler.carry === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} is in no federation of clusters`)
+        return scheduler.carry(workload, to.slice(CLUSTER_PREFIX.length), { ...withoutUndefined(options), signal })
+      }
       // Only names are accepted, so that no other node can make this one dial an address of its choice.
       if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw scheduler.unknownNode(to)
       return v.parse(ReportSchema, await node.migrate(workload, to, { ...withoutUndefined(options), signal }))

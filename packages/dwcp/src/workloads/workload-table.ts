@@ -66,7 +66,7 @@ export interface DurableSide {
   readonly loaded: {
     readonly failures: ReadonlyMap<WorkloadId, unknown>
     require(id: WorkloadId): HostedWorkload
-    describe(grant: Grant): Pick<WorkloadStatus, 'durable' | 'reason'>
+    describe(grant: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>>
     releaseIfLost(id: WorkloadId): void
   }
 }

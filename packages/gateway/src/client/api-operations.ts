@@ -18,7 +18,7 @@ export interface ApiOperations {
   'prefetch': { args: { workload: string; to: string }; result: core.PrefetchReport }
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
-  /** Moves a workload to a node of the fleet, or to `auto`. */
+  /** Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. */
   'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }

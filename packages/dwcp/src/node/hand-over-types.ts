@@ -1,0 +1,49 @@
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { LogShipping } from '@dwcp/migration/durable'
+import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
+import type { DurableOptions } from '../workloads/durable-types.js'
+import type { RunOptions } from './node-options.js'
+
+/** A durable workload of this node that is on its way to another cluster. */
+export interface Departure extends Omit<LogShipping, 'replay' | 'resume'> {
+  /** Tells it from any other workload of that name. */
+  readonly life: string
+  readonly epoch: number
+  readonly module: Uint8Array
+  readonly durable: DurableOptions
+  /** Ends the departure. A workload that was stopped goes on as soon as it is not held. */
+  release(): Promise<void>
+}
+
+/** How a workload comes from another cluster. */
+export interface ArrivalOptions extends Pick<RunOptions, 'demand' | 'domain' | 'nodeLabels' | 'signal'> {
+  readonly checkpoint: AsyncIterable<Uint8Array>
+  readonly durable: DurableOptions
+  readonly life: string
+  /** Writes the hold. It is called when this node owns the name, and before anything is stored that could run. */
+  hold(): Promise<void>
+}
+
+/** Hands a durable workload of this node over to a cluster. */
+export type CarryToCluster = (workload: WorkloadId, cluster: string, options: FleetMigrateOptions) => Promise<FleetMigrationReport>
+
+/** What a hand-over between clusters needs of a member of a group. `@dwcp/federation` carries hand-overs out with it. */
+export interface HandOverAccess {
+  /** The key of the group's store that holds a workload. No member runs the life that it names, or starts a durable namesake. */
+  holdKey(workload: WorkloadId): string
+  /** Whether a member obeys holds. Undefined if nothing is known of it. */
+  obeysHolds(member: NodeId): boolean | undefined
+  /** Has `carry` called for each order to move a workload of this node to `cluster:NAME`. */
+  carryWith(carry: CarryToCluster): Disposable
+  /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_WORKLOAD_STATE` */
+  depart(workload: WorkloadId): Promise<Departure>
+  /** Resolves when the workload is held on this node, and has all the copies that it can get. */
+  receive(workload: WorkloadId, options: ArrivalOptions): Promise<Pick<LogShipping, 'replay' | 'safe'>>
+  /** Lets a workload of this node go on at once if it is no longer held. */
+  review(workload: WorkloadId): Promise<void>
+  /**
+   * Ends a workload if it has this life and is on this node. Its clients are sent on to `cluster`, if one is given.
+   * @returns whether it is certain that no copy of that life is left.
+   */
+  discard(workload: WorkloadId, life: string, cluster: string | undefined): Promise<boolean>
+}

@@ -12,6 +12,11 @@ test('depends on what the published packages need of others, in the same version
   expect(manifest.dependencies).toEqual(Object.fromEntries(needed.filter(([name]) => !name.startsWith('@dwcp/'))))
 })
 
+test('lets npm link each other package beside the facade, so that an application can import it by its name', () => {
+  const others = publishable().flatMap(({ name }) => (name === '@dwcp/core' ? [] : [[name, `file:dist/node_modules/${name}`]]))
+  expect(manifest.optionalDependencies).toEqual(Object.fromEntries(others))
+})
+
 test('has versions that npm understands, and the ones of the catalog', () => {
   const versions: Record<string, string> = { ...manifest.dependencies, ...manifest.devDependencies }
   expect(Object.values(versions).filter((version) => /^(workspace|catalog|link):/.test(version))).toEqual([])

@@ -1,30 +1,14 @@
 // Packs every published package, installs the tarballs into an empty application with npm, offline, and uses them there as strangers do:
 // import, require, a TypeScript NodeNext program that is checked with its libraries, the commands, the examples. Then it does the same with
 // the package that npm makes of this repository when it is installed by its URL.
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { callRoom, checkClass, checkImportsOfManual, runExamples, typecheck, write } from './application-checks.mjs'
 import { layOut } from './lay-out.mjs'
 import { packAll } from './pack.mjs'
 import { thirdPartyOverrides } from './third-party.mjs'
-import { capture, readJson, root } from './workspace.mjs'
-
-const LONGEST_EXAMPLE_MS = 60_000
-const ROOM = `import { Feed } from '@dwcp/core/program'
-export default class Room {
-  said = new Feed<string>()
-  say(text: string) {
-    this.said.push(text)
-    return new Map([[text, new Date(5)]])
-  }
-}`
-const TYPED = `import type { Remote } from '@dwcp/core'
-import type Room from './room.mjs'
-export async function use(room: Remote<Room>): Promise<Date | undefined> {
-  for await (const line of room.said) return (await room.say(line)).get(line)
-  // @ts-expect-error
-  await room.say(1)
-}`
+import { capture, root } from './workspace.mjs'
 
 const work = mkdtempSync(join(tmpdir(), 'dwcp-pack-'))
 try {
@@ -36,9 +20,10 @@ try {
   checkTypes(application, entries)
   checkCommands(application, packed)
   checkAddon(application)
+  checkImportsOfManual(application)
   runExamples(application)
   checkCoreAlone(packed, foreign, checkClass(application))
-  checkRepository(foreign)
+  checkRepository(entries, foreign)
   console.log(`check:pack: ${packed.length} packages, ${entries.length} entries: installed offline, imported, required and typechecked`)
 } finally {
   rmSync(work, { recursive: true, force: true })
@@ -100,19 +85,7 @@ function checkTypes(application, entries) {
   )
   write(application, 'consumer.mts', lines.join(''))
   write(application, 'consumer.cts', lines.join(''))
-  const compilerOptions = {
-    target: 'ES2022',
-    lib: ['ES2023', 'ESNext.Disposable'],
-    module: 'NodeNext',
-    strict: true,
-    exactOptionalPropertyTypes: true,
-    noUncheckedIndexedAccess: true,
-    skipLibCheck: false,
-    noEmit: true,
-    types: ['node'],
-  }
-  write(application, 'tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.mts', 'consumer.cts'] }))
-  capture(process.execPath, [join(root, 'node_modules', 'typescript-7', 'bin', 'tsc'), '-p', application])
+  typecheck(application, ['consumer.mts', 'consumer.cts'])
 }
 
 /** Checks that each command starts from its tarball and prints its help. */
@@ -131,31 +104,20 @@ function checkAddon(application) {
 }
 
 /** Checks what `npm install @dwcp/core@git+https://…` installs: the package of the whole repository, under the name of the facade. */
-function checkRepository(foreign) {
+function checkRepository(entries, foreign) {
   const destination = join(work, 'repository')
   mkdirSync(destination)
   layOut()
   capture('npm', ['pack', '--ignore-scripts', '--pack-destination', destination])
   rmSync(join(root, 'dist'), { recursive: true })
   const application = install('by-url', { '@dwcp/core': `file:${join(destination, readdirSync(destination)[0])}` }, foreign)
-  const entries = entriesOf('@dwcp/core', readJson(join(root, 'packages', 'dwcp', 'package.json')))
   checkModules(application, entries)
   checkTypes(application, entries)
   capture(join(application, 'node_modules', '.bin', 'dwcp'), ['--help'], { cwd: application })
+  checkAddon(application)
+  checkImportsOfManual(application)
   runExamples(application)
   checkClass(application)
-}
-
-/** Checks that a class is built, from code and by the command, and that it answers with its types. @returns the path of its module */
-function checkClass(application) {
-  write(application, 'room.mts', ROOM)
-  capture(join(application, 'node_modules', '.bin', 'dwcp'), ['build', 'room.mts'], { cwd: application })
-  callRoom(application, 'build.mjs', "await (await import('@dwcp/core/program')).buildProgram('room.mts')")
-  callRoom(application, 'build.cjs', "await require('@dwcp/core/program').buildProgram('room.mts')")
-  write(application, 'typed.mts', TYPED)
-  write(application, 'typed.json', JSON.stringify({ extends: './tsconfig.json', files: ['typed.mts'] }))
-  capture(process.execPath, [join(root, 'node_modules', 'typescript-7', 'bin', 'tsc'), '-p', join(application, 'typed.json')])
-  return join(application, 'room.wasm')
 }
 
 /** Checks that an application which installs only the facade gets no builder, and can still run and call a class. */
@@ -166,33 +128,4 @@ function checkCoreAlone(packed, foreign, module) {
   const unwanted = ['@dwcp/program', 'esbuild', 'devalue'].filter((name) => existsSync(join(application, 'node_modules', name)))
   if (unwanted.length > 0) throw new Error(`@dwcp/core brings ${unwanted.join(', ')} along`)
   callRoom(application, 'call.mjs', `(await import('node:fs')).readFileSync(${JSON.stringify(module)})`)
-}
-
-/** @param {string} module an expression that gives the bytes of the room */
-function callRoom(application, file, module) {
-  const core = file.endsWith('.cjs') ? "require('@dwcp/core')" : "(await import('@dwcp/core'))"
-  const steps = [
-    `const node = await ${core}.startNode({ id: 'a', dataDirectory: 'data-${file}', plaintext: true })`,
-    `await node.run(${module}, { id: 'room' })`,
-    "const room = node.program('room', 'lobby')",
-    "console.log((await room.say('hello')).get('hello').getTime())",
-    'for await (const line of room.said) { console.log(line); break }',
-    'await node.close()',
-  ]
-  write(application, file, `void (async () => {\n${steps.join('\n')}\n})()\n`)
-  const printed = capture(process.execPath, [file], { cwd: application, timeout: LONGEST_EXAMPLE_MS })
-  if (printed.trim() !== '5\nhello') throw new Error(`the class of ${file} has answered: ${printed}`)
-}
-
-/** Runs each of our examples in the application. */
-function runExamples(application) {
-  const examples = readdirSync(join(root, 'examples')).filter((name) => name.endsWith('.mjs'))
-  for (const name of examples) {
-    copyFileSync(join(root, 'examples', name), join(application, name))
-    capture(process.execPath, [name], { cwd: application, timeout: LONGEST_EXAMPLE_MS })
-  }
-}
-
-function write(folder, name, text) {
-  writeFileSync(join(folder, name), text)
 }

@@ -5,7 +5,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { root as repository } from './workspace.mjs'
+import { publishable, root as repository } from './workspace.mjs'
 
 const SCRATCH = '/mnt'
 const BLOCK = '/tmp/block.sh'
@@ -93,7 +93,7 @@ function installPackages(folder) {
   const compiler = join(repository, 'packages', 'migration', 'node_modules', 'assemblyscript')
   mkdirSync(join(folder, '@dwcp'), { recursive: true })
   mkdirSync(join(folder, '.bin'))
-  symlinkSync(join(repository, 'packages', 'dwcp'), join(folder, '@dwcp', 'core'))
+  for (const { name, folder: own } of publishable()) symlinkSync(join(repository, 'packages', own), join(folder, name))
   symlinkSync(compiler, join(folder, 'assemblyscript'))
   symlinkSync(join(compiler, 'bin', 'asc.js'), join(folder, '.bin', 'asc'))
 }

@@ -1,7 +1,8 @@
 // Makes the tarballs that are published. `pnpm pack` chooses the files and writes real versions where the workspace says `workspace:^`.
 // What all packages have in common is then added to each manifest, so that the repository says it once.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { commitOf } from './build.mjs'
 import { capture, publishable, readJson, root } from './workspace.mjs'
 
 /** The condition by which the tests read a sibling from its source, which no tarball holds. */
@@ -11,15 +12,21 @@ const SOURCE = '@dwcp/source'
  * Packs every published package into a folder.
  *
  * @param {string} destination an empty folder
+ * @param {string} [prebuilds] a folder of addons, which take the place of the one that this checkout has built
  */
-export function packAll(destination) {
+export function packAll(destination, prebuilds) {
+  const commit = commitOf(root)
   return publishable().map(({ name, folder, directory, manifest }) => {
     capture('pnpm', ['pack', '--pack-destination', destination], { cwd: directory })
     const tarball = join(destination, `${name.replace('@', '').replace('/', '-')}-${manifest.version}.tgz`)
     const unpacked = mkdtempSync(join(destination, 'unpacked-'))
     capture('tar', ['-xzf', tarball, '-C', unpacked])
     const path = join(unpacked, 'package', 'package.json')
-    writeFileSync(path, `${JSON.stringify(publishedManifest(readJson(path), folder), undefined, 2)}\n`)
+    writeFileSync(path, `${JSON.stringify({ ...publishedManifest(readJson(path), folder), gitHead: commit }, undefined, 2)}\n`)
+    if (prebuilds !== undefined && name === '@dwcp/native-rdma') {
+      rmSync(join(unpacked, 'package', 'prebuilds'), { recursive: true, force: true })
+      cpSync(prebuilds, join(unpacked, 'package', 'prebuilds'), { recursive: true })
+    }
     capture('tar', ['-czf', tarball, '-C', unpacked, 'package'])
     rmSync(unpacked, { recursive: true })
     return { name, directory, manifest, tarball }
@@ -32,7 +39,7 @@ export function packAll(destination) {
  * @param {Record<string, any>} manifest
  * @param {string} folder of the package, under packages/
  */
-export function publishedManifest(manifest, folder) {
+function publishedManifest(manifest, folder) {
   const { homepage } = readJson(join(root, 'package.json'))
   return {
     ...manifest,

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { library } from '../../tsup.shared.ts'
 
-const notices = ['preact', 'uplot']
+const inlined: readonly string[] = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8')).inlinedDependencies
+const notices = inlined
   .map((name) => `/*! ${name}\n${readFileSync(new URL(`node_modules/${name}/LICENSE`, import.meta.url), 'utf8')}*/`)
   .join('\n')
 

@@ -10,7 +10,7 @@ import { link } from './link.mjs'
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const require = createRequire(import.meta.url)
 /** These end up in users' modules. */
-const CONTAINED = ['quickjs-wasi', 'devalue', 'tinyqueue', 'event-target-shim', 'formdata-node', 'web-streams-polyfill']
+const CONTAINED = require('../package.json').inlinedDependencies
 /** The npm package of the engine lacks the licenses of what it is compiled from. Ours is the Apache License, as that of Mbed TLS. */
 const ENGINE_LICENSES = ['guest/engine-licenses.txt', '../../LICENSE']
 const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']

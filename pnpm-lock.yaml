@@ -19,6 +19,12 @@ catalogs:
       specifier: 4.1.12
       version: 4.1.12
 
+overrides:
+  '@dwcp/cloud>@aws-sdk/client-ec2': '-'
+  '@dwcp/cloud>@azure/arm-compute': '-'
+  '@dwcp/cloud>@azure/identity': '-'
+  '@dwcp/cloud>@googleapis/compute': '-'
+
 importers:
 
   .:
@@ -347,6 +353,9 @@ importers:
 
   packages/cli:
     dependencies:
+      '@dwcp/cloud':
+        specifier: workspace:^
+        version: link:../cloud
       '@dwcp/control':
         specifier: workspace:^
         version: link:../control
@@ -408,6 +417,43 @@ importers:
       uplot:
         specifier: 1.6.32
         version: 1.6.32
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.0)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/cloud:
+    dependencies:
+      '@dwcp/control':
+        specifier: workspace:^
+        version: link:../control
+      '@dwcp/core':
+        specifier: workspace:^
+        version: link:../dwcp
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
+      tsup:
+        specifier: 'catalog:'
+        version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
       vitest:
         specifier: 'catalog:'
         version: 4.1.12(@opentelemetry/api@1.9.0)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1))

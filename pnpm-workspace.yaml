@@ -11,6 +11,12 @@ catalog:
 # The root's links serve only the install by URL: see scripts/lay-out.mjs.
 ignoredOptionalDependencies:
   - '@dwcp/*'
+# pnpm would install these optional peers, which have 200 MB. Only `npm run test:cloud` needs them, and it installs them itself.
+overrides:
+  '@dwcp/cloud>@aws-sdk/client-ec2': '-'
+  '@dwcp/cloud>@azure/arm-compute': '-'
+  '@dwcp/cloud>@azure/identity': '-'
+  '@dwcp/cloud>@googleapis/compute': '-'
 allowBuilds:
   esbuild: false
   lmdb: false

@@ -48,6 +48,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
   '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/delta', '@dwcp/core/samples', '@dwcp/program'],
+  '@dwcp/cloud': [INTERFACE, '@dwcp/control', '@dwcp/core'],
   '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
   '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
   '@dwcp/cli': [
@@ -63,6 +64,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/samples',
     '@dwcp/core/security',
     '@dwcp/core/transfer',
+    '@dwcp/cloud',
     '@dwcp/control',
     '@dwcp/control/client',
     '@dwcp/federation',

@@ -1,4 +1,5 @@
 export { type CarriedStream, type OpenCarriedPair, testCarrier } from './carrier.js'
+export { type ProviderLab, providerCompliance } from './machine-provider.js'
 export { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from './memory-network.js'
 export type { MemoryTransport } from './memory-transport.js'
 export {

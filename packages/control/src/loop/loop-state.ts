@@ -25,7 +25,9 @@ export function loopState(parts: Parts): LoopState {
   const conditions = [store.unchanged()]
   let observed: Observed | undefined
   return {
-    specs: contents.specs(),
+    get specs() {
+      return contents.specs()
+    },
     get observed() {
       observed ??= observe(parts)
       return observed

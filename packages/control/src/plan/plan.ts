@@ -18,7 +18,15 @@ const MEASURED_MS = 15_000
 /** With these reasons a workload has ended by no fault of its own. */
 const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)| was declared dead /
 
-type Keepers = { keepersFor(workload: string): readonly string[] }
+/** What would come of the workloads if the loop had all the time that it needs. */
+export interface Rehearsal {
+  /** Those that must start or move, and find no room. */
+  readonly homeless: readonly string[]
+  /** The targets of those that would move. */
+  readonly moves: ReadonlyMap<string, string>
+  /** The nodes that could keep a copy of a workload. */
+  readonly keepersFor: (workload: string) => readonly string[]
+}
 
 /** A declared workload that has an owner. */
 interface Placed {
@@ -30,12 +38,21 @@ interface Placed {
  * Decides what to do so that the declared workloads run as their specs say. It reads no clock and changes nothing, so the same arguments
  * give the same plan. It never plans an action for a workload that no spec names.
  */
-export function plan(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number): Plan & Keepers {
+export function plan(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number): Plan {
   checkArray('specs', specs)
   checkObject('observed', observed)
   checkObject('history', history)
   checkNumber('nowMs', nowMs)
   return new Planner(specs, observed, history, nowMs).run()
+}
+
+/** Plans without patience, limits on moves and refusals of nodes, to show whether a fleet has room. The fleet need not exist. */
+export function rehearse(specs: readonly StoredSpec[], observed: Observed, memos: History['memos'], nowMs: number): Rehearsal {
+  checkArray('specs', specs)
+  checkObject('observed', observed)
+  checkObject('memos', memos)
+  checkNumber('nowMs', nowMs)
+  return new Planner(specs, observed, { memos, busy: new Map(), since: new Map() }, nowMs).rehearse()
 }
 
 class Planner {
@@ -50,7 +67,9 @@ class Planner {
   /** The workloads that run, and to which nothing is being done. */
   readonly #idle = new Map<string, Placed>()
   readonly #failed = new Map<string, Placed>()
+  readonly #homeless = new Set<string>()
   #moves = 0
+  #isRehearsal = false
 
   constructor(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number) {
     const nodes = new Map(specs.flatMap(({ spec }) => (spec.kind === 'node' ? [[spec.name, spec] as const] : [])))
@@ -61,7 +80,7 @@ class Planner {
     this.#rooms = new Map(observed.nodes.map((node) => [node.id, new Room(node, nodes.get(node.id))]))
   }
 
-  run(): Plan & Keepers {
+  run(): Plan {
     this.#addLoads()
     for (const workload of this.#declared.values()) this.#keepRunning(workload)
     this.#evacuate()
@@ -76,8 +95,13 @@ class Planner {
       workloads: this.#reports,
       since: this.#since,
       nodesFor: (name) => this.#nodesFor(name),
-      keepersFor: (name) => this.#keepersFor(name),
     }
+  }
+
+  rehearse(): Rehearsal {
+    this.#isRehearsal = true
+    const moves = new Map(this.run().actions.flatMap(({ action, node, subject }) => (action === 'move' ? [[subject, node]] : [])))
+    return { homeless: [...this.#homeless], moves, keepersFor: (name) => this.#keepersFor(name) }
   }
 
   /** A workload that is starting or moving counts where it will be. */
@@ -141,6 +165,7 @@ class Planner {
     if (attempt === undefined) return
     const claim = this.#claim(workload, 1)
     const room = bestRoom(this.#rooms.values(), claim)
+    if (room === undefined) this.#homeless.add(name)
     if (room === undefined) return this.#tell(name, 'waiting', `no node can take it (${this.#refusals(claim)})`)
     room.add(claim.load, workload.spec.name)
     const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has the most room for it (now ${room.describeLoad()})`
@@ -180,7 +205,7 @@ class Planner {
       if (why === undefined) continue
       const leave = `it must leave ${seen.node}, since ${why}`
       const claim = this.#claim(workload, 1)
-      if (this.#moves >= MOVES_MAX) this.#tell(workload.name, 'moving', `${leave}, and waits for its turn`)
+      if (!this.#mayMove()) this.#tell(workload.name, 'moving', `${leave}, and waits for its turn`)
       else if (!this.#move(placed, claim, leave))
         this.#tell(workload.name, 'degraded', `${leave}, but no node can take it (${this.#refusals(claim)})`)
     }
@@ -232,10 +257,11 @@ class Planner {
       }
       for (const placed of here.sort((one, other) => distance(one) - distance(other))) {
         const claim = this.#claim(placed.workload, TARGET_FULL_RATIO)
-        if (this.#moves >= MOVES_MAX || room.fullRatio() <= 1) break
+        if (!this.#mayMove() || room.fullRatio() <= 1) break
         if (room.fullRatio(claim.load, -1) < room.fullRatio())
           this.#move(placed, claim, `${id} is too full, with ${room.describeLoad()}`, { movedMs: this.#nowMs })
       }
+      if (room.fullRatio() <= 1) for (const { workload } of here) this.#homeless.delete(workload.name)
     }
   }
 
@@ -257,12 +283,19 @@ class Planner {
     const from = this.#rooms.get(seen.node)
     const others = [...this.#rooms.values()].filter((room) => room !== from)
     const to = bestRoom(others, claim, seen.keepers)
-    if (to === undefined) return false
+    if (to === undefined) {
+      this.#homeless.add(workload.name)
+      return false
+    }
     from?.add(claim.load, workload.spec.name, -1)
     to.add(claim.load, workload.spec.name)
     this.#moves++
     this.#act({ action: 'move', subject: workload.name, node: to.node.id, why, memo: { ...this.#memo(workload), ...memo, use: seen.use } })
     return true
+  }
+
+  #mayMove(): boolean {
+    return this.#isRehearsal || this.#moves < MOVES_MAX
   }
 
   /** Plans an action for the owner, unless an order to it has just failed. */
@@ -322,7 +355,7 @@ class Planner {
       workload,
       load: this.#loadOf(workload.name),
       fullRatio,
-      refused: errors && this.#nowMs < errors.retryMs ? errors.byNode : {},
+      refused: errors && !this.#isRehearsal && this.#nowMs < errors.retryMs ? errors.byNode : {},
       mayUseSpot: () => this.#mayUseSpot(workload),
     }
   }
@@ -344,10 +377,11 @@ class Planner {
   #lasts(condition: string): number {
     const sinceMs = Math.min(this.#history.since.get(condition) ?? this.#nowMs, this.#nowMs)
     this.#since.set(condition, sinceMs)
-    return this.#nowMs - sinceMs
+    return this.#isRehearsal ? Number.POSITIVE_INFINITY : this.#nowMs - sinceMs
   }
 
   #refusals(claim: Claim): string {
+    if (this.#isRehearsal) return ''
     const shown: string[] = []
     for (const room of this.#rooms.values()) {
       if (shown.length === 5) return `${shown.join('; ')}; …`

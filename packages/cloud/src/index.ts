@@ -1,0 +1,6 @@
+export type { CloudErrorCode } from './errors.js'
+export { type AwsClient, awsProvider } from './providers/aws.js'
+export { type AzureClient, azureProvider } from './providers/azure.js'
+export { type GcpClient, gcpProvider } from './providers/gcp.js'
+export { type LocalOptions, localProvider } from './providers/local.js'
+export type { ProviderOptions } from './providers/tags.js'

@@ -14,10 +14,19 @@ const MANIFEST = 'manifest.json'
 const MANIFEST_BYTES_MAX = 64 << 20
 /** All files are written whole again when one base is this old, so that the deltas stay small and old backups can go. */
 const BASE_MS = 86_400_000
+const LENT_BYTES = 8 << 20
 
 export const readPieces = (path: string): Bytes => ({
   [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
 })
+
+/** Reads into one buffer, since a new one for each piece keeps the garbage collector busier than the reading. Each piece is valid until the next. */
+export async function* lendPieces(path: string): Bytes {
+  await using file = await open(path, 'r')
+  const buffer = Buffer.allocUnsafeSlow(Math.min((await file.stat()).size, LENT_BYTES))
+  for (let piece = await file.read(buffer); piece.bytesRead > 0; piece = await file.read(buffer)) yield buffer.subarray(0, piece.bytesRead)
+}
+
 const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)
 export const damaged = (id: string, why: unknown): Error =>
   controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`)
@@ -43,7 +52,7 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   const path = join(part.base === undefined ? join(root, id) : scratch, file)
   try {
     const tally = new Tally(signal)
-    if (part.base === undefined) await drain(tally.count(readPieces(path)))
+    if (part.base === undefined) await drain(tally.count(lendPieces(path)))
     else {
       await using base = await fileBase(join(root, part.base, file))
       await drain(written(path, tally.count(createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal }))))

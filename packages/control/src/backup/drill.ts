@@ -3,8 +3,8 @@ import type { Clock } from '@dwcp/interface'
 import { AuditLog } from '../store/audit-log.js'
 import { Store } from '../store/store.js'
 import { LIMIT, openAuthority } from './authority.js'
-import { damaged, readPieces } from './directory.js'
-import { type Part, workloadsIn } from './manifest.js'
+import { damaged, lendPieces, readPieces } from './directory.js'
+import { workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
 import { digestOfStore, type LoneNode, startLoneNode } from './stored-keys.js'
 
@@ -25,11 +25,11 @@ export async function drill(backup: OpenBackup, { clock, onPart, passphraseFile,
   if (head !== auditHead || problems.length > 0) throw damaged(id, `the audit log: ${problems[0] ?? 'it ends at another record'}`)
   for (const part of workloadsIn(backup.manifest)) {
     onPart(part.workload)
-    const file = await backup.file(part.name)
-    await lone.node.backups.rehearse(readPieces(file)).then(
-      (restored) => requireSame(id, part, restored),
-      (error: unknown) => Promise.reject(damaged(id, `${part.name}: ${messageOf(error)}`)),
-    )
+    const { memoryDigest, program } = await lone.node.backups
+      .rehearse(lendPieces(await backup.file(part.name)))
+      .catch((error: unknown) => Promise.reject(damaged(id, `${part.name}: ${messageOf(error)}`)))
+    if (program !== part.program || memoryDigest !== part.memoryDigest)
+      throw damaged(id, `${part.name} has another program or memory than the manifest names`)
   }
   for (const { name } of parts) await backup.file(name)
   if (passphraseFile !== undefined) await openAuthority(await backup.file('authority'), passphraseFile)
@@ -44,9 +44,4 @@ export async function restoreAlone(backup: OpenBackup, { node, store }: LoneNode
   await node.backups.loadState(state, signal)
   if (!state.equals((await node.backups.dumpState(signal)).bytes)) throw damaged(id, 'the restored shared state has other values')
   return state
-}
-
-export function requireSame(id: string, part: Part, restored: Pick<Part, 'memoryDigest' | 'program'>): void {
-  if (restored.program !== part.program || restored.memoryDigest !== part.memoryDigest)
-    throw damaged(id, `${part.name} has another program or memory than the manifest names`)
 }

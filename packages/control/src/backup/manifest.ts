@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
-import { verifySignature } from '@dwcp/base'
+import { isRecord, verifySignature } from '@dwcp/base'
+import type { CheckpointReport } from '@dwcp/core'
 import type { TlsCredentials } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
@@ -21,9 +22,10 @@ export interface Part {
   readonly storedBytes: number
   /** The backup that has the whole file against which this one is a delta. */
   readonly base?: string | undefined
-  /** For a workload: the digests of its module and its memory, and where it may be. */
+  /** For a workload: the digests of its module and its memory, the options with which it runs, and where it may be. */
   readonly program?: string | undefined
   readonly memoryDigest?: string | undefined
+  readonly options?: CheckpointReport['options'] | undefined
   readonly jurisdictions?: readonly string[] | undefined
 }
 
@@ -50,6 +52,8 @@ const PartSchema = v.object({
   base: v.optional(Id),
   program: Maybe,
   memoryDigest: Maybe,
+  // `run` checks them.
+  options: v.optional(v.custom<CheckpointReport['options']>(isRecord)),
   jurisdictions: v.optional(v.array(v.string())),
 })
 const Sealed = v.strictObject({

@@ -6,8 +6,8 @@ import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
-import { readPieces } from './directory.js'
-import { requireSame, restoreAlone } from './drill.js'
+import { lendPieces } from './directory.js'
+import { restoreAlone } from './drill.js'
 import { type Part, workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
 import { lastingEntries, startLoneNode } from './stored-keys.js'
@@ -124,9 +124,7 @@ async function requireEmpty({ node, store }: Parts, kv: Kv, id: string, signal: 
 /** @param specs - The store that says where the nodes stand. */
 async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: string, specs: Kv): Promise<Ready> {
   const file = await backup.file(part.name)
-  const { options, ...digests } = await node.backups.inspect(readPieces(file))
-  requireSame(backup.manifest.id, part, digests)
-  const { jurisdictions } = part
+  const { jurisdictions, options = {} } = part
   const labels = Object.entries(options.nodeLabels ?? {})
   const { incoming, learners } = node.group.status().members
   const stored = (await specs.range({ prefix: NODE_SPECS })).entries.map(({ value }) => parseJson(value))
@@ -147,7 +145,7 @@ async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: stri
 }
 
 async function start({ node }: Parts, { file, id, lengthBytes, nodes, options }: Ready, signal: AbortSignal): Promise<void> {
-  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, stream: () => readPieces(file) } }
+  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, stream: () => lendPieces(file) } }
   for (const on of nodes) {
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
       if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error

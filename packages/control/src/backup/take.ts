@@ -193,12 +193,12 @@ class Taking {
     const isThere = await node.backups.copy(
       workload,
       async (bytes) => {
-        let digests = {}
+        let found = {}
         const written = await this.#draft.add(workloadPart(workload), bytes, async (passing) => {
-          const { memoryDigest, program } = await node.backups.inspect(passing)
-          digests = { memoryDigest, program }
+          const { memoryDigest, options, program } = await node.backups.inspect(passing)
+          found = { memoryDigest, options, program }
         })
-        part = { ...written, ...digests, jurisdictions: contents.rules.jurisdictionsOf(workload) }
+        part = { ...written, ...found, jurisdictions: contents.rules.jurisdictionsOf(workload) }
       },
       this.#options.signal,
     )

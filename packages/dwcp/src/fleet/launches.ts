@@ -148,7 +148,7 @@ export class Launches implements AsyncDisposable {
       furthestBytes = Math.max(furthestBytes, ackedBytes)
     }
     onProgress({ ackedBytes: 0 })
-    const source = { lengthBytes: image.lengthBytes, stream: image.stream() }
+    const source = { lengthBytes: image.lengthBytes, stream: copiesOf(image.stream()) }
     await transport.sendObject(to, channel, source, { class: 'migration', signal: ending.signal, onProgress })
   }
 
@@ -204,6 +204,11 @@ export class Launches implements AsyncDisposable {
   #remove(name: string): Promise<void> {
     return rm(join(this.#parts.directory, name), { recursive: true, force: true }).catch(() => undefined)
   }
+}
+
+/** A piece of an image is valid only until the next one is asked for, and the transport keeps it until it is acknowledged. */
+async function* copiesOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const piece of pieces) yield new Uint8Array(piece)
 }
 
 async function* piecesOf(file: FileHandle): AsyncGenerator<Uint8Array, void, undefined> {

@@ -52,6 +52,17 @@ describe('the page tree', () => {
     expect(roots[0]).toMatch(/^pages-xxh3-128:[0-9a-f]{32}$/)
   })
 
+  test('does not copy its hashes each time that it grows', () => {
+    const [grown, whole] = [createPageTree(hash, [region(0)]), createPageTree(hash, [region(256 * 256)])]
+    const buffers = new Set<unknown>()
+    for (let node = 0; node < 256; node++) {
+      for (const tree of [grown, whole]) tree.update(0, Uint32Array.of(256 * node), page(node))
+      buffers.add(grown.hashes(0).buffer)
+    }
+    expect(buffers.size).toBeLessThan(10)
+    expect(grown.root()).toBe(whole.root())
+  })
+
   test('can be asked for its root again and again', () => {
     const tree = createPageTree(hash, [region(4)])
     tree.opaque(Uint8Array.of(9))

@@ -92,15 +92,19 @@ class RegionTree {
     const nodes = Math.ceil(pages / FAN_OUT)
     const before = this.#nodes.length / DIGEST_BYTES
     if (nodes <= before) return
-    const leaves = new Uint8Array(nodes * NODE_BYTES)
-    leaves.set(this.#leaves)
-    for (let at = before * NODE_BYTES; at < leaves.length; at += DIGEST_BYTES) leaves.set(this.#zeroLeaf, at)
-    const digests = new Uint8Array(nodes * DIGEST_BYTES)
-    digests.set(this.#nodes)
-    this.#leaves = leaves
-    this.#nodes = digests
+    this.#leaves = lengthened(this.#leaves, nodes * NODE_BYTES)
+    this.#nodes = lengthened(this.#nodes, nodes * DIGEST_BYTES)
+    for (let at = before * NODE_BYTES; at < this.#leaves.length; at += DIGEST_BYTES) this.#leaves.set(this.#zeroLeaf, at)
     for (let node = before; node < nodes; node++) this.#stale.add(node)
   }
+}
+
+/** It leaves room to grow. Otherwise a memory that is read from its start would have all its hashes copied for each node. */
+function lengthened(bytes: Uint8Array<ArrayBuffer>, length: number): Uint8Array<ArrayBuffer> {
+  if (length <= bytes.buffer.byteLength) return new Uint8Array(bytes.buffer, 0, length)
+  const longer = new Uint8Array(new ArrayBuffer(Math.max(length, 2 * bytes.length)), 0, length)
+  longer.set(bytes)
+  return longer
 }
 
 /**

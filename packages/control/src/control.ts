@@ -3,6 +3,8 @@ import { checkFunction, checkInteger, checkObject, checkString, codeOf, complete
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
+import { Refusals } from './audit/refusals.js'
+import { reportOperation } from './audit/report.js'
 import { Backups } from './backup/backups.js'
 import { ControlClient } from './control-client.js'
 import { recordOrders } from './flags/order-records.js'
@@ -54,6 +56,7 @@ const REPEAT_MS = 60_000
 export class Control extends ControlClient implements AsyncDisposable {
   readonly #parts: Parts
   readonly #election: Election
+  readonly #refusals: Refusals
   readonly #closing = new AbortController()
   readonly #added: readonly Disposable[]
   readonly #running: Promise<unknown>
@@ -80,11 +83,13 @@ export class Control extends ControlClient implements AsyncDisposable {
     }
     this.#election = new Election(this.#parts)
     this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
+    this.#refusals = new Refusals(this.#parts)
     const backups = new Backups(this.#parts)
     this.#added = [
-      node.operations.add(backups.operations()),
+      node.operations.add({ ...backups.operations(), 'audit.report': reportOperation(this.#parts) }),
       node.operations.add({ ...controlOperations(this.#parts, this.#election), ...rolloutOperations(this.#parts) }),
       node.operations.onChange((change) => this.#onChange(change)),
+      this.#refusals,
     ]
     const closeWithNode = async (): Promise<void> => {
       for await (const _ of node.changes({ signal: store.closing })) continue
@@ -178,6 +183,7 @@ export class Control extends ControlClient implements AsyncDisposable {
 
   /** Stops this node's part in the loop, and takes its operations away. The workloads run on. */
   async close(): Promise<void> {
+    await this.#refusals.record()
     await this.#parts.audit.settle()
     this.#stop()
     await this.#running

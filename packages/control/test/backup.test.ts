@@ -212,7 +212,7 @@ test("residence binds a backup and a restore, and a tenant's backup has nothing 
   await declare(a, { kind: 'tenant', name: 'bank', jurisdictions: ['ch'] })
   const order = { to, tenant: 'shop', jurisdiction: 'eu' }
   await fails(call(a, 'run', { ...order, tenant: 'shoq' }), 'no tenant shoq')
-  await fails(call(a, 'run', { ...order, jurisdiction: undefined }), `the jurisdiction of ${to} is not declared`)
+  await fails(call(a, 'run', { ...order, jurisdiction: undefined }), `${to} is in no declared jurisdiction`)
   await fails(call(a, 'run', { ...order, jurisdiction: 'us' }), `the tenant shop must stay in eu, and ${to} is in us`)
   await fails(call(a, 'run', order), 'a, which would write the backup, is in no declared jurisdiction')
   await declare(a, { kind: 'node', name: 'a', jurisdiction: 'eu' })

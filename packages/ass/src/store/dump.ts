@@ -1,4 +1,5 @@
 // The values of a fleet's state without their history and signatures, so that another fleet can take them. docs/wire/backup.md has the bytes.
+import { hash } from 'node:crypto'
 import { ByteWriter } from '@dwcp/base'
 import { readerOf } from '../crdt/reading.js'
 import { decodeValue, encodeValue, isFields } from '../crdt/value.js'
@@ -46,13 +47,36 @@ export async function dumpState({ maps, replica, state }: DumpParts, signal: Abo
   return { bytes: writer.finish(), ownedMaps: namesOf('owned') }
 }
 
-/** Writes the values of a dump. A second call, as after an interruption, leaves the same values. */
-export async function loadState({ maps, state }: DumpParts, dump: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
-  const strong: (() => Promise<void>)[] = []
-  const switched: string[] = []
+/** Writes the values of a dump that the state lacks. So a second call goes on where the first has ended, also on another node. */
+export async function loadState(parts: DumpParts, dump: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+  const present = new Set(Array.from(entriesIn((await dumpState(parts, signal)).bytes), ({ id }) => id))
+  try {
+    await writeEntries(parts, dump, present, signal)
+  } finally {
+    await parts.state.flush(signal && { signal })
+  }
+}
+
+function* entriesIn(dump: Uint8Array) {
   for (const reader = readerOf(dump); !reader.isAtEnd; ) {
     const [type, name, key] = [TYPES[reader.u8()], reader.utf8(reader.varint()), reader.utf8(reader.varint())]
-    const value = decodeValue(reader.take(reader.varint()))
+    const bytes = reader.take(reader.varint())
+    if (type === undefined) throw reader.error('this version does not know the type of a value')
+    yield { type, name, key, bytes, id: JSON.stringify([type, name, key, hash('sha256', bytes)]) }
+  }
+}
+
+async function writeEntries(
+  { maps, state }: DumpParts,
+  dump: Uint8Array,
+  present: ReadonlySet<string>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const strong: (() => Promise<void>)[] = []
+  const switched: string[] = []
+  for (const { bytes, id, key, name, type } of entriesIn(dump)) {
+    if (present.has(id)) continue
+    const value = decodeValue(bytes)
     if (type === 'rules') maps.setRules(name, value)
     else if (type === 'map') maps.write(name, key, { value })
     else if (type === 'strong') strong.push(() => maps.writeStrongly(name, key, { value }, signal))
@@ -60,12 +84,10 @@ export async function loadState({ maps, state }: DumpParts, dump: Uint8Array, si
     else if (type === 'set') state.set(name).add(key)
     else if (type === 'counter') state.counter(name).increment(Number(value) - state.counter(name).get())
     else if (type === 'register') state.register(name).set(value)
-    else if (type === 'document' && typeof value === 'string') await fill(state.document(name), [], JSON.parse(value))
-    else throw reader.error('this version does not know the type of a value')
+    else if (typeof value === 'string') await fill(state.document(name), [], JSON.parse(value))
   }
   while (strong.length > 0) await Promise.all(strong.splice(-STRONG_WRITES_AT_ONCE).map((write) => write()))
   for (const name of switched) await maps.switchTo(name, 'strong', signal)
-  await state.flush(signal && { signal })
 }
 
 /** Puts the content of `value` into the empty object, list or text at `path`, in as many changes as its size needs. */

@@ -43,7 +43,7 @@ export interface SystemState {
   heartbeats(): ReadonlyMap<NodeId, Uint8Array>
   /** Gives the application's values, with all strong writes that have resolved and all that `flush` has confirmed. It needs a group. */
   dump(signal?: AbortSignal): Promise<StateDump>
-  /** Writes the values of a dump as this node's own, and flushes them. @throws `ERR_ASS_FULL` if they are more than its share. */
+  /** Writes the missing values of a dump as this node's own, and flushes them. @throws `ERR_ASS_FULL` when its share is used up. */
   load(dump: Uint8Array, signal?: AbortSignal): Promise<void>
 }
 

@@ -57,7 +57,7 @@ export function addBackupCommand(program: Command): void {
     )
   reading('list')
     .description('Lists the backups, oldest first.')
-    .action((flags: BackupFlags) => call('backup.list', flags, printList))
+    .action((flags: BackupFlags) => callWithPlace('backup.list', flags, printList))
   choosing('drill')
     .description('Restores a backup into a temporary node that joins nobody and runs no program, and compares the digests.')
     .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
@@ -109,7 +109,7 @@ async function confirm({ workload, yes }: BackupFlags): Promise<void> {
   if (answer.trim().toLowerCase() !== 'yes') throw cliError('ERR_CLI_INTERRUPTED', 'nothing was restored')
 }
 
-function call(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {
+export function callWithPlace(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {
   return withControl(flags, async (_control, output, caller) => {
     using interruption = listenForInterruption()
     const variables = Object.entries(process.env).filter(([name]) => FOR_RESTIC.test(name))
@@ -129,7 +129,7 @@ function report(
   flags: BackupFlags & { readonly isConfirmed?: true },
   text: (report: BackupReport) => string,
 ): Promise<void> {
-  return call(operation, flags, (answer, output) => {
+  return callWithPlace(operation, flags, (answer, output) => {
     const one = answerWith<BackupReport>(answer, 'id', 'workloads', 'leftOut')
     output.line(`${output.palette.green('✓')} ${text(one)}`)
     if (flags.workload === undefined) for (const what of one.leftOut) output.line(output.palette.yellow(`left out: ${what}`))
@@ -154,7 +154,7 @@ const contentOf = ({ bytes, workloads: { length } }: BackupReport): string =>
 
 const parsePath = (text: string): string => resolve(text)
 
-function parsePlace(text: string): string {
+export function parsePlace(text: string): string {
   const [, repository] = /^restic:(.*)$/s.exec(text) ?? []
   if (text === '' || repository === '') throw usageError(`a place is ${PLACE}`)
   if (repository !== undefined) return /^\w+:/.test(repository) ? text : `restic:${resolve(repository)}`
@@ -164,7 +164,7 @@ function parsePlace(text: string): string {
 }
 
 /** A time without a zone is one of this machine. The name of a backup is a time too. */
-function parseTime(text: string): string {
+export function parseTime(text: string): string {
   const time = text.replace(/T(\d\d)-(\d\d)-(\d\d\.\d{3}Z).*$/, 'T$1:$2:$3')
   const [, day = ''] = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d/.exec(time) ?? []
   if (Number.isNaN(Date.parse(time)) || new Date(day).toJSON()?.slice(0, 10) !== day)

@@ -10,13 +10,15 @@ import type { Parts } from '../loop/parts.js'
 import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
+import { RecordSchema } from '../store/audit-log.js'
 import { lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest } from './directory.js'
-import { drill } from './drill.js'
+import { drill, restoreStore } from './drill.js'
 import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { Place } from './place.js'
 import { restoreCluster, restoreWorkload } from './restore.js'
+import { startLoneNode } from './stored-keys.js'
 import { takeBackup } from './take.js'
 
 /** What a backup holds. */
@@ -30,6 +32,8 @@ export interface BackupReport {
   readonly storedBytes: number
   readonly isDelta: boolean
   readonly hasAuthority: boolean
+  /** The head of its audit log, against which the log can be verified later. */
+  readonly auditHead: string
   readonly leftOut: readonly string[]
 }
 
@@ -41,6 +45,7 @@ const Text = v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(4096)))
 const Name = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9][\w./-]{0,127}$/, 'write up to 128 letters, digits and . _ - /')))
 const Tenant = v.optional(v.pipe(v.string(), v.regex(/^[\w.-]{1,128}$/)))
 const environment = v.optional(v.pipe(v.record(v.string(), v.string()), v.description('variables for restic')))
+const Count = v.pipe(v.number(), v.integer(), v.minValue(1))
 const Names = v.array(v.string())
 const Found = { id: v.string(), time: v.string(), place: v.string() }
 const Content = v.object({
@@ -49,6 +54,7 @@ const Content = v.object({
   storedBytes: v.number(),
   isDelta: v.boolean(),
   hasAuthority: v.boolean(),
+  auditHead: v.string(),
   leftOut: Names,
 })
 const Report = v.object({ ...Found, ...Content.entries })
@@ -82,7 +88,7 @@ export class Backups {
           tenant: Tenant,
           jurisdiction: Text,
           passphraseFile: Text,
-          keep: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
+          keep: v.optional(Count),
           environment,
         }),
         result: Report,
@@ -126,10 +132,24 @@ export class Backups {
           return this.#attempt('drill', from, args, callerOf(call), async (place, options, found) => {
             found.tenant = tenantOf((await place.ids()).at(-1) ?? '') ?? args.tenant
             await using backup = await place.open(args.at)
-            await drill(backup, { ...args, ...options, clock: this.#parts.store.clock })
+            await drill(backup, { ...args, ...options })
             return reportOf(backup.manifest, place)
           })
         },
+      }),
+
+      'backup.records': defineOperation({
+        summary: 'Does `audit.list` on the last backup before `at`, which has records that the log no longer keeps.',
+        ...local,
+        args: v.object({ ...Source, at: Text, subject: Text, limit: v.optional(Count, 50) }),
+        result: v.object({ records: v.array(RecordSchema) }),
+        handle: ({ limit, subject, ...args }, { signal }) =>
+          this.#turns.run(async () => {
+            await using backup = await this.#place(await this.#from(args, signal), args, signal).open(args.at)
+            await using lone = await startLoneNode(backup.scratch)
+            const log = await restoreStore(backup, lone, signal)
+            return { records: await log.list(limit, subject === undefined ? undefined : (record) => record.subject === subject, signal) }
+          }),
       }),
 
       'backup.restore': defineOperation({
@@ -199,21 +219,16 @@ export class Backups {
       const { signal } = ending
       const place = this.#place(where, order, signal)
       const found: { tenant?: string | undefined; subject?: string | undefined; spec?: BackupSpec } = { tenant: order.tenant }
-      const record = async (ended: { readonly id?: string; readonly error?: string }): Promise<void> => {
+      const record = async (done: BackupReport | undefined, error?: string): Promise<void> => {
         const { spec, subject, tenant } = found
         const time = new Date(store.clock.nowMs()).toISOString()
         const put = (of: 'backup' | 'drill' | 'spec', name: string | undefined): TransactionStep => {
-          const succeeded = ended.error === undefined ? time : lastOutcome(store, of, name)?.succeeded
-          return putLive(outcomeKey(of, name), {
-            time,
-            place: place.name,
-            ...ended,
-            succeeded,
-            spec: spec && digestOf(JSON.stringify(spec)),
-          })
+          const written = done && { place: place.name, jurisdiction: order.jurisdiction, auditHead: done.auditHead }
+          const outcome = { time, place: place.name, id: done?.id, error, spec: spec && digestOf(JSON.stringify(spec)) }
+          return putLive(outcomeKey(of, name), { ...lastOutcome(store, of, name), ...outcome, ...(done && { succeeded: time, written }) })
         }
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
-        const entry = { who, what, subject, details: { place: place.name, id: ended.id, tenant }, error: ended.error }
+        const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }
         if (kind === 'restore' || signal.aborted) return audit.record(entry)
         const revision = await audit.commit([entry], [put(kind, tenant), ...(spec ? [put('spec', spec.name)] : [])])
         await store.reach(revision ?? 0, undefined)
@@ -222,10 +237,10 @@ export class Backups {
         // What a killed process has unpacked is of no use.
         await rm(join(node.backups.directory, 'scratch'), { recursive: true, force: true })
         const result = await work(place, { signal, onPart: (part) => emit({ event: 'part', part }) }, found)
-        await record({ id: result.id }).catch(report)
+        await record(result).catch(report)
         return result
       } catch (error) {
-        await record({ error: messageOf(error).slice(0, 1000) }).catch(report)
+        await record(undefined, messageOf(error).slice(0, 1000)).catch(report)
         throw error
       }
     })
@@ -254,7 +269,7 @@ export class Backups {
 }
 
 function reportOf(manifest: Manifest, place: Place): BackupReport {
-  const { id, leftOut, parts } = manifest
+  const { auditHead, id, leftOut, parts } = manifest
   return {
     id,
     time: timeOf(id),
@@ -264,6 +279,7 @@ function reportOf(manifest: Manifest, place: Place): BackupReport {
     storedBytes: parts.reduce((sum, part) => sum + part.storedBytes, 0),
     isDelta: parts.some(({ base }) => base !== undefined),
     hasAuthority: parts.some(({ name }) => name === 'authority'),
+    auditHead,
     leftOut,
   }
 }

@@ -7,7 +7,7 @@ import type { Parts } from '../loop/parts.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { lendPieces } from './directory.js'
-import { restoreAlone } from './drill.js'
+import { restoreState, restoreStore } from './drill.js'
 import { type Part, workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
 import { lastingEntries, startLoneNode } from './stored-keys.js'
@@ -46,7 +46,8 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
   await requireEmpty(parts, kv, id, signal)
   for (const { name } of backup.manifest.parts) await backup.file(name)
   await using lone = await startLoneNode(backup.scratch)
-  const state = await restoreAlone(backup, lone, signal)
+  await restoreStore(backup, lone, signal)
+  const state = await restoreState(backup, lone, signal)
   const prepared = await lone.store()
   await prepared.txn([...OF_OLD_CLUSTER.map((prefix) => ({ delete: { prefix } })), deleteLive('replacement'), NEW_VERSION])
   // What is declared about the new machines stays.
@@ -68,7 +69,10 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
     onPart('the store')
     await kv.restore(prepared.backup({ signal }), { signal })
   } catch (error) {
-    throw refusal(`the restore of ${id} is not finished: ${messageOf(error)}. Repeat the command, and it goes on`)
+    const [why, where] = isDwcpError(error, 'ERR_ASS_FULL')
+      ? [`${node.id} has written its share of the shared state`, ' on another member']
+      : [messageOf(error), '']
+    throw refusal(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it goes on`)
   }
   await store.sync(signal)
   return ready.map((workload) => workload.id)

@@ -6,6 +6,7 @@ import type { Kv } from '@dwcp/core/consensus'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { headAt } from '../store/audit-log.js'
+import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority } from './authority.js'
 import { Draft, idsIn } from './directory.js'
@@ -73,15 +74,10 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
 
 /** The data passes through this node's disk, so where that is counts too. */
 function requireResidence({ contents: { rules }, node }: Parts, place: Place, { jurisdiction, tenant }: TakeOptions): void {
-  const own = rules.node(node.id)?.jurisdiction
-  for (const { jurisdictions = [], kind, name } of rules.bound) {
-    if (tenant !== undefined && tenant !== (kind === 'tenant' ? name : rules.tenantOf(name))) continue
-    const rule = `the ${kind} ${name} must stay in ${jurisdictions.join(' or ')}`
-    if (jurisdiction === undefined) throw refusal(`${rule}, and the jurisdiction of ${place.name} is not declared`)
-    if (!jurisdictions.includes(jurisdiction)) throw refusal(`${rule}, and ${place.name} is in ${jurisdiction}`)
-    if (own === undefined || !jurisdictions.includes(own))
-      throw refusal(`${rule}, and ${node.id}, which would write the backup, is in ${own ?? 'no declared jurisdiction'}`)
-  }
+  const why =
+    whyNotBackedUpIn(rules, tenant, place.name, jurisdiction) ??
+    whyNotBackedUpIn(rules, tenant, `${node.id}, which would write the backup,`, rules.node(node.id)?.jurisdiction)
+  if (why !== undefined) throw refusal(why)
 }
 
 /** Collects the parts of one backup. */
@@ -124,7 +120,7 @@ class Taking {
   async state(): Promise<void> {
     if (this.#options.tenant !== undefined) return
     const { bytes, ownedMaps } = await this.#control.node.backups.dumpState(this.#options.signal)
-    this.leftOut.push(...ownedMaps.map((name) => `the owned map ${name}, whose entries belong to their nodes`))
+    this.leftOut.push(...ownedMaps.map((name) => `the owned map ${name}, since a restore cannot write the entries of other nodes`))
     this.parts.push(await this.#draft.add('state', [bytes]))
   }
 
@@ -209,7 +205,10 @@ class Taking {
   async #addStore(kv: Kv, revision: number): Promise<Pick<Manifest, 'storeDigest' | 'auditHead'>> {
     const { signal } = this.#options
     this.parts.push(await this.#draft.add('store', kv.backup({ revision, signal })))
-    return { storeDigest: await digestOfStore(kv, signal, revision), auditHead: await headAt(kv, revision, signal) }
+    const { first, head } = await headAt(kv, revision, signal)
+    const next = Number.parseInt(lastOutcome(this.#control.store, 'backup')?.written?.auditHead ?? '', 10) + 1
+    if (first > next) this.leftOut.push(`the records ${next} to ${first - 1}, which the audit log has dropped since the last backup`)
+    return { storeDigest: await digestOfStore(kv, signal, revision), auditHead: head }
   }
 }
 

@@ -5,7 +5,7 @@ import { controlError } from '../errors.js'
 import { ELECTION, type Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
-import { RecordSchema } from '../store/audit-log.js'
+import { NotedHead, RecordSchema } from '../store/audit-log.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import { Status } from './read-status.js'
@@ -150,11 +150,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     'audit.verify': defineOperation({
       summary: 'Checks the chain of the audit log, and that it still leads through a `head` that was noted earlier.',
       ...reading,
-      args: v.object({
-        head: v.optional(
-          v.pipe(v.string(), v.regex(/^(0:|[1-9]\d*:sha256:[0-9a-f]{64})$/, 'give the head that an earlier check has printed')),
-        ),
-      }),
+      args: v.object({ head: NotedHead }),
       result: v.object({ records: v.number(), first: v.number(), head: v.string(), problems: v.array(v.string()) }),
       handle: ({ head }, { signal }) => audit.verify(head, signal),
     }),

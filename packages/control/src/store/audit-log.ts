@@ -64,16 +64,19 @@ export const RecordSchema: v.GenericSchema<unknown, AuditRecord> = v.object({
   error: Text,
   previous: v.string(),
 })
+export const NotedHead: v.OptionalSchema<v.GenericSchema<string>, undefined> = v.optional(
+  v.pipe(v.string(), v.regex(/^(0:|[1-9]\d*:sha256:[0-9a-f]{64})$/, 'give the head that an earlier check has printed')),
+)
 const Head = v.fallback(v.object({ serial: v.number(), first: v.number(), digest: v.string() }), { serial: 0, first: 1, digest: '' })
 
 const keyOf = (serial: number): string => RECORDS + String(serial).padStart(16, '0')
 const headIn = (entry: KvEntry | undefined): v.InferOutput<typeof Head> => v.parse(Head, parseJson(entry?.value))
 const textOf = (entry: KvEntry | undefined): string | undefined => entry && new TextDecoder().decode(entry.value)
 
-/** The head of the log in one revision of a store, as a report gives it. */
-export async function headAt(kv: Kv, revision: number, signal: AbortSignal): Promise<string> {
-  const { digest, serial } = headIn(await kv.get(HEAD, { revision, signal }))
-  return `${serial}:${digest}`
+/** Where the log begins and ends in one revision of a store. */
+export async function headAt(kv: Kv, revision: number, signal: AbortSignal): Promise<Pick<AuditReport, 'first' | 'head'>> {
+  const { digest, first, serial } = headIn(await kv.get(HEAD, { revision, signal }))
+  return { first, head: `${serial}:${digest}` }
 }
 
 /** One log for the whole group. Each record has the digest of the one before it, and only the newest are kept. */
@@ -138,8 +141,11 @@ export class AuditLog {
     return found.slice(-limit)
   }
 
-  /** @param noted - The `head` of an earlier report. */
-  async verify(noted: string | undefined, signal: AbortSignal): Promise<AuditReport> {
+  /**
+   * @param noted - The `head` of an earlier report.
+   * @param backedUp - The head of the last backup, which may be too old to be kept.
+   */
+  async verify(noted: string | undefined, signal: AbortSignal, backedUp = ''): Promise<AuditReport> {
     const { entries } = await this.#store.readAll(`${ROOT}audit/`, signal)
     const head = headIn(entries.find(({ key }) => key === HEAD))
     const digests = new Map<number, string>()
@@ -165,6 +171,8 @@ export class AuditLog {
       problems.push(
         serial < head.first ? `the noted record ${serial} is no longer kept` : `the log no longer has the noted record ${serial}`,
       )
+    const last = Number.parseInt(backedUp, 10)
+    if (last >= head.first && backedUp !== `${last}:${digests.get(last)}`) problems.push(`record ${last} is not the one of the last backup`)
     return { records: digests.size, first: head.first, head: `${head.serial}:${head.digest}`, problems: problems.slice(0, 100) }
   }
 

@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
 import type { BackupSpec } from '../specs/spec.js'
+import type { Rules } from '../tenants/rules.js'
 import type { Store } from './store.js'
 
 /** How the last backup or drill has ended. */
@@ -14,6 +15,8 @@ export interface Outcome {
   readonly succeeded?: string | undefined
   /** The digest of the spec by which it was taken. */
   readonly spec?: string | undefined
+  /** Where the last backup that has succeeded is, and at which record its audit log ends. */
+  readonly written?: { readonly place: string; readonly jurisdiction?: string | undefined; readonly auditHead: string } | undefined
 }
 
 /** The state of the backups or the drills of the whole cluster, or of one tenant. */
@@ -27,7 +30,8 @@ export interface BackupStats {
 }
 
 const Maybe = v.optional(v.string())
-const Schema = v.object({ time: v.string(), place: v.string(), id: Maybe, error: Maybe, succeeded: Maybe, spec: Maybe })
+const written = v.optional(v.object({ place: v.string(), jurisdiction: Maybe, auditHead: v.string() }))
+const Schema = v.object({ time: v.string(), place: v.string(), id: Maybe, error: Maybe, succeeded: Maybe, spec: Maybe, written })
 
 export const outcomeKey = (kind: 'backup' | 'drill' | 'spec', name?: string): string => `backups/${kind}${name ? `/${name}` : ''}`
 
@@ -42,10 +46,31 @@ export function outcomeOf(store: Store, spec: BackupSpec): Outcome | undefined {
   return last?.spec === digestOf(JSON.stringify(spec)) ? last : undefined
 }
 
+/** The last outcome for the whole cluster, which has no tenant, and for each tenant. */
+export function outcomesOf(store: Store, kind: 'backup' | 'drill'): readonly (readonly [tenant: string | undefined, Outcome])[] {
+  return store
+    .under(outcomeKey(kind))
+    .flatMap(([rest, { value }]) => (v.is(Schema, value) ? [[rest.slice(1) || undefined, value] as const] : []))
+}
+
 export function backupStats(store: Store): readonly BackupStats[] {
-  return store.under('backups/').flatMap(([key, { value }]) => {
-    const [kind, tenant = ''] = key.split('/')
-    if ((kind !== 'backup' && kind !== 'drill') || !v.is(Schema, value)) return []
-    return [{ kind, tenant, hasFailed: value.error !== undefined, succeededMs: Date.parse(value.succeeded ?? '') || 0 }]
-  })
+  return (['backup', 'drill'] as const).flatMap((kind) =>
+    outcomesOf(store, kind).map(([tenant = '', { error, succeeded = '' }]) => {
+      return { kind, tenant, hasFailed: error !== undefined, succeededMs: Date.parse(succeeded) || 0 }
+    }),
+  )
+}
+
+/** Why a backup of one tenant, or of the whole cluster, may not be at a place or pass through it. */
+export function whyNotBackedUpIn(
+  rules: Rules,
+  tenant: string | undefined,
+  place: string,
+  jurisdiction: string | undefined,
+): string | undefined {
+  const broken = rules.bound
+    .filter(({ kind, name }) => tenant === undefined || tenant === (kind === 'tenant' ? name : rules.tenantOf(name)))
+    .find(({ jurisdictions }) => !jurisdictions?.includes(jurisdiction ?? ''))
+  const where = `${place} is in ${jurisdiction ?? 'no declared jurisdiction'}`
+  return broken && `the ${broken.kind} ${broken.name} must stay in ${broken.jurisdictions?.join(' or ')}, and ${where}`
 }

@@ -63,7 +63,10 @@ export interface Origin {
 }
 
 /** What one node asks of another. The table of operations has the schemas. */
-export type FleetRequest = WorkloadRequest | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
+export type FleetRequest =
+  | WorkloadRequest
+  | { readonly kind: 'security'; readonly workload?: never }
+  | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel'
 import { checkObject } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal } from '@dwcp/interface'
 
@@ -36,6 +37,8 @@ const REFUSED: Readonly<Record<Right, string>> = {
   administer: 'takes no such order',
 }
 
+const refusals = channel('dwcp:refusal')
+
 /** Decides what peers may do with this node. No other part does. */
 export class Rights {
   readonly #parts: RightsParts
@@ -61,6 +64,7 @@ export class Rights {
   #check(peer: Principal, right: Right): void {
     const why = this.#whyNot(peer, right)
     if (why === undefined) return
+    refusals.publish({ node: this.#parts.self, who: `peer:${peer.nodeId}`, what: `the right ${right}` })
     throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} ${REFUSED[right]} from ${peer.nodeId}, which ${why}`, {
       details: { right },
     })

@@ -5,6 +5,7 @@ import { EchoSchema } from '../fleet/flag-exchange.js'
 import { Epoch, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
 import { Name } from '../workloads/message-parser.js'
 import { type OperationContext, type Operations, operation } from './operation.js'
+import { PEER_SECURITY } from './security-operations.js'
 
 /** The calls with which nodes place workloads together, by their names on the wire. Only other nodes make them. */
 export const PEER_OPERATIONS: Operations = {
@@ -53,6 +54,8 @@ export const PEER_OPERATIONS: Operations = {
     result: EchoSchema,
     handle: async ({ orders }, context) => context.fleet.flagExchange.answer(peerOf(context), orders),
   }),
+
+  security: PEER_SECURITY,
 
   checkpoint: operation({
     summary: 'Sends the caller a checkpoint of a durable workload, for a backup. Whoever may move the workload may read it too.',

@@ -13,6 +13,11 @@ const OWN = { from: 'dwcp/', to: 'dwcp0' }
 /** The keys of their elections are not shown either. A candidate whose key is deleted stands again. */
 const OWN_ELECTIONS = 'election/dwcp%2F'
 
+/** A caller from afar writes no key of the control plane, since that would get round its checks and its audit log. */
+const CONTROL = 'dwcp/control/'
+/** The keys with these prefixes name paths of nodes. */
+const WITH_PATHS = [`${CONTROL}live/specs/backup/`, `${CONTROL}live/backups/`]
+
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
 const StoreStatus = v.object({ revision: Count, keptRevision: v.optional(Count), storeBytes: v.optional(Count), ...Limits.entries })
@@ -49,6 +54,7 @@ export const STORE_OPERATIONS: Operations = {
     args: v.object({ key: v.string(), value: v.optional(Base64, '') }),
     result: v.object({ revision: Count }),
     async handle({ key, value }, context) {
+      if (key.startsWith(CONTROL)) requireLocal(context, `the keys under ${CONTROL} cannot be written`)
       const { revision } = await (await storeOf(context)).put(key, Buffer.from(value, 'base64'), { signal: context.signal })
       return { revision }
     },
@@ -62,6 +68,8 @@ export const STORE_OPERATIONS: Operations = {
     result: v.object({ deleted: Count }),
     async handle(keys, context) {
       const { prefix, selection } = selectionOf(keys)
+      if (prefix.startsWith(CONTROL) || (keys.prefix?.startsWith(OWN.from) && CONTROL.startsWith(prefix)))
+        requireLocal(context, `the keys under ${CONTROL} cannot be deleted`)
       const end = prefix && prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
       const around = [
         { from: prefix, to: OWN.from },
@@ -166,7 +174,11 @@ export const STORE_OPERATIONS: Operations = {
     args: v.object({ bytes: Base64 }),
     result: NoResult,
     async handle({ bytes }, context) {
-      await (await storeOf(context)).restore([Buffer.from(bytes, 'base64')], { signal: context.signal })
+      const backup = Buffer.from(bytes, 'base64')
+      // A backup of the store has each key in one piece.
+      if (WITH_PATHS.some((prefix) => backup.includes(prefix)))
+        requireLocal(context, 'this store says where backups go, so it cannot be restored')
+      await (await storeOf(context)).restore([backup], { signal: context.signal })
       return null
     },
   }),
@@ -181,6 +193,10 @@ export const STORE_OPERATIONS: Operations = {
       return null
     },
   }),
+}
+
+function requireLocal({ role }: OperationContext, refusal: string): void {
+  if (role !== undefined) throw new DwcpError('ERR_CORE_DENIED', `${refusal} from afar: give the order on a member's machine`)
 }
 
 /** Whoever may administer the node may also administer its store. */

@@ -4,6 +4,7 @@ import { GROUP_OPERATIONS } from './group-operations.js'
 import type { Operation } from './operation.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
+import { SECURITY_OPERATIONS } from './security-operations.js'
 import { STATE_OPERATIONS } from './state-operations.js'
 import { STORE_OPERATIONS } from './store-operations.js'
 import { WORKLOAD_OPERATIONS } from './workload-operations.js'
@@ -14,6 +15,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
     ...FLEET_OPERATIONS,
+    ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,
     ...GROUP_OPERATIONS,
     ...STORE_OPERATIONS,

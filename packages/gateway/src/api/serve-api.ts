@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { checkFields, checkObject, checkString, nearestWord, numberIn, objectOf, withMethods } from '@dwcp/base'
 import { type DwcpNode, ROLES } from '@dwcp/core'
@@ -31,6 +32,8 @@ const DOCUMENTS_PER_SECOND = 10
 const PROBES_PER_SECOND = 200
 /** A module of 64 MiB fits in base64. */
 const MAX_UPLOAD_BYTES = 96 * 2 ** 20
+const REFUSED = [401, 403, 429]
+const refusals = channel('dwcp:refusal')
 
 /**
  * Serves the operations of a node and calls to the workloads of its fleet over HTTP (docs/guides/api.md). Callers show a token that
@@ -73,6 +76,10 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     const { method, url = '' } = request
     const [path = '', query] = url.split('?', 2)
     const isRead = method === 'GET' || method === 'HEAD'
+    let who = `unknown@${request.socket.remoteAddress}`
+    response.once('finish', () => {
+      if (REFUSED.includes(response.statusCode)) refusals.publish({ node: node.id, who, what: `HTTP ${response.statusCode}` })
+    })
     if (isRead && path === '/openapi.json') {
       documents.take(request.socket.remoteAddress ?? '')
       return send(response, 200, JSON.stringify((await import('./openapi.js')).openApiOf(node.operations.list())))
@@ -84,6 +91,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
       return send(response, status, body, type)
     }
     const caller = await authenticate(request)
+    who = caller.user
     rate.take(caller.user)
     // A stream ends when its token does, but not when that cannot be checked for a moment.
     const check = (): Promise<unknown> =>

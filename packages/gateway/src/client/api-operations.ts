@@ -30,6 +30,8 @@ export interface ApiOperations {
   'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
   'fleet-watch': { args: Record<string, unknown>; result: null }
+  /** Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`. */
+  'fleet-security': { args: Record<string, unknown>; result: { nodes: ReadonlyArray<{ id: string; security?: { links: number; withoutTls: ReadonlyArray<string>; hasTrustStore: boolean; certificate?: { fingerprint: string; endsMs: number }; warnings: ReadonlyArray<string> }; whyUnknown?: string }>; admitted?: core.TrustList } }
   /** Gives the flags of the fleet, and what each node does. With `withCounts`, it asks each node for its requests and migrations. */
   'flags': { args: { withCounts?: boolean }; result: { flags: Record<string, unknown>; orders: ReadonlyArray<core.FlagOrder>; nodes: ReadonlyArray<{ id: string; state: "obeys" | "silent" | "older"; v1?: ReadonlyArray<string> }> } }
   /** Sets flags on all nodes, and waits up to 3 s for the echo of each. With `null`, a node’s own file decides again. */
@@ -78,6 +80,8 @@ export interface ApiOperations {
   'state.conflicts': { args: { map: string; key: string }; result: { conflicts: ReadonlyArray<unknown> } }
   /** Says which consistency a map has, or changes it. */
   'state.consistency': { args: { map: string; to?: "eventual" | "strong" }; result: { consistency: "eventual" | "strong" } }
+  /** Checks the links, certificates, residence, copies, roles, the last backup and drill, and the audit log. */
+  'audit.report': { args: { backupWithinMs?: number; drillWithinMs?: number; head?: string }; result: { cluster: string; node: string; time: string; hasPassed: boolean; checks: ReadonlyArray<{ name: string; claim: string; controls: Record<string, ReadonlyArray<string>>; facts: ReadonlyArray<string>; problems: ReadonlyArray<string> }> } }
   /** Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. */
   'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */

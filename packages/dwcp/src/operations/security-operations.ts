@@ -1,0 +1,72 @@
+import { X509Certificate } from 'node:crypto'
+import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
+import * as v from 'valibot'
+import { membersOf } from '../membership/group-members.js'
+import { type Operation, type OperationContext, type Operations, operation } from './operation.js'
+import { Count, Described, NoArguments, Text } from './schemas.js'
+
+const NAMED_LINKS = 20
+const Security = v.object({
+  links: Count,
+  withoutTls: v.array(Text),
+  hasTrustStore: v.boolean(),
+  certificate: v.optional(v.object({ fingerprint: Text, endsMs: Count })),
+  warnings: v.array(Text),
+})
+
+/** The answer of a node to another that asks how it is secured. */
+export const PEER_SECURITY: Operation = operation({
+  summary: 'Says how many links this node has, which of them have no TLS, and what its certificate is.',
+  right: 'view',
+  args: NoArguments,
+  result: Security,
+  handle: async (_args, context) => securityOf(context),
+})
+
+/** The operations for an audit. */
+export const SECURITY_OPERATIONS: Operations = {
+  'fleet-security': operation({
+    summary: "Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`.",
+    right: 'view',
+    role: 'admin',
+    args: NoArguments,
+    result: v.object({
+      nodes: v.array(v.object({ id: Text, security: v.optional(Security), whyUnknown: v.optional(Text) })),
+      admitted: v.optional(Described('TrustList')),
+    }),
+    async handle(_args, context) {
+      const { fleet, node, signal } = context
+      const { group, options } = context.context
+      const ask = async (id: string): Promise<v.InferOutput<typeof Security>> => {
+        if (id === node.id) return securityOf(context)
+        if (!fleet.view.isAlive(id)) throw new Error('it does not answer')
+        if (fleet.view.metadata(id)?.flags === undefined) throw new Error('it has an older version')
+        return v.parse(Security, await fleet.calls.call(id, { kind: 'security' }, signal))
+      }
+      // A node that was drained is not missed.
+      const listed = node.fleet.nodes().flatMap(({ id, isDraining, state }) => (isDraining && state === 'gone' ? [] : [id]))
+      const nodes = [...new Set([...listed, ...(group ? membersOf(group.group) : [])])].map((id) =>
+        ask(id).then(
+          (security) => ({ id, security }),
+          (error: unknown) => ({ id, whyUnknown: messageOf(error) }),
+        ),
+      )
+      const { trust } = options
+      const admitted: object | undefined = trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined
+      return { nodes: await Promise.all(nodes), admitted }
+    },
+  }),
+}
+
+function securityOf({ context: { clock, options }, node }: OperationContext): v.InferOutput<typeof Security> {
+  const links = node.links().filter(({ up }) => up)
+  const pem = node.backups.credentials()?.cert
+  const own = pem === undefined ? undefined : new X509Certificate(pem)
+  return {
+    links: links.length,
+    withoutTls: links.flatMap(({ peer, security }) => (security === 'tls1.3' ? [] : [peer])).slice(0, NAMED_LINKS),
+    hasTrustStore: options.trust !== undefined,
+    ...withoutUndefined({ certificate: own && { fingerprint: own.fingerprint256, endsMs: Date.parse(own.validTo) } }),
+    warnings: credentialWarnings(options, clock.nowMs()).map(({ message }) => message),
+  }
+}

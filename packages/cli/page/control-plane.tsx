@@ -142,9 +142,7 @@ function Peers({ isLive }: { readonly isLive: boolean }): VNode {
                 <span class={`badge ${peer.isLinked ? 'alive' : 'gone'}`}>{peer.isLinked ? 'linked' : 'unlinked'}</span>
               </td>
               {peerCells(peer).map((cell, index) => (
-                <td key={PEER_COLUMNS[index]} class="prose">
-                  {cell}
-                </td>
+                <td key={PEER_COLUMNS[index]}>{cell}</td>
               ))}
               <td class="muted prose">{peer.why}</td>
             </tr>

@@ -8,6 +8,7 @@ import { CardTrust } from './peer-trust.js'
 
 /** A link that is cut is given up and dialled again soon, since TCP itself waits ever longer between its attempts. */
 const LIMITS = { keepAliveMs: 1000, idleTimeoutMs: 8000, handshakeTimeoutMs: 3000 }
+const DISTRUST = 'has each side applied the present card of the other? '
 
 /** The port of a border node, and its links to those of other clusters. Nothing of the fleet is served on it. */
 export interface Border {
@@ -18,8 +19,8 @@ export interface Border {
   spec(cluster: ClusterId): PeerSpec | undefined
   /** The border nodes of a cluster with which a session is open. */
   linked(cluster: ClusterId): readonly NodeId[]
-  /** Why the last attempt to reach a node has failed. */
-  refusal(node: NodeId): string | undefined
+  /** Why the last attempt to reach each node has failed. */
+  readonly refusals: Map<unknown, string>
 }
 
 /** The names that the nodes of a card have between clusters. */
@@ -33,7 +34,8 @@ export async function openBorder(parts: Parts, listen: Address, postQuantum: 're
   const refusals = new Map<unknown, string>()
   // The transport dials in the background, and tells only its logger what went wrong.
   const debug: Logger['debug'] = (fields, message) => {
-    if ('port' in fields) refusals.set(fields['peer'], String(fields['error']))
+    const hint = fields['code'] === 'ERR_AMST_TLS' || fields['code'] === 'ERR_AMST_UNTRUSTED' ? DISTRUST : ''
+    if ('port' in fields) refusals.set(fields['peer'], `${hint}${String(fields['error'])}`)
     logger.debug(fields, message)
   }
   const transport = await createTransport({
@@ -63,6 +65,6 @@ export async function openBorder(parts: Parts, listen: Address, postQuantum: 're
     trust,
     spec,
     linked: (name) => nodesOf(spec(name)).filter((one) => transport.carrier(one) !== undefined),
-    refusal: (name) => refusals.get(name),
+    refusals,
   }
 }

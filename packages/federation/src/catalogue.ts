@@ -138,13 +138,14 @@ export class Catalogue {
     const { name } = spec
     const isLinked = this.#border.linked(name).some((one) => this.#heard.has(one))
     const { heardMs, offer } = this.entry(name) ?? stored ?? {}
-    const [refusal = 'it has not answered'] = nodesOf(spec).flatMap((one) => this.#border.refusal(one) ?? [])
+    const [refusal = 'it has not answered'] = nodesOf(spec).flatMap((one) => this.#border.refusals.get(one) ?? [])
     return { name, problem: isLinked ? undefined : refusal, offer, heardMs, statements: this.#border.trust.statements(name) }
   }
 
   #onSession(peer: NodeId, kind: 'up' | 'down'): void {
     const heard = this.#heard.get(peer)
-    this.#parts.logger.info({ peer }, kind === 'up' ? `linked to ${peer}` : `the link to ${peer} is lost`)
+    this.#parts.logger.info({ peer }, kind === 'up' ? 'the link to this peer is open' : 'the link to this peer is lost')
+    this.#border.refusals.delete(peer)
     if (kind === 'up') return
     this.#sent.delete(peer)
     if (heard !== undefined) this.#heard.set(peer, { ...heard, heardMs: this.#parts.clock.nowMs() })

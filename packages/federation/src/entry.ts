@@ -18,7 +18,7 @@ export interface Entry {
 }
 
 export const ENTRY_BYTES_MAX: number = 4 << 20
-const ROOMS_MAX = 64
+const BORDERS_MAX = 16
 
 export const EntrySchema: v.GenericSchema<unknown, Entry> = v.object({
   offer: PeerOfferSchema,
@@ -33,15 +33,17 @@ export function describeCluster({ control, node }: Parts, statements: readonly s
     .specs()
     .flatMap((spec) => (spec.kind === 'workload' && spec.export ? namesOf(spec) : []))
     .map((name) => ({ name, isRunning: running.has(name) }))
+  const borders = control.borders.all()
   const room = node.fleet
     .nodes()
     .flatMap(({ free, id, isDraining, state }) => {
       const { drain, jurisdiction, tenant } = control.rules.node(id) ?? {}
-      if (free === undefined || state !== 'alive' || isDraining || drain || tenant !== undefined) return []
+      if (free === undefined || borders.get(id)?.address === undefined || state !== 'alive' || isDraining || drain || tenant !== undefined)
+        return []
       return { cpuMilli: Math.max(0, free.cpuMilli), memoryBytes: Math.max(0, free.memoryBytes), jurisdiction }
     })
     .sort((one, other) => other.cpuMilli - one.cpuMilli)
-    .slice(0, ROOMS_MAX)
+    .slice(0, BORDERS_MAX)
   return ({ prices, quota, tenants = {} }) => {
     const admits = [...(quota ? [{ quota }] : []), ...Object.entries(tenants).map(([tenant, terms]) => ({ tenant, ...terms }))]
     return { offer: { revision: 0, room, prices, admits, exported: workloads.length }, workloads, statements }

@@ -10,7 +10,7 @@ export function peerCells({ ageMs, offer }: Pick<PeerStatus, 'ageMs' | 'offer'>)
   const { admits, exported, prices: { usdPerCoreHour, usdPerGibHour } = {}, room } = offer
   const free = (resource: 'cpuMilli' | 'memoryBytes'): number => room.reduce((sum, node) => sum + node[resource], 0)
   return [
-    `${Math.round(free('cpuMilli') / 100) / 10} cores, ${formatBytes(free('memoryBytes'))}`,
+    `${counted('core')(Math.round(free('cpuMilli') / 100) / 10)}, ${formatBytes(free('memoryBytes'))}`,
     joined([usdPerCoreHour, (usd) => `$${usd}/core/h`], [usdPerGibHour, (usd) => `$${usd}/GiB/h`]),
     admits.map(admittedText).join('; ') || 'nothing',
     String(exported),
@@ -19,9 +19,14 @@ export function peerCells({ ageMs, offer }: Pick<PeerStatus, 'ageMs' | 'offer'>)
 }
 
 function admittedText({ quota: { cpu, memory, workloads }, tenant }: PeerOffer['admits'][number]): string {
-  const limits = joined([workloads, (count) => `${count} workloads`], [cpu, (cores) => `${cores} cores`], [memory, String])
+  const limits = joined([workloads, counted('workload')], [cpu, counted('core')], [memory, String])
   return `${tenant === undefined ? '' : `${tenant}: `}${limits || 'any amount'}`
 }
+
+const counted =
+  (noun: string) =>
+  (count: number | string): string =>
+    `${count} ${noun}${count === 1 ? '' : 's'}`
 
 const joined = (...parts: readonly (readonly [number | string | undefined, (value: number | string) => string])[]): string =>
   parts.flatMap(([value, text]) => (value === undefined ? [] : text(value))).join(', ')

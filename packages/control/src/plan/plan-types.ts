@@ -50,7 +50,7 @@ export interface ObservedWorkload {
 export interface PeerOffer {
   /** The revision of that cluster's store. */
   readonly revision: number
-  /** What is free on each of its roomiest nodes. */
+  /** What is free on each of its border nodes. */
   readonly room: readonly (NodeResources & { readonly jurisdiction?: string | undefined })[]
   readonly prices?: PeerPrices | undefined
   /** The quotas that it has given this cluster, for a tenant or for workloads without one. */

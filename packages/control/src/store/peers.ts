@@ -28,7 +28,7 @@ const Quota = v.object({ workloads: v.optional(Amount), cpu: v.optional(Amount),
 /** Checks a {@link PeerOffer}. It comes from another cluster, so each part has a bound. */
 export const PeerOfferSchema: v.GenericSchema<PeerOffer> = v.object({
   revision: Amount,
-  room: v.pipe(v.array(v.object({ cpuMilli: Amount, memoryBytes: Amount, jurisdiction: v.optional(Word) })), v.maxLength(64)),
+  room: v.pipe(v.array(v.object({ cpuMilli: Amount, memoryBytes: Amount, jurisdiction: v.optional(Word) })), v.maxLength(16)),
   prices: v.optional(v.object({ usdPerCoreHour: v.optional(Amount), usdPerGibHour: v.optional(Amount) })),
   admits: v.pipe(v.array(v.object({ tenant: v.optional(Word), quota: Quota })), v.maxLength(65)),
   exported: Amount,

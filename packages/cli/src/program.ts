@@ -10,6 +10,7 @@ import { addForecastCommand } from './forecast/forecast-command.js'
 import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
+import { addKubeCommand } from './kube/kube-command.js'
 import { addBuildCommand } from './node/build-command.js'
 import { addCallCommand } from './node/call-command.js'
 import { addNodeCommands } from './node/commands.js'
@@ -78,6 +79,7 @@ export function createProgram(version: string): Command {
   addIdentityCommand(program)
   addTrustCommand(program)
   addTokenCommand(program)
+  addKubeCommand(program)
   addPeerCommand(program)
   program.commandsGroup('Send files:')
   addTransferCommands(program)

@@ -12,7 +12,7 @@ import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/pr
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
-import { openInvitation } from '../security/open-invitation.js'
+import { admitTo, openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration } from '../units.js'
@@ -23,10 +23,10 @@ import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
 const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
-const NODE_PORT = 7400
+export const NODE_PORT = 7400
 const MAX_SEED = Number.MAX_SAFE_INTEGER
 
-interface NodeFlags
+export interface NodeFlags
   extends SecurityFlags,
     ProtocolFlags,
     GatewayFlags,
@@ -40,6 +40,8 @@ interface NodeFlags
   readonly json?: boolean
   readonly attached?: boolean
   readonly invite?: boolean
+  /** Admits nodes that have a token, and prints none itself. It is no flag: `dwcp kube node` sets it. */
+  readonly admits?: boolean
   readonly group?: readonly string[]
   readonly cluster?: string
   readonly successorOf?: string
@@ -70,17 +72,17 @@ export function addNodeCommands(program: Command): void {
     .action(async (source: string, flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
       if (upgrade && !flags.durable) throw usageError('--upgrade needs --durable')
-      await start(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable: readDurable(flags) }) })
+      await startForeground(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable: readDurable(flags) }) })
     })
   nodeFlags(program.command('node'))
     .summary('run a node in the foreground that waits for workloads')
     .description(
       `Runs a node in the foreground and waits for workloads to arrive. It listens on 127.0.0.1:${NODE_PORT}, or on any free port if that one is in use. If --join or --advertise names another host, it listens on all addresses.`,
     )
-    .action((flags: NodeFlags) => start(flags, NODE_PORT))
+    .action((flags: NodeFlags) => startForeground(flags, NODE_PORT))
 }
 
-function nodeFlags(command: Command): Command {
+export function nodeFlags(command: Command): Command {
   return addGatewayFlags(addProtocolFlags(addSecurityFlags(command)))
     .option(
       '--node-id <name>',
@@ -155,7 +157,7 @@ function nodeFlags(command: Command): Command {
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
 
-async function start(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
+export async function startForeground(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
   const { join, advertise, capacity, labels, carriers, machines, libvirtSockets } = flags
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
     throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
@@ -192,6 +194,7 @@ async function start(flags: NodeFlags, preferredPort: number, program?: Foregrou
     logLevel: flags.logLevel,
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
+    ...(flags.admits && flags.identity !== undefined && { enroll: admitTo(resolve(flags.identity), output) }),
     signal: AbortSignal.any([interruption.signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),

@@ -34,6 +34,7 @@ export interface ForegroundOptions extends ServiceOptions {
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
   readonly invitation?: OpenInvitation
+  readonly enroll?: OpenInvitation['enroll']
   readonly program?: Program
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number
@@ -128,7 +129,7 @@ async function startListening(options: ForegroundOptions, hooks: Pick<NodeOption
     startNode({
       id,
       dataDirectory: directory,
-      listen: { ...address, ...withoutUndefined({ enroll: invitation?.enroll }) },
+      listen: { ...address, ...withoutUndefined({ enroll: invitation?.enroll ?? options.enroll }) },
       peers,
       mode,
       ...hooks,

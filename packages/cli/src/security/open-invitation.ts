@@ -10,19 +10,22 @@ export interface OpenInvitation extends Invitation {
 
 /** Creates an invitation to the cluster whose authority is in `identity`, and prints each node that joins. @throws `ERR_CLI_USAGE` */
 export async function openInvitation(identity: string | undefined, output: Output): Promise<OpenInvitation> {
-  const { enroll, hasAuthority, openTrustStore } = await import('@dwcp/core')
+  const { hasAuthority, openTrustStore } = await import('@dwcp/core')
   const directory = identity === undefined ? undefined : resolve(identity)
   if (directory === undefined || !hasAuthority(directory))
     throw usageError('--invite: give the --identity that holds the cluster’s authority: "dwcp trust init" makes one')
   using trust = await openTrustStore(directory)
-  return {
-    ...(await trust.invite()),
-    enroll: async (request, binding) => {
-      const { bundle, member } = await enroll(directory, request, { binding })
-      output.line(`${member.nodeId} has joined`)
-      output.record({ event: 'joined', peer: member.nodeId, keyId: member.keyId })
-      return bundle
-    },
+  return { ...(await trust.invite()), enroll: admitTo(directory, output) }
+}
+
+/** Makes the function that admits nodes by their tokens, and prints each. */
+export function admitTo(directory: string, output: Output): OpenInvitation['enroll'] {
+  return async (request, binding) => {
+    const { enroll } = await import('@dwcp/core')
+    const { bundle, member } = await enroll(directory, request, { binding })
+    output.line(`${member.nodeId} has joined`)
+    output.record({ event: 'joined', peer: member.nodeId, keyId: member.keyId })
+    return bundle
   }
 }
 

@@ -1,0 +1,97 @@
+// The pods of a group pass join tokens through one Secret. A pod without a certificate writes ASKING under its name, and a pod that holds
+// the authority replaces that with a token and its own address. No key ever enters the Secret.
+import { chmod, readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf, sleep, sleepUntilAborted } from '@dwcp/base'
+import { foundCluster, hasAuthority, hasIdentity, joinCluster, openIdentity, openTrustStore } from '@dwcp/core'
+import { systemClock } from '@dwcp/interface'
+import { printNotice } from '../output.js'
+import type { PostQuantumFlag } from '../security-flags.js'
+import type { KubeApi } from './kube-api.js'
+
+export interface Pod extends PostQuantumFlag {
+  readonly api: KubeApi
+  /** The path of the Secret in the API. */
+  readonly secret: string
+  readonly nodeId: string
+  readonly identity: string
+  /** Where other pods reach this one. */
+  readonly address: string
+  readonly signal: AbortSignal
+  readonly pollMs?: number
+}
+
+const ASKING = 'asking'
+/** This key keeps the first pod from making a second authority if it loses its volume. */
+const FOUNDED = '.founded'
+const POLL_MS = 2000
+const TOKEN_MS = 60_000
+
+/** Returns once the pod has a certificate. @param founds - The name of the cluster, if this pod is the one to make its authority. */
+export async function obtainIdentity(pod: Pod, founds: string | undefined): Promise<void> {
+  const { identity, nodeId, postQuantum, signal } = pod
+  if (await isCertified(identity)) return
+  // Bounded by the signal, with which the sleep rejects.
+  for (const tell = onceEach(); ; await sleep(systemClock, pod.pollMs ?? POLL_MS, signal)) {
+    try {
+      const entries = await read(pod)
+      if (founds !== undefined && !entries.has(FOUNDED)) return void (await foundCluster(identity, { cluster: founds, nodeId }))
+      const [token = '', address] = entries.get(nodeId)?.split(' ') ?? []
+      if (token === '') tell('waiting for a join token from a pod that holds the authority')
+      // A token is tried once. If it fails, the pod asks for the next.
+      if (token !== ASKING) await write(pod, nodeId, address === undefined ? ASKING : undefined)
+      if (address !== undefined)
+        return void (await joinCluster(identity, token, address, { nodeId, signal, ...(postQuantum && { postQuantum }) }))
+    } catch (error) {
+      signal.throwIfAborted()
+      tell(`${nodeId} cannot join yet: ${messageOf(error)}`)
+    }
+  }
+}
+
+/** Answers the pods that ask for a token, whenever this one holds the authority, until the signal aborts. */
+export async function invitePods(pod: Pod): Promise<void> {
+  const { address, identity, signal } = pod
+  for (const tell = onceEach(); !signal.aborted; await sleepUntilAborted(systemClock, pod.pollMs ?? POLL_MS, signal)) {
+    try {
+      if (!hasAuthority(identity)) continue
+      const entries = await read(pod)
+      if (!entries.has(FOUNDED)) await write(pod, FOUNDED, pod.nodeId)
+      for (const [nodeId] of [...entries].filter(([, value]) => value === ASKING)) {
+        using trust = await openTrustStore(identity)
+        const { token } = await trust.invite({ nodeId, domain: 'trusted', lifetimeMs: TOKEN_MS })
+        await write(pod, nodeId, `${token} ${address}`)
+      }
+    } catch (error) {
+      if (!signal.aborted) tell(`new pods cannot be invited: ${messageOf(error)}`)
+    }
+  }
+}
+
+async function isCertified(directory: string): Promise<boolean> {
+  // For `fsGroup`, the kubelet opens all files of a volume to that group, and an identity refuses such files.
+  for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
+    await chmod(directory, 0o700)
+    if (entry.isFile()) await chmod(join(directory, entry.name), 0o600)
+  }
+  if (!hasIdentity(directory)) return false
+  using identity = await openIdentity(directory)
+  return identity.certificate() !== undefined
+}
+
+async function read({ api, secret }: Pod): Promise<ReadonlyMap<string, string>> {
+  const { data = {} } = await api.call<{ readonly data?: Readonly<Record<string, string>> }>(secret)
+  return new Map(Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]))
+}
+
+const write = ({ api, secret }: Pod, key: string, value: string | undefined): Promise<unknown> =>
+  api.call(secret, { data: { [key]: value === undefined ? null : Buffer.from(value).toString('base64') } })
+
+/** A loop that fails every two seconds prints each of its messages once. */
+function onceEach(): (text: string) => void {
+  const told = new Set<string>()
+  return (text) => {
+    if (!told.has(text)) printNotice(`dwcp: ${text}`)
+    told.add(text)
+  }
+}

@@ -8,6 +8,8 @@ const ALONE = '**/*.alone.test.ts'
 /** These have commands of their own, `test:manual` and `check:deps`, so that `npm test` keeps its time. */
 const MANUAL = ['scripts/manual.test.ts', 'scripts/examples.test.ts']
 const GATES = ['scripts/deps.test.ts', 'scripts/core-types.test.ts']
+/** These must reach no network, so only `test:kube` runs them. */
+const DEPLOY = process.env['DWCP_DEPLOY'] === '1' ? ['scripts/deploy/*.test.ts'] : []
 
 const scripts = { testTimeout: 120_000, isolate: false }
 
@@ -44,6 +46,7 @@ export default defineConfig({
       { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES] } },
       { test: { ...scripts, name: 'manual', include: MANUAL } },
       { test: { ...scripts, name: 'gates', include: GATES } },
+      { test: { name: 'deploy', include: DEPLOY, testTimeout: 600_000, hookTimeout: 600_000 } },
       // They come after all others, which have the default order 0.
       { ssr, test: { ...shared, name: 'alone', include: [ALONE], fileParallelism: false, sequence: { groupOrder: 1 } } },
     ],

@@ -1,27 +1,24 @@
 import { isUint8Array } from 'node:util/types'
 import {
+  type Check,
   checkArray,
   checkBoolean,
   checkBytes,
   checkFunction,
   checkInteger,
-  checkNumber,
   checkObject,
-  checkOneOf,
   checkPositive,
   checkSignal,
   checkString,
+  integerIn,
+  numberIn,
+  oneOf,
   TIMER_MS_MAX,
+  withMethods,
 } from '@dwcp/base'
 import { TRAFFIC_CLASSES } from '@dwcp/interface'
 
-type Check = (name: string, value: unknown) => void
-
 const each = (check: Check, ...names: readonly string[]): [string, Check][] => names.map((name) => [name, check])
-const withMethods =
-  (...methods: readonly string[]): Check =>
-  (name, value) =>
-    checkObject(name, value, ...methods)
 
 /** An option of one name means the same in all functions of this package. Ranges that belong to one function are checked there. */
 const CHECKS: ReadonlyMap<string, Check> = new Map([
@@ -36,21 +33,16 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each(withMethods('authenticate', 'changes'), 'trust'),
   ...each(withMethods('enter', 'leave'), 'journal'),
   ...each((name, value) => checkSignal(value, name), 'signal'),
-  ...each((name, value) => checkOneOf(name, value, TRAFFIC_CLASSES), 'class'),
+  ...each(oneOf(TRAFFIC_CLASSES), 'class'),
   ...each((name, value) => checkPositive(name, value, { max: TIMER_MS_MAX }), 'timeoutMs', 'dialTimeoutMs'),
   ...each((name, value) => checkPositive(name, value, { max: Infinity }), 'idleTimeoutMs'),
-  ...each((name, value) => checkNumber(name, value, { min: 0, max: TIMER_MS_MAX }), 'closeTimeoutMs'),
-  ...each((name, value) => checkNumber(name, value, { min: 0, max: Infinity }), 'redialMs', 'retentionMs'),
-  ...each(
-    (name, value) => checkNumber(name, value, { min: -Infinity, max: Infinity }),
-    'expiresAtMs',
-    'rateBytesPerSecond',
-    'receiveBytesPerSecond',
-  ),
-  ...each((name, value) => checkInteger(name, value, { min: 0, max: Infinity }), 'waitingMessages', 'entries'),
+  ...each(numberIn({ min: 0, max: TIMER_MS_MAX }), 'closeTimeoutMs'),
+  ...each(numberIn({ min: 0, max: Infinity }), 'redialMs', 'retentionMs'),
+  ...each(numberIn({ min: -Infinity, max: Infinity }), 'expiresAtMs', 'rateBytesPerSecond', 'receiveBytesPerSecond'),
+  ...each(integerIn({ min: 0, max: Infinity }), 'waitingMessages', 'entries'),
   ...each((name, value) => checkPort(name, value, 0), 'port'),
-  ...each((name, value) => checkOneOf(name, value, [true, false, 'trusted-network']), 'plaintext'),
-  ...each((name, value) => checkOneOf(name, value, ['require']), 'postQuantum'),
+  ...each(oneOf([true, false, 'trusted-network']), 'plaintext'),
+  ...each(oneOf(['require']), 'postQuantum'),
   ...each(checkServices, 'services'),
 ])
 /** A hello has room for no more. */

@@ -74,6 +74,14 @@ export function parseRatio(text: string, name: string): number {
   return value
 }
 
+/** Returns the parser of an option that takes a whole number. It throws `ERR_CLI_USAGE`. */
+export function wholeNumber(name: string, min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
+    throw unreadable(text, name, `a whole number from ${min} to ${max}`)
+  }
+}
+
 /** Formats bytes with three significant digits, such as `12.5 MiB`. */
 export function formatBytes(bytes: number): string {
   let value = bytes

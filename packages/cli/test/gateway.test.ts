@@ -82,7 +82,7 @@ test.each([
   ['node --http 8080', '--http needs --serve'],
   ['node --feed said', '--feed needs --http'],
   ['node --api 70000', 'write host:port'],
-  ['node --api 0 --api-rate 0', 'a number above 0'],
+  ['node --api 0 --api-rate 0', 'a whole number from 1 to'],
   ['node --api 0 --oidc-issuer https://login.test', 'needs --oidc-audience'],
   ['node --api 0 --https-cert cert.pem', 'needs --https-key'],
   ['ps --api 127.0.0.1:7480', 'write a URL'],

@@ -2,14 +2,12 @@ import type { Address } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { parseAddress } from '../address.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 
-interface DashboardFlags {
-  readonly dir: readonly string[]
+interface DashboardFlags extends DirectoryFlags {
   readonly listen?: Address
   readonly plaintext?: string
-  readonly json?: boolean
 }
 
 export function addDashboardCommand(program: Command): void {

@@ -1,8 +1,7 @@
-import type { ControlArguments } from '@dwcp/base'
-import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { answerWith, type ControlCaller, closing } from '../control/call.js'
 import { callNode } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import type { FleetView } from '../fleet/fleet-view.js'
@@ -24,7 +23,7 @@ async function askForFleet(caller: ControlCaller, signal: AbortSignal): Promise<
 /** Follows a node's fleet through one control connection, however many browsers watch. */
 export class FleetFeed {
   readonly #directory: string
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners<[]>()
   #state: DashboardState
 
   constructor(directory: string, fleet: FleetView) {
@@ -37,8 +36,7 @@ export class FleetFeed {
   }
 
   onChange(listener: () => void): Disposable {
-    this.#listeners.add(listener)
-    return disposable(() => void this.#listeners.delete(listener))
+    return this.#listeners.add(listener)
   }
 
   /** Reconnects whenever the node is lost, and resolves when the signal aborts. */
@@ -52,7 +50,7 @@ export class FleetFeed {
   /** Calls an operation of the node, and notes the migration if it is one. */
   async call(name: string, args: ControlArguments, signal: AbortSignal | undefined): Promise<unknown> {
     const caller = await callNode(this.#directory)
-    using _caller = disposable(() => caller.close())
+    using _caller = closing(caller)
     const answer = await unlessAborted(signal, caller.call(name, args, withoutUndefined({ signal })))
     if (name !== 'fleet-migrate') return answer
     const report = answerWith<FleetMigrationReport>(answer, 'from', 'to', 'epoch')
@@ -63,7 +61,7 @@ export class FleetFeed {
 
   async #watch(signal: AbortSignal): Promise<never> {
     const caller = await callNode(this.#directory)
-    using _caller = disposable(() => caller.close())
+    using _caller = closing(caller)
     using lost = new LinkedAbort(signal)
     const show = (fleet: FleetView): void => this.#set(withFleet(this.#state, fleet, Date.now()))
     caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
@@ -78,6 +76,6 @@ export class FleetFeed {
 
   #set(state: DashboardState): void {
     this.#state = state
-    for (const listener of this.#listeners) listener()
+    this.#listeners.emit()
   }
 }

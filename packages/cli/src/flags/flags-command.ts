@@ -1,21 +1,18 @@
 import { nearestWord } from '@dwcp/base'
 import type { FleetFlags } from '@dwcp/core'
-import { isDwcpError } from '@dwcp/interface'
 import type { Command } from 'commander'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { failCheck } from '../problems.js'
 import { parseDuration } from '../units.js'
 import { flagLines, troublesOf } from './flags-text.js'
 import { parseSteps, type RolloutFlags, rollOut } from './rollout.js'
 
-interface CommonFlags {
-  readonly dir: readonly string[]
+interface CommonFlags extends DirectoryFlags {
   readonly reason?: string
-  readonly json?: boolean
 }
 
 const VALUES: Readonly<Record<string, boolean>> = { true: true, on: true, false: false, off: false }
@@ -65,7 +62,7 @@ async function withFleet({ dir }: CommonFlags, use: (caller: ControlCaller) => P
 function ask(operation: string, args: object, options: CommonFlags): Promise<void> {
   return withFleet(options, async (caller) => {
     const answer = await caller.call(operation, { ...args, reason: options.reason }).catch((error: unknown) => {
-      throw isDwcpError(error) && error.message.includes('there is no operation') ? versionMismatch() : error
+      throw isUnknownOperation(error) ? versionMismatch() : error
     })
     const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
     const output = outputFor(options.json)

@@ -1,7 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import type { Rollout } from '@dwcp/control'
-import { isDwcpError } from '@dwcp/interface'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, printNotice } from '../output.js'
@@ -33,7 +32,7 @@ export async function rollOut(caller: ControlCaller, flags: RolloutFlags, output
   const { signal } = interruption
   const call = async (operation: string, args = {}): Promise<Rollout | undefined> => {
     const answer = await caller.call(operation, args, { signal }).catch((error: unknown) => {
-      if (!isDwcpError(error) || !error.message.includes('there is no operation')) throw error
+      if (!isUnknownOperation(error)) throw error
       throw cliError('ERR_CLI_NO_GROUP', 'a rollout needs a member of a group; without one, use "dwcp flags set v3RolloutPercentage=10"')
     })
     return answerWith<{ readonly rollout?: Rollout }>(answer).rollout

@@ -1,8 +1,9 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import { type Command, Option } from 'commander'
+import { closing } from '../control/call.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { copiesText } from '../node/workload-text.js'
 import { outputFor } from '../output.js'
 import { checkProblems, groupText } from '../problems.js'
@@ -11,11 +12,9 @@ import { formatBytes } from '../units.js'
 import type { FleetView } from './fleet-view.js'
 import { isFleetView, reachFleet } from './reach-fleet.js'
 
-interface FleetFlags {
-  readonly dir: readonly string[]
+interface FleetFlags extends DirectoryFlags {
   readonly watch?: boolean
   readonly check?: boolean
-  readonly json?: boolean
 }
 
 export function addFleetCommand(program: Command): void {
@@ -42,14 +41,13 @@ export function addFleetCommand(program: Command): void {
         shown = lines.join('\n')
       }
       const { caller, view } = await reachFleet(dir)
+      using _caller = closing(caller)
       try {
         if (watch) await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
         else print(view)
         if (check) checkProblems(view.self, view.problems)
       } catch (error) {
         if (!signal.aborted) throw error
-      } finally {
-        caller.close()
       }
     })
 }

@@ -5,6 +5,7 @@ import type { Command } from 'commander'
 import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
 import { readText } from '../security/text-files.js'
+import { wholeNumber } from '../units.js'
 
 export interface GatewayFlags {
   readonly http?: Address
@@ -48,7 +49,11 @@ export function addGatewayFlags(command: Command): Command {
     .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
     .option('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
     .option('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', (text) => parsePort(text, '--api'))
-    .option('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', parseRate)
+    .option(
+      '--api-rate <count>',
+      'how many requests a second each token may send to --api (default: 10000)',
+      wholeNumber('--api-rate', 1, 999_999_999),
+    )
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
     .option('--oidc-audience <name>', 'the audience that those tokens must have')
     .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
@@ -79,8 +84,3 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
 }
 
 const parsePort = (text: string, flag: string): Address => parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text, flag)
-
-function parseRate(text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
-  throw usageError(`--api-rate ${text}: write a number above 0, such as 500`)
-}

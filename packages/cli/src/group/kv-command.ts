@@ -1,14 +1,14 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
-import { cliError, usageError, versionMismatch } from '../errors.js'
+import { cliError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { readInput } from '../security/text-files.js'
 import { refuseAlteredArguments } from '../state/typed-value.js'
 import { asText } from '../text-of-bytes.js'
-import { parseDuration } from '../units.js'
+import { parseDuration, wholeNumber } from '../units.js'
 import { runLocked } from './lock-command.js'
 import { addMemberFlags, ask, type MemberFlags, withMember, withQuestions } from './members.js'
 import { addStoreCommands } from './store-commands.js'
@@ -60,7 +60,7 @@ export function addKvCommand(program: Command): void {
     .option(
       '--from <revision>',
       'start with the changes of that revision, if the store still has them (default: only new changes)',
-      parseRevision,
+      wholeNumber('--from', 1),
     )
     .action(watch)
   addStoreCommands(kv)
@@ -181,9 +181,4 @@ function numberIn(answer: unknown, name: string): number {
   const value = isRecord(answer) ? answer[name] : undefined
   if (typeof value === 'number') return value
   throw versionMismatch()
-}
-
-function parseRevision(text: string): number {
-  if (/^[1-9]\d{0,15}$/.test(text)) return Number(text)
-  throw usageError(`--from ${text}: write the number of a revision, such as 1`)
 }

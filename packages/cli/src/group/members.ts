@@ -6,7 +6,7 @@ import { type Command, Option } from 'commander'
 import { answerWith, type CallOptions, type ControlCaller } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
 import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
 import { formatDuration, parseDuration } from '../units.js'
@@ -26,10 +26,8 @@ export interface ReachedMember extends ReachedNode {
   readonly status: MemberStatus
 }
 
-export interface MemberFlags {
-  readonly dir: readonly string[]
+export interface MemberFlags extends DirectoryFlags {
   readonly timeout: number
-  readonly json?: boolean
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000

@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import { answerWith } from '../control/call.js'
-import { usageError } from '../errors.js'
-import { formatBytes, formatCount, parseBytes } from '../units.js'
+import { formatBytes, formatCount, parseBytes, wholeNumber } from '../units.js'
 import { addMemberFlags, type MemberFlags, withQuestions } from './members.js'
 
 interface SettingsFlags extends MemberFlags {
@@ -32,7 +31,7 @@ export function addStoreCommands(kv: Command): void {
   addMemberFlags(kv.command('settings'))
     .description('Prints the size and the limits of the store. With options it changes the limits, for all members.')
     .option('--store-bytes <size>', 'the most space for keys, values and history', (text) => parseBytes(text, '--store-bytes'))
-    .option('--revisions-kept <count>', 'how many earlier revisions the store keeps', parseCount)
+    .option('--revisions-kept <count>', 'how many earlier revisions the store keeps', wholeNumber('--revisions-kept', 0))
     .action(({ storeBytes: storeBytesMax, revisionsKept, ...flags }: SettingsFlags) =>
       withQuestions(flags, async (question, output) => {
         const status = statusIn(await question('kv.settings', { storeBytesMax, revisionsKept }))
@@ -50,8 +49,3 @@ const usageText = ({ storeBytes, storeBytesMax }: StoreStatus): string =>
 
 const statusIn = (answer: unknown): StoreStatus =>
   answerWith<StoreStatus>(answer, 'revision', 'keptRevision', 'storeBytes', 'storeBytesMax', 'revisionsKept')
-
-function parseCount(text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw usageError(`--revisions-kept ${text}: write a number, such as 100000`)
-}

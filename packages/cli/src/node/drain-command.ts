@@ -6,15 +6,13 @@ import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { stamped } from './node-log.js'
 import { findOnlyNode } from './running-node.js'
 
-interface DrainFlags {
-  readonly dir: readonly string[]
+interface DrainFlags extends DirectoryFlags {
   readonly timeout?: number
   readonly toUntrusted?: boolean
-  readonly json?: boolean
 }
 
 export function addDrainCommand(program: Command): void {

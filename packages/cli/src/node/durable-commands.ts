@@ -1,16 +1,10 @@
-import { disposable } from '@dwcp/base'
 import type { WorkloadStatus } from '@dwcp/core'
 import type { Command } from 'commander'
-import { answerWith } from '../control/call.js'
+import { answerWith, closing } from '../control/call.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
-
-interface Flags {
-  readonly dir: readonly string[]
-  readonly json?: boolean
-}
 
 export function addDurableCommands(program: Command): void {
   addDirectoryFlag(program.command('revive'))
@@ -18,7 +12,7 @@ export function addDurableCommands(program: Command): void {
     .description('Lets a durable workload go on from its state before the failure. The requests that it was working on are refused.')
     .argument('<workload>')
     .option('--json', 'print one JSON object')
-    .action((workload: string, flags: Flags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
+    .action((workload: string, flags: DirectoryFlags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
   addDirectoryFlag(program.command('upgrade'))
     .summary('replace the program of a durable workload')
     .description(
@@ -27,7 +21,7 @@ export function addDurableCommands(program: Command): void {
     .argument('<workload>')
     .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
     .option('--json', 'print one JSON object')
-    .action((workload: string, source: string, flags: Flags) =>
+    .action((workload: string, source: string, flags: DirectoryFlags) =>
       callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),
     )
 }
@@ -35,11 +29,11 @@ export function addDurableCommands(program: Command): void {
 async function callOwner(
   operation: string,
   { workload, source }: { readonly workload: string; readonly source?: string },
-  { dir, json }: Flags,
+  { dir, json }: DirectoryFlags,
   success: string,
 ): Promise<void> {
   const { caller, directory } = await findOrderTaker(operation, workload, dir)
-  using _closed = disposable(() => caller.close())
+  using _closed = closing(caller)
   const args = { workload, ...(source !== undefined && (await programArguments(source, directory))) }
   const status = answerWith<WorkloadStatus>(await caller.call(operation, args), 'id', 'state')
   const output = outputFor(json)

@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { DurableOptions } from '@dwcp/core'
 import type { Command } from 'commander'
 import { usageError } from '../errors.js'
-import { parseDuration } from '../units.js'
+import { parseDuration, wholeNumber } from '../units.js'
 
 export interface DurableFlags {
   readonly durable?: boolean
@@ -17,7 +17,11 @@ const LEAST_TAKE_OVER_MS = 500
 export function addDurableFlags(command: Command): Command {
   return command
     .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it goes on')
-    .option('--replicas <count>', 'how many other members keep a copy (default: 1 in a group of three or more, else 0)', parseReplicas)
+    .option(
+      '--replicas <count>',
+      'how many other members keep a copy (default: 1 in a group of three or more, else 0)',
+      wholeNumber('--replicas', 0, 999),
+    )
     .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')
     .option('--take-over <duration>', 'how long the owner may be silent before a keeper takes over (default: 3s)', parseTakeOver)
 }
@@ -34,9 +38,4 @@ function parseTakeOver(text: string): number {
   const takeOverMs = parseDuration(text, '--take-over')
   if (takeOverMs < LEAST_TAKE_OVER_MS) throw usageError(`--take-over ${text}: give at least ${LEAST_TAKE_OVER_MS}ms`)
   return takeOverMs
-}
-
-function parseReplicas(text: string): number {
-  if (!/^\d{1,3}$/.test(text)) throw usageError(`--replicas ${text}: write a small whole number, such as 2`)
-  return Number(text)
 }

@@ -1,12 +1,11 @@
 import type { Command } from 'commander'
+import { closing } from '../control/call.js'
 import { outputFor } from '../output.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
 
-interface EndFlags {
-  readonly dir: readonly string[]
+interface EndFlags extends DirectoryFlags {
   readonly reason: string
-  readonly json?: boolean
 }
 
 export function addEndCommand(program: Command): void {
@@ -19,11 +18,8 @@ export function addEndCommand(program: Command): void {
     .action(async (workload: string, { dir, reason, json = false }: EndFlags) => {
       const output = outputFor(json)
       const { caller, directory, owner } = await findOrderTaker('end', workload, dir)
-      try {
-        await caller.call('end', { workload, reason })
-      } finally {
-        caller.close()
-      }
+      using _caller = closing(caller)
+      await caller.call('end', { workload, reason })
       output.line(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`)
       output.record({ workload, ended: true, reason, directory })
     })

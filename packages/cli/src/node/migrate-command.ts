@@ -12,18 +12,16 @@ import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { type MoveProgress, showMove } from './move-progress.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { callMigrate, findOrderTaker, statusOf } from './running-node.js'
 import { workloadText } from './workload-text.js'
 
-interface MigrateFlags {
+interface MigrateFlags extends DirectoryFlags {
   readonly to: string
-  readonly dir: readonly string[]
   readonly downtime?: number
   readonly exceedDowntime?: boolean
   readonly libvirt?: string
   readonly connect?: string
-  readonly json?: boolean
 }
 
 export function addMigrateCommand(program: Command): void {

@@ -5,6 +5,13 @@ import { parseAddress } from '../address.js'
 import { isApi } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { checkNodeId } from '../state-directory.js'
+import { wholeNumber } from '../units.js'
+
+/** The flags of a command that talks to running nodes. */
+export interface DirectoryFlags {
+  readonly dir: readonly string[]
+  readonly json?: boolean
+}
 
 const MAX_SHARDS = 256
 
@@ -31,11 +38,11 @@ export function parseApiUrl(text: string): string {
 }
 
 export function addShardsFlag(command: Command): Command {
-  return command.option('--shards <count>', 'spread the named objects of a class over this many workloads (default: 1)', (text) => {
-    if (!/^[1-9]\d*$/.test(text) || Number(text) > MAX_SHARDS)
-      throw usageError(`--shards ${text}: write a whole number from 1 to ${MAX_SHARDS}`)
-    return Number(text)
-  })
+  return command.option(
+    '--shards <count>',
+    'spread the named objects of a class over this many workloads (default: 1)',
+    wholeNumber('--shards', 1, MAX_SHARDS),
+  )
 }
 
 export type Peers = Readonly<Record<string, string>>

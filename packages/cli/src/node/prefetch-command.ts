@@ -5,13 +5,11 @@ import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration } from '../units.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
 
-interface PrefetchFlags {
+interface PrefetchFlags extends DirectoryFlags {
   readonly to: string
-  readonly dir: readonly string[]
-  readonly json?: boolean
 }
 
 export function addPrefetchCommand(program: Command): void {

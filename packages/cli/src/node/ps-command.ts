@@ -6,14 +6,12 @@ import { checkProblems, failCheck, groupText, printProblems } from '../problems.
 import { reachNodes, unlessSilent } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
-import { addDirectoryFlag } from './node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { type NodeStatus, statusOf } from './running-node.js'
 import { copiesText } from './workload-text.js'
 
-interface PsFlags {
-  readonly dir: readonly string[]
+interface PsFlags extends DirectoryFlags {
   readonly check?: boolean
-  readonly json?: boolean
 }
 
 export function addPsCommand(program: Command): void {

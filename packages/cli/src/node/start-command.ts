@@ -1,6 +1,6 @@
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Command, Option } from 'commander'
-import { answerWith } from '../control/call.js'
+import { answerWith, closing } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
@@ -8,14 +8,12 @@ import { reachFleet } from '../fleet/reach-fleet.js'
 import { outputFor } from '../output.js'
 import { defaultName, programArguments } from '../program-source.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
-import { addDirectoryFlag, addShardsFlag } from './node-flags.js'
+import { addDirectoryFlag, addShardsFlag, type DirectoryFlags } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
 
-interface StartFlags extends DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
-  readonly dir: readonly string[]
+interface StartFlags extends DirectoryFlags, DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly id?: string
   readonly machine?: string
-  readonly json?: boolean
 }
 
 export function addStartCommand(program: Command): void {
@@ -49,29 +47,24 @@ export function addStartCommand(program: Command): void {
         if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
         if (shards && machine !== undefined) throw usageError('--shards is for classes')
         const { caller, directory } = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
-        try {
-          // A node of a former version would ignore the demand, and reports no problems.
-          if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
-          const given =
-            source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
-          const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
-          const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
-          const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
-          const output = outputFor(json)
-          if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
-          else
-            output.line(
-              `${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
-            )
-          if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
-          if (status.placement) output.line(`  ${status.placement.reason}`)
-          const node = durable && (await statusOf({ caller }))
-          if (node?.id.endsWith(`-${node.pid}`))
-            output.line(`  this node is named after its process: to find its workloads again, restart it with --node-id ${node.id}`)
-          output.record({ ...status, directory })
-        } finally {
-          caller.close()
-        }
+        using _caller = closing(caller)
+        // A node of a former version would ignore the demand, and reports no problems.
+        if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
+        const given =
+          source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
+        const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
+        const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
+        const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
+        const output = outputFor(json)
+        if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
+        else
+          output.line(`${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`)
+        if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
+        if (status.placement) output.line(`  ${status.placement.reason}`)
+        const node = durable && (await statusOf({ caller }))
+        if (node?.id.endsWith(`-${node.pid}`))
+          output.line(`  this node is named after its process: to find its workloads again, restart it with --node-id ${node.id}`)
+        output.record({ ...status, directory })
       },
     )
 }

@@ -1,7 +1,6 @@
 import type { PeerCard, PeerStatus } from '@dwcp/federation'
-import { isDwcpError } from '@dwcp/interface'
 import type { Command } from 'commander'
-import { answerWith } from '../control/call.js'
+import { answerWith, isUnknownOperation } from '../control/call.js'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
@@ -31,7 +30,7 @@ export function addPeerCommand(program: Command): void {
 function ask(flags: ControlFlags, operation: string, print: (answer: unknown, output: Output) => void): Promise<void> {
   return withControl(flags, async (control, output, caller) => {
     const answer = await caller.call(operation).catch(async (error: unknown) => {
-      if (!isDwcpError(error) || !error.message.includes('there is no operation "')) throw error
+      if (!isUnknownOperation(error)) throw error
       // This says so if the node has no control plane at all.
       await control.get()
       throw usageError('peers need certificates: start the members with --identity, and two or three of them with --federation')

@@ -1,6 +1,5 @@
 import type { ControlClient } from '@dwcp/control'
-import { isDwcpError } from '@dwcp/interface'
-import type { ControlCaller } from '../control/call.js'
+import { type ControlCaller, closing, isUnknownOperation } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { type Output, outputFor } from '../output.js'
@@ -17,17 +16,16 @@ export async function withControl(
 ): Promise<void> {
   const { ControlClient } = await import('@dwcp/control/client')
   const { caller, view } = await reachFleet(dir)
+  using _caller = closing(caller)
   try {
     await run(new ControlClient((...call) => caller.call(...call)), outputFor(json), caller)
   } catch (error) {
-    if (!isDwcpError(error) || !error.message.includes('there is no operation "')) throw error
+    if (!isUnknownOperation(error)) throw error
     if (view.group !== undefined)
       throw cliError(
         'ERR_CLI_CONTROL',
         `${view.self} has no control plane: its version is older, or its application does not call startControl`,
       )
     throw cliError('ERR_CLI_NO_GROUP', `the control plane needs a group, and ${view.self} is in none: start it with --group ${view.self}`)
-  } finally {
-    caller.close()
   }
 }

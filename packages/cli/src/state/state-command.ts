@@ -7,7 +7,7 @@ import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { readInput } from '../security/text-files.js'
 import { type ReachedNode, reachNodes } from '../state-directory.js'
@@ -15,12 +15,10 @@ import { formatTable, right } from '../table.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { parseValue, refuseAlteredArguments, textOf } from './typed-value.js'
 
-interface StateFlags {
-  readonly dir: readonly string[]
+interface StateFlags extends DirectoryFlags {
   readonly timeout?: number
   readonly strong?: boolean
   readonly text?: boolean
-  readonly json?: boolean
 }
 
 interface MapList extends StateStatus {

@@ -8,7 +8,7 @@ import { opaqueParts } from '../state-parts.js'
 import type { CheckpointEnd } from '../worker/recorder.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import { chunksByJobs, chunksByWorker } from './page-chunks.js'
-import type { ExportedState, KnownState } from './wasm-workload.js'
+import { type ParkedWorkload } from './parking.js'
 import type { WorkerThread } from './worker-thread.js'
 
 export interface ExportSource {
@@ -135,3 +135,9 @@ function forwardThrottle(thread: WorkerThread, control: ExportControl): Disposab
   timer.unref()
   return { [Symbol.dispose]: () => clearInterval(timer) }
 }
+
+/** A state that another node has too, with the hashes of its pages. */
+export type KnownState = Pick<ParkedWorkload, 'digest' | 'hashes'>
+
+/** The state in which a stopped workload was exported. */
+export type ExportedState = KnownState & Pick<ParkedWorkload, 'memoryBytes'>

@@ -8,8 +8,9 @@ import { isOpaquePart, PartJoiner } from '../state-parts.js'
 import { decodeHostState } from '../worker/host-state.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
+import type { KnownState } from './export-state.js'
 import type { ParkedWorkload, Parking } from './parking.js'
-import { ABI_VERSIONS, type KnownState, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
+import { ABI_VERSIONS, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
 import type { WorkerThread } from './worker-thread.js'
 
 export interface WasmTargetOptions {

@@ -8,8 +8,9 @@ import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
 import { PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
+import type { ExportedState, KnownState } from './export-state.js'
 import { exportState, type OnCheckpoint } from './export-state.js'
-import type { ParkedWorkload, Parking } from './parking.js'
+import type { Parking } from './parking.js'
 import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thread.js'
 
 /** The version of the state format: module, pages of 4 KiB, host state. */
@@ -48,11 +49,6 @@ export interface WasmWorkload extends Workload, AsyncDisposable {
   /** Ends the workload and frees its worker and its state. Idempotent. */
   close(): Promise<void>
 }
-
-/** A state that another node has too, with the hashes of its pages. */
-export type KnownState = Pick<ParkedWorkload, 'digest' | 'hashes'>
-/** The state in which a stopped workload was exported. */
-export type ExportedState = KnownState & Pick<ParkedWorkload, 'memoryBytes'>
 
 export interface WasmWorkloadOptions {
   readonly id: string

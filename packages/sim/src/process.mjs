@@ -71,9 +71,8 @@ export function answerParent(methods) {
   }
   const end = () => process.exit(0)
   process.on('disconnect', end)
-  process.on('message', async (question) => {
-    const reply = await answer(question)
-    if (process.connected) process.send({ ...reply, number: question.number })
+  process.on('message', (question) => {
+    void answer(question).then((reply) => process.connected && process.send({ ...reply, number: question.number }))
   })
   return () => process.off('disconnect', end).disconnect()
 }

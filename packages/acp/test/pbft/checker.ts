@@ -1,8 +1,8 @@
 import { decodeTimestamped } from '../../src/group/state/proposal.ts'
 import type { Acceptance, PbftContent, Statement, Status, ViewChange } from '../../src/pbft/data/message.ts'
 import type { PbftRecovered, PbftWrite } from '../../src/pbft/data/stored.ts'
+import type { Pbft } from '../../src/pbft/pbft.ts'
 import type { Entry } from '../../src/raft/entry.ts'
-import { MACHINE, type Member } from './member.ts'
 import type { Image } from './storage.ts'
 
 /** No map of a core may grow past this, whatever it is sent. */
@@ -15,6 +15,16 @@ class Violation extends Error {}
 
 export function ensure(isSo: boolean, what: () => string): asserts isSo {
   if (!isSo) throw new Violation(what())
+}
+
+export const MACHINE = 'machine'
+
+/** What the checker reads of a member. */
+interface Member {
+  readonly id: string
+  readonly core: Pbft
+  readonly maps: readonly Map<unknown, unknown>[]
+  readonly appliedIndex: number
 }
 
 export interface Cast {

@@ -8,7 +8,7 @@ import { Pbft } from '../../src/pbft/pbft.ts'
 import type { MemberKey, Signatures } from '../../src/pbft/signatures.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { decodePbftMessage, encodePbftMessage } from '../../src/wire/pbft-codec.ts'
-import type { Checker } from './checker.ts'
+import { type Checker, MACHINE } from './checker.ts'
 import { digestOf } from './keys.ts'
 import { type Image, Storage, snapshotOf, type Written } from './storage.ts'
 
@@ -16,7 +16,6 @@ import { type Image, Storage, snapshotOf, type Written } from './storage.ts'
 export type Wire = { readonly kind: string; readonly bytes: Uint8Array } | { readonly wanted: string } | { readonly image: Image }
 export type MemberNode = SimNode<Wire, Written, object>
 
-export const MACHINE = 'machine'
 /** The transport carries no longer message. */
 export const MESSAGE_BYTES = 131_072
 

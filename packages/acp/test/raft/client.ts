@@ -1,6 +1,6 @@
 import type { Call, History, KeyValueInput, KeyValueOutput, Program, SimNode } from '@dwcp/sim'
 import type { Entry } from '../../src/raft/entry.ts'
-import type { OnDisk, Wire } from './member.ts'
+import type { OnDisk, Wire } from './member-types.ts'
 
 const TIMEOUT_MS = 2000
 const KEYS = ['a', 'b', 'c']

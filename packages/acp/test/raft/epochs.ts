@@ -1,7 +1,8 @@
 import type { World } from '@dwcp/sim'
 import type { Entry } from '../../src/raft/entry.ts'
 import { Invariants } from './invariants.ts'
-import type { End, Member, MemberNode, MemberOptions, OnDisk, Wire } from './member.ts'
+import type { End, Member, MemberOptions } from './member.ts'
+import type { MemberNode, OnDisk, Wire } from './member-types.ts'
 import { endInWords, inNext, NextEpoch } from './next-epoch.ts'
 import { Operator } from './operator.ts'
 

@@ -3,7 +3,7 @@ import type { Entry, Term } from '../../src/raft/entry.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { Raft } from '../../src/raft/raft.ts'
 import type { Write } from '../../src/raft/ready-builder.ts'
-import type { Command, Kept, MemberNode } from './member.ts'
+import type { Command, Kept, MemberNode } from './member-types.ts'
 import type { Software } from './software.ts'
 
 /** An entry as its leader created it, and what came before it. Index and term together identify the whole log up to there. */

@@ -1,4 +1,4 @@
-import type { KeyValueInput, KeyValueOutput, Program, SimNode } from '@dwcp/sim'
+import type { KeyValueInput, KeyValueOutput, Program } from '@dwcp/sim'
 import { keyValueModel } from '@dwcp/sim'
 import { VersionTracker } from '../../src/group/state/version-tracker.ts'
 import { type ConfigurationState, configurationFrom, NO_MEMBERS, stateOf } from '../../src/raft/configuration.ts'
@@ -6,49 +6,11 @@ import type { Entry, SnapshotMark } from '../../src/raft/entry.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { HardState, Write } from '../../src/raft/ready-builder.ts'
+import type { Write } from '../../src/raft/ready-builder.ts'
 import { UNKNOWN_BOOTSTRAP_ID } from '../../src/raft/voting-status.ts'
 import type { Invariants } from './invariants.ts'
+import type { Command, Kept, MemberNode, Values, Wire } from './member-types.ts'
 import type { Software } from './software.ts'
-
-type Values = ReadonlyMap<string, string | number>
-
-/** A snapshot of the application's state. */
-export interface Kept {
-  readonly mark: SnapshotMark
-  readonly values: Values
-  /** The highest command version that is allowed. */
-  readonly version: number
-}
-
-export type Wire =
-  | { readonly kind: 'raft'; readonly message: Message }
-  /** One of {@link PIECES} pieces of a snapshot's state. They may arrive in any order, or be lost. */
-  | {
-      readonly kind: 'piece'
-      readonly message: Message
-      readonly mark: SnapshotMark
-      readonly version: number
-      readonly at: number
-      readonly part: Values
-    }
-  | { readonly kind: 'able'; readonly version: number }
-  | { readonly kind: 'ask'; readonly number: number; readonly input: KeyValueInput }
-  /** A refused request had no effect. */
-  | {
-      readonly kind: 'answer'
-      readonly number: number
-      readonly output?: KeyValueOutput
-      readonly isRefused: boolean
-      readonly leader?: string | undefined
-    }
-
-export interface OnDisk {
-  hardState: HardState
-  kept: Kept
-}
-
-export type MemberNode = SimNode<Wire, Entry, OnDisk>
 
 interface Asker {
   readonly from: string
@@ -81,9 +43,6 @@ export interface End {
   /** Whether the member lost its data, which may include its votes in the next epoch. */
   readonly isNewcomer: boolean
 }
-
-/** A command in the log: a request to the store, or the permission to use a newer command version from here on. */
-export type Command = { readonly version: number } & (KeyValueInput | { readonly kind: 'agree' })
 
 const SNAPSHOT_TIMEOUT_MS = 300
 const CENSUS_MS = 200

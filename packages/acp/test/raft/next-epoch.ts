@@ -2,7 +2,8 @@ import type { Program } from '@dwcp/sim'
 import { configurationFrom } from '../../src/raft/configuration.ts'
 import { isFromLeader } from '../../src/raft/message.ts'
 import type { Invariants } from './invariants.ts'
-import { type End, Member, type MemberNode, type MemberOptions, type Wire } from './member.ts'
+import { type End, Member, type MemberOptions } from './member.ts'
+import type { MemberNode, Wire } from './member-types.ts'
 
 /** A member's name in the second epoch. */
 export const inNext = (id: string): string => `${id}'`

@@ -1,6 +1,6 @@
 import type { World } from '@dwcp/sim'
 import type { Entry } from '../../src/raft/entry.ts'
-import type { MemberNode, OnDisk, Wire } from './member.ts'
+import type { MemberNode, OnDisk, Wire } from './member-types.ts'
 
 const NEWEST = 4
 

@@ -8,7 +8,7 @@ import { Checker } from './checker.ts'
 import { CoreMember } from './core-member.ts'
 import { lie } from './liar.ts'
 import { Network } from './network.ts'
-import type { Course } from './simulation.ts'
+import type { Course } from './timeline.ts'
 import { Timeline } from './timeline.ts'
 
 const SWITCHES = 20

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { SeededRandom } from '@dwcp/sim'
 import { withTimestamp } from '../../src/group/state/proposal.ts'
 import { StateMachines } from '../../src/group/state/state-machines.ts'
 import { type PbftConfiguration, votersOnly } from '../../src/pbft/data/configuration.ts'
@@ -11,8 +12,9 @@ import type { Entry, SnapshotMark } from '../../src/raft/entry.ts'
 import type { Message } from '../../src/raft/message.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { HardState, Write } from '../../src/raft/ready-builder.ts'
-import type { CoreLife } from './core-life.ts'
+import type { Checker } from './checker.ts'
 import { cryptography, memberKeyOf, randomInt, setImmediate, signerOf } from './substitutes.ts'
+import type { Timeline } from './timeline.ts'
 
 const OPTIONS = { electionTimeoutMs: 100, heartbeatMs: 30 }
 
@@ -38,9 +40,19 @@ interface Running extends Stored {
  * The least driver for the cores and the state machines. It has no codecs, snapshots within an epoch or invitations: a member keeps each
  * epoch until all have left it.
  */
+/** What a member needs of the run that it is part of. */
+interface Life {
+  readonly members: readonly string[]
+  readonly timeline: Timeline
+  readonly checker: Checker
+  readonly random: SeededRandom
+  send(epoch: number, message: Message | PbftMessage, signatures: Signatures | undefined): void
+  applied(member: CoreMember, number: number, result: Uint8Array): void
+}
+
 export class CoreMember {
   readonly id: string
-  readonly #life: CoreLife
+  readonly #life: Life
   readonly epochs: Map<number, Running> = new Map()
   readonly #dirty = new Set<Running>()
   #machines = new StateMachines()
@@ -54,7 +66,7 @@ export class CoreMember {
   jumpedMs = 1000
   crashAt: { steps: number; readonly crash: () => void } | undefined
 
-  constructor(id: string, life: CoreLife) {
+  constructor(id: string, life: Life) {
     this.id = id
     this.#life = life
   }

@@ -7,8 +7,8 @@ import { Disk } from './disk.ts'
 import { Liar } from './liar.ts'
 import { Network } from './network.ts'
 import { Seat, type World } from './seat.ts'
-import type { Course } from './simulation.ts'
 import { signerOf } from './substitutes.ts'
+import type { Course } from './timeline.ts'
 import { Timeline } from './timeline.ts'
 
 const SWITCHES = 20

@@ -1,9 +1,7 @@
 import { CoreLife } from './core-life.ts'
 import { DriverLife } from './driver-life.ts'
 import { reseed } from './substitutes.ts'
-
-/** How often each thing happened in a life. */
-export type Course = Record<string, number>
+import type { Course } from './timeline.ts'
 
 /** Runs one life of 20 switches. @throws if a command is lost, doubled or reordered, a member stops, or the group stands still. */
 export async function simulate(kind: 'driver' | 'cores', seed: number): Promise<Course> {

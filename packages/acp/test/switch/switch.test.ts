@@ -2,7 +2,7 @@ import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { buildSimulation } from './build.ts'
 import { PLANTED_BUGS } from './planted-bugs.ts'
-import type { Course } from './simulation.ts'
+import type { Course } from './timeline.ts'
 
 const FROM = Number(process.env['DWCP_SEED'] ?? 1)
 const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'

@@ -65,3 +65,6 @@ export class JumpingClock implements Clock {
     this.#monotonicMs += Math.max(0, byMs)
   }
 }
+
+/** How often each thing happened in a life. */
+export type Course = Record<string, number>

@@ -2,7 +2,7 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
-import type { RunOptions } from './node-options.js'
+import type { CheckpointReport } from './backup-types.js'
 
 /** A durable workload of this node that is on its way to another cluster. */
 export interface Departure extends Omit<LogShipping, 'replay' | 'resume'> {
@@ -16,7 +16,8 @@ export interface Departure extends Omit<LogShipping, 'replay' | 'resume'> {
 }
 
 /** How a workload comes from another cluster. */
-export interface ArrivalOptions extends Pick<RunOptions, 'demand' | 'domain' | 'nodeLabels' | 'signal'> {
+export interface ArrivalOptions extends Omit<CheckpointReport['options'], 'durable'> {
+  readonly signal?: AbortSignal
   readonly checkpoint: AsyncIterable<Uint8Array>
   readonly durable: DurableOptions
   readonly life: string

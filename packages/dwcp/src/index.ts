@@ -315,6 +315,7 @@ export {
   type Role,
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
+export { allowedHosts } from './programs/allowed-hosts.js'
 export type {
   EffectContext,
   EffectOptions,
@@ -330,6 +331,7 @@ export type {
   RemoteFeed,
   RemoteOptions,
 } from './programs/program-types.js'
+export { callAsTenant, type NodeRules, type TenantRules } from './rulebook.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

@@ -1,5 +1,5 @@
 import { isDwcpError, type StateChunk } from '@dwcp/interface'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   createWasmDriver,
   HashChainVerifier,
@@ -443,6 +443,31 @@ describe('the end', () => {
     expect(await codeOf(exportAll(workload))).toBe('ERR_WORKLOAD_TRAPPED')
     await workload.close()
   })
+
+  test('a program with limits is ended if it never ends its slice', async () => {
+    const limitsOf = () => ({ cpuMilli: 100, memoryBytes: 2 ** 20 })
+    await using workload = await createWasmDriver({ stopTimeoutMs: 500, limitsOf }).run({ id: 'spin', module: SPIN })
+    await workload.start()
+    expect(await workload.finished).toMatchObject({ kind: 'failed', error: { message: expect.stringContaining('has not returned') } })
+  })
+
+  test('a program that loops gets no more than its share of a core, also after that is lowered', async () => {
+    let cpuMilli = 200
+    const driver = createWasmDriver({ limitsOf: () => ({ cpuMilli, memoryBytes: 2 ** 26 }) })
+    await using workload = await driver.run({ id: 'chain', module: await loadWorkload('hash-chain') })
+    await workload.start()
+    await workload.request({ client: 'c', sequence: 1, payload: hashChain.pace(0) })
+    /** What it has run beyond this share. A slow host only makes that less, and only its savings and one slice may be left. */
+    const excessMs = async (ratio: number): Promise<number> => {
+      const [startMs, before] = [performance.now(), await workload.stats()]
+      await new Promise((resolve) => setTimeout(resolve, 400))
+      const { busyMs, longestSliceMs } = await workload.stats()
+      return busyMs - before.busyMs - ratio * (performance.now() - startMs + 200) - 2 * longestSliceMs
+    }
+    expect(await excessMs(0.2)).toBeLessThan(5)
+    cpuMilli = 10
+    await vi.waitFor(async () => expect(await excessMs(0.01)).toBeLessThan(5), { timeout: 20_000 })
+  }, 30_000)
 
   test('a program that never ends its slice cannot be moved, and can be closed', async () => {
     let onLog = (): void => undefined

@@ -2,6 +2,7 @@ import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
 import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
 import type { Room } from '../fleet/room.js'
+import type { Rulebook } from '../rulebook.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { GroupNames } from './stored-cluster.js'
 
@@ -19,6 +20,7 @@ export interface DurableParts {
   readonly transport: MessageTransport
   readonly table: WorkloadTable
   readonly room: Room
+  readonly rules: Rulebook
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   readonly onChange: (workload: WorkloadId) => void

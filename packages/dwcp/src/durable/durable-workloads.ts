@@ -243,9 +243,10 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   async #startKeepers({ group, ownership, recovered }: NonNullable<DurableParts['group']>): Promise<void> {
-    const { candidates, clock, logger, onChange, transport } = this.#parts
+    const { candidates, clock, logger, onChange, rules, transport } = this.#parts
     const { signal } = this.#closing
     await unlessAborted(signal, recovered)
+    await rules.refresh('', signal)
     signal.throwIfAborted()
     this.keepers = new Keepers({
       transport,
@@ -253,6 +254,7 @@ export class DurableWorkloads implements AsyncDisposable {
       store: this.#store,
       candidates,
       keepsNoCopies: SPOT_LABEL in this.#parts.room.labels,
+      isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
       members: () => membersOf(group),
       isHere: (id) => signal.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
       resume: (grant) => this.#inTurn(grant.workload, () => this.#recover(grant)),

@@ -7,9 +7,10 @@ import { storeCluster } from './stored-cluster.js'
 
 /** Opens the store in `durable` of the data directory. Nothing runs before `start`. */
 export async function openDurable(parts: DurableParts): Promise<DurableWorkloads> {
-  const { dataDirectory, logger, wasm } = parts
+  const { dataDirectory, logger, rules, wasm } = parts
   const directory = join(dataDirectory, 'durable')
-  const store = await openDurableStore(directory, { logger, ...wasm, wal: await openWal(join(directory, 'wal'), { shortRecords: true }) })
+  const wal = await openWal(join(directory, 'wal'), { shortRecords: true })
+  const store = await openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal })
   try {
     await storeCluster(dataDirectory, parts.groupNames)
     const workloads = new DurableWorkloads(parts, store)

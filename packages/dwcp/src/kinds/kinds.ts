@@ -1,5 +1,5 @@
 import { checkArray, checkObject, checkString } from '@dwcp/base'
-import { DwcpError, type HostingDriver, type Logger, type NodeId } from '@dwcp/interface'
+import { DwcpError, type HostingDriver, type NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../owned.js'
 import { MACHINE_KIND, openMachineDriver } from './machines.js'
@@ -64,7 +64,7 @@ export class Kinds {
 
 export async function openKinds(
   options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
-  logger: Logger,
+  defaults: WasmDriverOptions,
   own: Own,
 ): Promise<Kinds> {
   const { id, dataDirectory, drivers = [], machines } = options
@@ -72,7 +72,7 @@ export async function openKinds(
   if (options.wasm) checkObject('wasm', options.wasm)
   checkArray('drivers', drivers)
   for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
-  const programs = own(createProgramDriver(options.wasm, logger))
+  const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
   return new Kinds(id, [programs, ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory)]), ...drivers])
 }
 

@@ -1,5 +1,5 @@
 import { checkNumber } from '@dwcp/base'
-import { DwcpError, type HostingDriver, type Logger, type WorkloadSpec } from '@dwcp/interface'
+import { DwcpError, type HostingDriver, type WorkloadSpec } from '@dwcp/interface'
 import { createWasmDriver, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/migration'
 import { bytesOf } from './image.js'
 
@@ -13,8 +13,8 @@ export type Program = WasmWorkload
 const MAX_MODULE_BYTES = 64 << 20
 
 /** Hosts WebAssembly programs. The image of one is its module. */
-export function createProgramDriver(options: WasmDriverOptions | undefined, logger: Logger): HostingDriver & AsyncDisposable {
-  const driver = createWasmDriver({ logger, ...options })
+export function createProgramDriver(options: WasmDriverOptions): HostingDriver & AsyncDisposable {
+  const driver = createWasmDriver(options)
   return {
     kind: PROGRAM_KIND,
     capabilities: { requests: true, durable: true, upgrade: true },

@@ -25,6 +25,7 @@ import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
+import type { NodeRules } from '../rulebook.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { BackupAccess } from './backup-types.js'
@@ -200,6 +201,10 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly backups: BackupAccess
   /** What `@dwcp/federation` hands workloads over to other clusters with. */
   readonly handOvers: HandOverAccess
+  /** What the administrators of its group have declared about tenants and residence (docs/guides/tenants.md). */
+  readonly rules: NodeRules
+  /** Gives it rules, as `startControl` does. Call this before the first `await` after `startNode`, so that no workload runs without them. */
+  obey(rules: NodeRules): void
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

@@ -109,6 +109,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     state,
     backups: parts.backups,
+    rules: context.rules,
+    obey: (rules) => context.rules.obey(rules),
     handOvers: handOverAccess(parts.runtime, parts.fleet),
     get group() {
       return requireGroup().group

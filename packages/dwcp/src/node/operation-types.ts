@@ -16,7 +16,10 @@ export interface OperationCaller {
   readonly user?: string | undefined
   /** The role of a caller from afar, who can call only operations that name a role, and never names a file of the node. */
   readonly role?: Role | undefined
-  /** Travels with the call to the owner of its workload, and is published on both nodes. At most 256 characters. */
+  /**
+   * With a `role`, the caller is confined to this tenant. It travels with the call to the owner of its workload, and is published on both
+   * nodes. At most 256 characters.
+   */
   readonly tenant?: string | undefined
   /** The `traceparent` of W3C Trace Context. It travels like `tenant`. */
   readonly trace?: string | undefined
@@ -33,6 +36,8 @@ export interface OperationDescription {
   readonly right: Right
   /** The least role that may call it from afar. Absent if none may. */
   readonly role?: Role | undefined
+  /** Present if the callers of a tenant may call it. */
+  readonly tenants?: 'confined' | undefined
   /** Whether a node passes the operation on to the owner of its `workload`. */
   readonly isForwarded: boolean
   /** The valibot schema of the arguments. It can be converted to JSON Schema. */
@@ -63,6 +68,8 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   readonly right: Right
   /** The least role that may call it from afar. Give none if its arguments name a path. @defaultValue none may */
   readonly role?: Role
+  /** Promises that, for a call with a `tenant`, it shows and changes only what is that tenant's. @defaultValue no tenant may call it */
+  readonly tenants?: 'confined'
   /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
   readonly args: OperationSchema<Args>
   readonly result: OperationSchema<Result>

@@ -27,13 +27,14 @@ import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
 import type { Rights } from '../fleet/rights.js'
-import type { Room } from '../fleet/room.js'
+import { noRoom, type Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
 import { openRelay, type Relay } from '../kinds/machines.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { membersOf } from '../membership/group-members.js'
 import { type Own, Owned } from '../owned.js'
+import type { Rulebook } from '../rulebook.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
@@ -53,6 +54,7 @@ export interface NodeContext {
   readonly kinds: Kinds
   readonly rights: Rights
   readonly room: Room
+  readonly rules: Rulebook
   readonly survivors: Survivors
   readonly warnings: NodeWarnings
   readonly changes: Broadcast<NodeChange>
@@ -94,7 +96,7 @@ const CLASSIFY_TIMEOUT_MS = 200
 
 /** Opens the runtime. It accepts migrations from now on. */
 export async function openRuntime(context: NodeContext, journal: Journal): Promise<Runtime> {
-  const { changes, clock, closing, group, kinds, logger, network, options, own, room, survivors } = context
+  const { changes, clock, closing, group, kinds, logger, network, options, own, room, rules, survivors } = context
   const { advisor, links, peers, transport } = network
   const { id, dataDirectory } = options
   const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
@@ -106,7 +108,9 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
     phase: (workload) => migrator.phase(workload),
     kind: (workload) => room.needsOf(workload).kind,
   })
-  const durable = own(new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room }))
+  const durable = own(
+    new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room, rules }),
+  )
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   const codec = await openCodec(context)
@@ -147,12 +151,26 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
   return { ...parts, adopted, [Symbol.asyncDispose]: () => closer.close() }
 }
 
+/** @throws `ERR_CORE_NO_ROOM` if the rules keep the workload from that node. */
+export async function requireAllowed(
+  { group, rules }: NodeContext,
+  workload: WorkloadId,
+  node: NodeId,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (group === undefined) return
+  await rules.refresh(workload, signal)
+  const why = rules.whyNotOn(workload, node)
+  if (why !== undefined) throw noRoom(workload, { [node]: why })
+}
+
 async function admit(context: NodeContext, workload: WorkloadId, { isPrefetch, manifest: { kind }, principal }: Arrival): Promise<void> {
   const { group, kinds, network, rights, room, survivors } = context
   const from = principal.nodeId
   if (kinds.find(kind)?.capabilities.trustedOnly) rights.requireTrustedSender(principal, `workloads of the kind ${kind}`)
   rights.require(principal, 'send')
   await group?.recovered
+  await requireAllowed(context, workload, context.options.id)
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
   network.links.use(from, 'state')

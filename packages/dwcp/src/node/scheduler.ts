@@ -24,7 +24,7 @@ import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { chooseKeepers, chooseNode, whyUnfit } from './choose-node.js'
 import type { CarryToCluster } from './hand-over-types.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
-import type { NodeContext, Runtime } from './runtime.js'
+import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
 export interface SchedulerParts extends NodeContext, Runtime {
   readonly view: FleetView
@@ -105,6 +105,7 @@ export class Scheduler {
     const { workload } = launch
     const runOn = async (node: NodeId): Promise<WorkloadStatus> => {
       await this.#requireDomain(launch, node)
+      if (node !== this.#self) await requireAllowed(this.#parts, workload, node, signal)
       return node === this.#self ? this.#runHere(await this.#inspectOrRefuse(launch), true, signal) : this.#runThere(node, launch, signal)
     }
     if (this.#isAuto(on)) return this.#onBestNode(launch, new Map(), runOn)
@@ -171,12 +172,12 @@ export class Scheduler {
 
   /** The other members that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
-    const { domains, group, ownership, room, view } = this.#parts
+    const { domains, group, ownership, room, rules, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)
     const needs = room.needsOf(workload)
     const isAllowed = (node: NodeId): boolean => members.includes(node) && (needs.domain !== 'trusted' || domains.isTrusted(node))
     return chooseKeepers(
-      view.nodes().filter(({ id }) => isAllowed(id)),
+      view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined),
       needs,
       ownership.allKnown(),
     )
@@ -259,6 +260,7 @@ export class Scheduler {
     const { workload, needs } = launch
     if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
+    await requireAllowed(this.#parts, workload, this.#self, signal)
     closing.throwIfAborted()
     await table.endIfFinished(workload)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
@@ -312,6 +314,7 @@ export class Scheduler {
     const { group, network, reputation, room } = this.#parts
     group?.requireMember(target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
+    await requireAllowed(this.#parts, workload, target)
     network.links.use(target, 'state')
     await this.#requireDomain({ workload, needs: room.needsOf(workload) }, target)
   }

@@ -25,6 +25,7 @@ import { keepMembership, type Membership } from '../membership/sync-membership.j
 import { type Own, Owned } from '../owned.js'
 import { checkEffectOptions, runEffects } from '../programs/run-effects.js'
 import { ShardRouter } from '../programs/shard-router.js'
+import { Rulebook } from '../rulebook.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { NodeCounter } from '../workloads/node-counts.js'
@@ -98,7 +99,8 @@ async function openParts(
   const Dispatcher = await loadDispatcher()
   const changes = createBroadcast<NodeChange>()
   own(disposable(() => changes.close()))
-  const kinds = await openKinds(options, logger, own)
+  const rules = new Rulebook(closing)
+  const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf }, own)
   const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
 
   await mkdir(dataDirectory, { recursive: true })
@@ -155,7 +157,7 @@ async function openParts(
     requireMember: (peer) => group?.requireMember(peer),
   })
   const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
-  const context = { options, network, domains, group, kinds, rights, room, survivors, warnings, ...shares }
+  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
   if (group) void reportEvidence(group.group, reputation)
@@ -190,7 +192,9 @@ async function openParts(
   const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.
   const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
-  own(runtime.table.programs.attend((program) => void runEffects(program, { restored, options, router, away, closing, clock, logger })))
+  const effects = { restored, options, router, rules, away, closing, clock, logger }
+  own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
   if (options.control) own(await operations.listen(dataDirectory))
+  rules.open()
   return node
 }

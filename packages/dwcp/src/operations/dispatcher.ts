@@ -38,8 +38,8 @@ export class Dispatcher implements NodeOperations {
   }
 
   list(): readonly OperationDescription[] {
-    return [...this.#table].map(([name, { summary, right, role, forwarding, args, result }]) => {
-      return { name, summary, right, role, isForwarded: forwarding !== undefined, args, result }
+    return [...this.#table].map(([name, { summary, right, role, tenants, forwarding, args, result }]) => {
+      return { name, summary, right, role, tenants, isForwarded: forwarding !== undefined, args, result }
     })
   }
 
@@ -128,6 +128,8 @@ export class Dispatcher implements NodeOperations {
       signal.throwIfAborted()
       if (principal !== undefined) parts.context.rights.require(principal, entry.right)
       if (role !== undefined) requireRole(role, name, entry)
+      if (role !== undefined && tenant !== undefined && entry.tenants !== 'confined')
+        throw new DwcpError('ERR_CORE_DENIED', `"${name}" is not for tenants, and the caller belongs to ${tenant}`)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })

@@ -13,6 +13,7 @@ import {
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
 import { RETRY_MS } from '../limits.js'
+import { callAsTenant, type Rulebook } from '../rulebook.js'
 import type { OwnedProgram } from '../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'
 import { fetchFor } from './outgoing-fetch.js'
@@ -22,6 +23,7 @@ import type { ShardRouter } from './shard-router.js'
 export interface EffectParts {
   readonly options: EffectOptions
   readonly router: ShardRouter
+  readonly rules: Rulebook
   /** The durable workloads that cannot be found now, since their nodes are away. */
   readonly away: () => readonly WorkloadId[]
   /** Resolves when no restore of the cluster is under way. */
@@ -111,13 +113,14 @@ export class EffectRunner {
 
   async #carryOut(effect: Effect): Promise<Uint8Array> {
     const { id: workload, signal } = this.#program
-    const { clock, logger, options, router } = this.#parts
+    const { clock, logger, options, router, rules } = this.#parts
+    const tenant = rules.tenantOf(workload)
     if (effect.kind === 'call') {
       // It is kept when it has resolved, so that no later call overtakes those that have waited.
       await this.#awaited.get(effect.workload)
       // There is no time limit, since the lane is free again only when the other workload has answered.
       const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
-      return router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity })
+      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity }))
     }
     const { effectTimeoutMs, maxOpenEffects } = options
     if (this.#openCount < (maxOpenEffects ?? MAX_OPEN_EFFECTS)) this.#openCount++
@@ -131,7 +134,9 @@ export class EffectRunner {
     const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
     try {
       signal.throwIfAborted()
-      if (effect.kind === 'fetch') return encodeHttpResponse(await fetchFor(effect, { ...context, isAllowed: this.#isAllowed }))
+      if (effect.kind === 'fetch') return encodeHttpResponse(await fetchFor(effect, { ...context, tenant, isAllowed: this.#isAllowed }))
+      if (tenant !== undefined && !tenant.effects?.includes(effect.name))
+        throw new DwcpError('ERR_CORE_DENIED', `the spec of the tenant ${tenant.name} has no function "${effect.name}" in "effects"`)
       const functions = options.effects ?? {}
       const run = Object.hasOwn(functions, effect.name) ? functions[effect.name] : undefined
       if (run === undefined) throw new DwcpError('ERR_CORE_DENIED', `the node has no function "${effect.name}": give it one in "effects"`)

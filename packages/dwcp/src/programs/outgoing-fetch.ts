@@ -1,9 +1,12 @@
 import { asError, messageOf, readStreamLimited } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { type Effect, type HttpResponse, MAX_MESSAGE_BYTES } from '@dwcp/program/wire'
+import type { TenantRules } from '../rulebook.js'
+import { allowedHosts } from './allowed-hosts.js'
 
 interface FetchParts {
   readonly isAllowed: (url: URL) => boolean
+  readonly tenant: TenantRules | undefined
   readonly idempotencyKey: string
   readonly signal: AbortSignal
 }
@@ -16,7 +19,7 @@ const BODY_HEADERS = ['content-encoding', 'content-language', 'content-location'
 
 /** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
 export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' }>, parts: FetchParts): Promise<HttpResponse> {
-  const { isAllowed, idempotencyKey, signal } = parts
+  const { isAllowed, idempotencyKey, signal, tenant } = parts
   const headers = new Headers(effect.headers)
   if (!headers.has('idempotency-key')) headers.set('idempotency-key', idempotencyKey)
   // A program often passes on the headers of a request that it got. These two belong to the connection and the body that are made here.
@@ -24,6 +27,7 @@ export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' 
   let { method, body } = effect
   let url = new URL(effect.url)
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    if (tenant !== undefined && !allowedHosts(tenant.allowFetch ?? [])(url)) throw notAllowed(url, redirects > 0, tenant)
     if (!isAllowed(url)) throw notAllowed(url, redirects > 0)
     const response = await fetch(url, {
       method,
@@ -56,10 +60,11 @@ async function read({ body, headers, status, statusText, url }: Response): Promi
   return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body: bytes }
 }
 
-function notAllowed({ host, protocol }: URL, isRedirect: boolean): DwcpError {
-  const remedy = protocol.startsWith('http')
-    ? `start the node with --allow-fetch ${host}, or with allowFetch`
-    : 'only http and https are fetched'
+function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: TenantRules): DwcpError {
+  const grant = tenant
+    ? `the spec of the tenant ${tenant.name} lacks it in "allowFetch"`
+    : `start the node with --allow-fetch ${host}, or with allowFetch`
+  const remedy = protocol.startsWith('http') ? grant : 'only http and https are fetched'
   return new DwcpError('ERR_CORE_DENIED', `fetch may not ${isRedirect ? 'follow a redirect to' : 'reach'} ${protocol}//${host}: ${remedy}`)
 }
 

@@ -113,7 +113,7 @@ class FileStore implements DurableStore {
 
   async create(options: Parameters<DurableStore['create']>[0]): Promise<DurableWorkload> {
     const { id, epoch } = options
-    const { module, seed, maxMemoryBytes } = checkRun(options, this.#runtime.limits)
+    const { module, seed, maxMemoryBytes } = checkRun(options, this.#runtime)
     const { maxClients, maxRequestBytes, maxReplyBytes, maxMailboxBytes } = this.#runtime.limits
     const limits = { maxClients, maxRequestBytes, maxReplyBytes, maxMailboxBytes }
     const profile = { life: randomUUID(), settings: durableSettings(options.settings), limits }

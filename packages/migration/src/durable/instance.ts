@@ -16,7 +16,7 @@ import type { Profile } from './durable-settings.js'
 import { MemoryDigest } from './memory-digest.js'
 
 /** What all durable workloads of a node share. */
-export interface Runtime extends Pick<WasmDriverOptions, 'record' | 'workerFile' | 'dirtyTracking'> {
+export interface Runtime extends Pick<WasmDriverOptions, 'record' | 'limitsOf' | 'workerFile' | 'dirtyTracking'> {
   readonly hash: Hash
   readonly limits: WasmLimits
   readonly logger: Logger
@@ -41,8 +41,12 @@ export interface CheckpointCost {
 /** The worker is asked this often within `stopTimeoutMs` whether it still responds. */
 const WATCH_TICKS = 10
 
-export function newThread({ workerFile, logger, record }: Runtime, workload: string, stackSizeMb: number = STACK_MB): WorkerThread {
-  return new WorkerThread({ workload, file: workerFile, logger, stackSizeMb, onInput: (input) => record?.(workload, input) })
+export function newThread(
+  { workerFile, logger, limitsOf, record }: Runtime,
+  workload: string,
+  stackSizeMb: number = STACK_MB,
+): WorkerThread {
+  return new WorkerThread({ workload, file: workerFile, logger, limitsOf, stackSizeMb, onInput: (input) => record?.(workload, input) })
 }
 
 /** One worker with the program of a durable workload. A trap or an upgrade replaces it. */

@@ -27,7 +27,7 @@ const BUSY_RETRY_MS = 5
 export async function successorOf(former: Instance, options: UpgradeOptions): Promise<Instance> {
   const { runtime, profile } = options
   const { id } = former.workload
-  const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime.limits)
+  const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)
   checkExport('running', former.module, 'leave')
   checkExport('new', module, 'enter')
   const next = new Instance(runtime, { id, profile, module, maxMemoryBytes })

@@ -13,6 +13,8 @@ export interface KeepersOptions {
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   /** Makes the owners replace each copy on this node, also the one that stays behind when a workload moves away. */
   readonly keepsNoCopies?: boolean
+  /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */
+  readonly isForbidden?: (workload: WorkloadId, node: NodeId) => boolean
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */

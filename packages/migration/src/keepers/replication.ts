@@ -131,7 +131,7 @@ export class Replication {
 
   /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
   #recruit(): boolean {
-    const useful = [...this.#links].filter(([node, { disk }]) => !disk.isDraining && !(this.#listed.has(node) && this.#failures.has(node)))
+    const useful = [...this.#links.keys()].filter((node) => !this.#isLeaving(node) && !(this.#listed.has(node) && this.#failures.has(node)))
     if (useful.length >= this.#replicas) return true
     const failuresOf = (node: NodeId): number => this.#failures.get(node)?.count ?? 0
     const candidates = this.#options
@@ -149,7 +149,7 @@ export class Replication {
     if (sound.length >= this.#replicas) return sound.slice(0, this.#replicas)
     // While answers wait, a failed keeper still has all of them, so it keeps its right to take over.
     const stays = (node: NodeId): boolean =>
-      this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (hasHope || !this.#links.get(node)?.disk.isDraining))
+      this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (hasHope || !this.#isLeaving(node)))
     return [...new Set([...sound, ...[...this.#listed].filter(stays)])].slice(0, MAX_REPLICAS)
   }
 
@@ -235,8 +235,14 @@ export class Replication {
   }
 
   #isSound(node: NodeId): boolean {
-    const link = this.#links.get(node)
-    return link?.isReady === true && !link.disk.isDraining
+    return this.#links.get(node)?.isReady === true && !this.#isLeaving(node)
+  }
+
+  /** While the owner itself is forbidden, the copies stay: a mistake in a rule that forbids all nodes must not cost them. */
+  #isLeaving(node: NodeId): boolean {
+    const { isForbidden } = this.#options
+    const { owner, workload } = this.#grant
+    return this.#links.get(node)?.disk.isDraining === true || (isForbidden?.(workload, node) === true && !isForbidden(workload, owner))
   }
 
   #holdIfFewer(): void {

@@ -222,15 +222,17 @@ export class Standby {
   }
 
   #isDue(stored: StoredWorkload | undefined): boolean {
-    const { ended, epoch, keepers = [], owner } = this.#grant
+    const { ended, epoch, keepers = [], owner, workload } = this.#grant
+    const isForbidden = this.#options.isForbidden?.(workload, this.#options.transport.self) === true
     const { replicas = 0, takeOverMs = 0 } = stored?.settings ?? {}
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if (!this.#isKeeper && (stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
     if (ended !== undefined) return true
     // While keepers are missing, this node may become one again, and then needs only what is new.
-    if (!this.#isKeeper) return keepers.length > replicas && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
+    if (!this.#isKeeper) return (keepers.length > replicas || isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
     if (this.#nowMs < this.#retryAtMs) return false
     if (this.#isOwner) return true
+    if (isForbidden) return false
     const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
     const silentAtMs = Math.max(this.#heardMs + takeOverMs, this.#calmUntilMs)
     return this.#nowMs >= Math.min(silentAtMs, this.#disconnectedMs + DISCONNECTED_MS, this.#resignedMs) + rank * STAGGER_MS

@@ -60,8 +60,9 @@ export interface WasmDriver extends WorkloadDriver, AsyncDisposable {
 export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
   checkObject('options', options)
   const limits = wasmLimits(options)
-  const { logger = silentLogger, record, dirtyTracking } = options
+  const { logger = silentLogger, record, dirtyTracking, limitsOf, workerFile: file } = options
   if (record !== undefined) checkFunction('record', record)
+  if (limitsOf !== undefined) checkFunction('limitsOf', limitsOf)
   if (dirtyTracking !== undefined) checkOneOf('dirtyTracking', dirtyTracking, ['userfaultfd', 'compare'])
   const parking = parkingOf(options, logger)
   const close = async (): Promise<void> => parking?.close()
@@ -71,14 +72,21 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     return hash
   }
   const newThread = (workload: string): WorkerThread =>
-    new WorkerThread({ workload, file: options.workerFile, logger, onInput: (input) => record?.(workload, input) })
+    new WorkerThread({
+      workload,
+      file,
+      logger,
+      limitsOf,
+      stopTimeoutMs: limits.stopTimeoutMs,
+      onInput: (input) => record?.(workload, input),
+    })
   return {
     kind: 'wasm',
     async run(run) {
       checkObject('options', run)
       const { id } = run
       checkString('id', id)
-      const { module: own, seed, maxMemoryBytes } = checkRun(run, limits)
+      const { module: own, seed, maxMemoryBytes } = checkRun(run, { limits, limitsOf })
       const thread = newThread(id)
       try {
         const setup = {
@@ -114,15 +122,21 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
 
 /** Checks a program that is about to run, and copies its module. */
 export function checkRun(
-  { module, seed = randomBytes(6).readUIntBE(0, 6) }: WasmRunOptions,
-  limits: WasmLimits,
+  { id, module, seed = randomBytes(6).readUIntBE(0, 6) }: WasmRunOptions,
+  { limits, limitsOf }: { readonly limits: WasmLimits; readonly limitsOf?: WasmDriverOptions['limitsOf'] },
 ): { readonly module: Uint8Array; readonly seed: number; readonly maxMemoryBytes: number } {
   if (!types.isUint8Array(module) && !types.isAnyArrayBuffer(module)) throw wrongType('module', 'a Uint8Array', module)
   if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)
   if (module.length > limits.maxModuleBytes)
     throw unsupported(`a module of ${module.length} bytes; ${limits.maxModuleBytes} are allowed (maxModuleBytes)`)
   const own = new Uint8Array(module)
-  const maxMemoryBytes = checkModule(own, limits.maxMemoryBytes).maximumPages * WASM_PAGE_BYTES
+  const { initialPages, maximumPages } = checkModule(own, limits.maxMemoryBytes)
+  const { memoryBytes = Number.POSITIVE_INFINITY } = limitsOf?.(id) ?? {}
+  if (initialPages * WASM_PAGE_BYTES > memoryBytes)
+    throw unsupported(
+      `it begins with ${initialPages * WASM_PAGE_BYTES} bytes of memory, and is limited to ${memoryBytes}; raise its demand`,
+    )
+  const maxMemoryBytes = Math.min(maximumPages, Math.floor(memoryBytes / WASM_PAGE_BYTES)) * WASM_PAGE_BYTES
   return { module: own, seed, maxMemoryBytes }
 }
 

@@ -9,6 +9,11 @@ import type { SliceInput } from '../worker/slice-input.js'
 export interface WasmDriverOptions {
   /** The most memory that one workload may have, in bytes. @defaultValue 2 GiB */
   readonly maxMemoryBytes?: number
+  /**
+   * Gives a workload limits of its own. Its memory is fixed when it starts or is upgraded. Its share of a core is asked for every second,
+   * and it is ended if one of its slices outlasts `stopTimeoutMs`. @defaultValue none has any
+   */
+  readonly limitsOf?: (workload: string) => { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
   /** The longest module, in bytes. @defaultValue 64 MiB */
   readonly maxModuleBytes?: number
   /** How many clients of one workload may have a request waiting, and of how many the last answer is kept. @defaultValue 1024 */

@@ -27,11 +27,15 @@ export type WorkloadEnd =
 export const STACK_MB = 32
 /** A worker's objects die young. With V8's default, the garbage from checking a large module would keep 4 MiB more for a long time. */
 const YOUNG_HEAP_MB = 3
+const LIMIT_POLL_MS = 1000
 
 export interface WorkerThreadOptions {
   readonly workload: string
   readonly file: string | URL | undefined
   readonly logger: Logger
+  readonly limitsOf?: ((workload: string) => { readonly cpuMilli: number } | undefined) | undefined
+  /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
+  readonly stopTimeoutMs?: number
   readonly onInput: (input: SliceInput) => void
   /** The size of the thread's stack, in MiB. @defaultValue 32 */
   readonly stackSizeMb?: number
@@ -102,6 +106,7 @@ export class WorkerThread {
     this.#worker.on('error', (cause) => {
       this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${options.workload}" died: ${messageOf(cause)}`, {}, cause))
     })
+    if (options.limitsOf?.(options.workload) !== undefined) this.#followLimit()
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */
@@ -168,6 +173,24 @@ export class WorkerThread {
     this.#end(end)
     await this.#worker.terminate()
     await this.#exited
+  }
+
+  /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */
+  #followLimit(): void {
+    const { limitsOf, stopTimeoutMs = Number.POSITIVE_INFINITY, workload } = this.#options
+    const tickMs = Math.min(LIMIT_POLL_MS, stopTimeoutMs)
+    let silentMs = 0
+    const onReply = (): void => void (silentMs = 0)
+    const tell = (): void => {
+      if (silentMs === 0) this.call('share', (limitsOf?.(workload)?.cpuMilli ?? 1000) / 1000).then(onReply, onReply)
+      silentMs += tickMs
+      if (silentMs <= stopTimeoutMs + tickMs) return
+      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${stopTimeoutMs} ms (stopTimeoutMs)`)
+      void this.terminate({ kind: 'failed', error })
+    }
+    tell()
+    const timer = setInterval(tell, tickMs).unref()
+    void this.#exited.then(() => clearInterval(timer))
   }
 
   readonly #postRequests = (): void => {

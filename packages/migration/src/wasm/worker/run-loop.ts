@@ -1,3 +1,4 @@
+import type { CpuShare } from './cpu-share.js'
 import type { Program } from './program.js'
 
 export interface RunLoopOptions {
@@ -6,6 +7,7 @@ export interface RunLoopOptions {
   readonly budget: number
   /** How much time had passed on the program's clock since its last slice, on the node that it came from. */
   readonly sinceMs: number
+  readonly share?: CpuShare
   /** Runs one slice of the program. */
   readonly slice: (nowMs: number, budget: number) => void
   onFinished(): void
@@ -92,7 +94,7 @@ export class RunLoop {
   }
 
   get isIdle(): boolean {
-    return this.#running && this.#immediate === undefined && this.#throttleRatio === 0
+    return this.#running && this.#immediate === undefined && this.#throttleRatio === 0 && this.#pauseDueMs < MIN_PAUSE_MS
   }
 
   /** @param ratio - Share of its running time that the program gives up, 0..1. */
@@ -128,6 +130,8 @@ export class RunLoop {
     this.longestSliceMs = Math.max(this.longestSliceMs, tookMs)
     this.#adapt(tookMs)
     if (this.#throttleRatio > 0) this.#pauseDueMs += (tookMs * this.#throttleRatio) / (1 - this.#throttleRatio)
+    const owedMs = this.#options.share?.spend(tookMs) ?? 0
+    if (owedMs > 0) this.#pauseDueMs = Math.max(this.#pauseDueMs, owedMs)
     if (this.#program.finished) {
       this.stop()
       this.#options.onFinished()

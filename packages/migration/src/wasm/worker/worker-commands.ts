@@ -4,6 +4,7 @@ import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { union } from '../page-lists.js'
 import type { Answer } from './client-requests.js'
+import { CpuShare } from './cpu-share.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { Program } from './program.js'
@@ -45,6 +46,7 @@ export class WorkerWorkload {
   readonly #unsent: Answer[] = []
   /** The clients whose held requests the main thread has not heard of. */
   readonly #newlyHeld = new Set<string>()
+  readonly #share = new CpuShare()
   #isReplaying = false
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
@@ -133,6 +135,7 @@ export class WorkerWorkload {
     },
     untrack: () => this.#dirty?.close('export'),
     throttle: (ratio) => this.#require(this.#loop).throttle(ratio),
+    share: (ratio) => this.#share.set(ratio),
     state: () => encodeHostState(this.#hostState()),
     digest: () => stateDigest(this.#require(this.#program), this.#hash),
     stats: () => {
@@ -283,6 +286,7 @@ export class WorkerWorkload {
       tickMs: limits.tickMs,
       budget,
       sinceMs,
+      share: this.#share,
       slice: (nowMs, units) => {
         const blockage = program.takeBlockage()
         // Only a durable program can be revived without that request. Any other would lose its state by a failure.

@@ -59,6 +59,8 @@ export interface Commands {
   readonly lend: { readonly takes: number; readonly gives: LentMemory | undefined }
   readonly untrack: { readonly takes: undefined; readonly gives: void }
   readonly throttle: { readonly takes: number; readonly gives: void }
+  /** Sets the share of a core that the program may use. */
+  readonly share: { readonly takes: number; readonly gives: void }
   readonly state: { readonly takes: undefined; readonly gives: Uint8Array }
   readonly digest: { readonly takes: undefined; readonly gives: Digest }
   readonly stats: { readonly takes: undefined; readonly gives: WasmStats }

@@ -1,0 +1,74 @@
+import { checkFunction, checkObject, checkString, Deferred, unlessAborted } from '@dwcp/base'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+
+/** What a node and its gateways need to know of a tenant, who owns the workloads and keys whose names begin with `<name>/`. */
+export interface TenantRules {
+  readonly name: string
+  readonly quota?: { readonly requestsPerSecond?: number | undefined } | undefined
+  /** The hosts and the functions, among those of the node, that its programs may use. */
+  readonly allowFetch?: readonly string[] | undefined
+  readonly effects?: readonly string[] | undefined
+}
+
+/** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
+export interface NodeRules {
+  /** Resolves when the other methods know what was declared about this workload or prefix before the call. */
+  refresh(name: string, signal?: AbortSignal): Promise<void>
+  tenant(name: string): TenantRules | undefined
+  /** Why a node may neither run a workload nor keep a copy of it. */
+  whyNotOn(workload: WorkloadId, node: NodeId): string | undefined
+  /** The most that a program may use. Undefined if only its node bounds it. */
+  limitsOf(workload: WorkloadId): { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
+  /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
+  withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>
+}
+
+/** The rules that a node obeys. Until it is given some, there is no tenant and all is allowed. */
+export class Rulebook implements NodeRules {
+  readonly #opened = new Deferred()
+  readonly #closing: AbortSignal
+  #rules: NodeRules | undefined
+
+  constructor(closing: AbortSignal) {
+    this.#closing = closing
+  }
+
+  /** Call this when the node has started. Its application has this turn of the event loop to give it rules, before any workload runs. */
+  open(): void {
+    setImmediate(() => this.#opened.resolve())
+  }
+
+  obey(rules: NodeRules): void {
+    checkObject('rules', rules, 'refresh', 'tenant', 'whyNotOn', 'limitsOf', 'withinQuota')
+    this.#rules = rules
+  }
+
+  async refresh(name: string, signal?: AbortSignal): Promise<void> {
+    await unlessAborted(this.#closing, this.#opened.promise)
+    await unlessAborted(this.#closing, Promise.resolve(this.#rules?.refresh(name, signal)))
+  }
+
+  readonly tenant: NodeRules['tenant'] = (name) => this.#rules?.tenant(name)
+  readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
+  readonly limitsOf: NodeRules['limitsOf'] = (workload) => this.#rules?.limitsOf(workload)
+  readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
+
+  tenantOf(workload: WorkloadId): TenantRules | undefined {
+    return this.tenant(workload.slice(0, Math.max(0, workload.indexOf('/'))))
+  }
+}
+
+/**
+ * Calls a workload for a tenant, or for the fleet's own user if there is none. A name that is not the tenant's gets the error of a missing
+ * one, which then says nothing of the fleet.
+ *
+ * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, and the errors of `call`.
+ */
+export async function callAsTenant<T>(tenant: string | undefined, workload: WorkloadId, call: () => Promise<T>): Promise<T> {
+  checkString('workload', workload)
+  checkFunction('call', call)
+  if (tenant === undefined) return call()
+  const missing = (): Error => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload}`, { details: { workload } })
+  if (!workload.startsWith(`${tenant}/`)) throw missing()
+  return call().catch((error: unknown) => Promise.reject(isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') ? missing() : error))
+}

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { SeededRandom } from '@dwcp/sim'
+import type { SeededRandom } from '@dwcp/sim'
 import { withTimestamp } from '../../src/group/state/proposal.ts'
 import { StateMachines } from '../../src/group/state/state-machines.ts'
 import { type PbftConfiguration, votersOnly } from '../../src/pbft/data/configuration.ts'

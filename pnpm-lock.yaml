@@ -596,6 +596,12 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/gateway':
+        specifier: workspace:*
+        version: link:../gateway
+      '@dwcp/program':
+        specifier: workspace:*
+        version: link:../program
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

@@ -78,6 +78,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Private packages that tests may use as well. */
 const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/process']
+/** A hand-over is tested with a class and with its callers. */
+const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
+  '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
+}
 
 const all = packages()
 
@@ -92,7 +96,7 @@ describe.each(all)('$name', ({ name, directory, manifest }) => {
   test('imports from its siblings only what the arrows allow', () => {
     const refused = imports.filter(({ specifier, isTest }) => {
       if (!specifier.startsWith('@dwcp/') || specifier === name || specifier.startsWith(`${name}/`)) return false
-      return !allowed?.includes(specifier) && !(isTest && FOR_TESTS.includes(specifier))
+      return !allowed?.includes(specifier) && !(isTest && [...FOR_TESTS, ...(FOR_OWN_TESTS[name] ?? [])].includes(specifier))
     })
     expect(refused.map(inWords)).toEqual([])
   })

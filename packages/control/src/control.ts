@@ -9,6 +9,7 @@ import { Backups } from './backup/backups.js'
 import { ControlClient } from './control-client.js'
 import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
+import { HandOvers } from './handover/hand-overs.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
 import { type LoopState, loopState } from './loop/loop-state.js'
 import { Member } from './loop/member.js'
@@ -54,6 +55,8 @@ const REPEAT_MS = 60_000
 
 /** The control plane on one node. {@link startControl} makes it. */
 export class Control extends ControlClient implements AsyncDisposable {
+  /** What `@dwcp/federation` admits workloads of other clusters with, and records hand-overs in. */
+  readonly handOvers: HandOvers
   readonly #parts: Parts
   readonly #election: Election
   readonly #refusals: Refusals
@@ -81,6 +84,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       logger: completeLogger(options.logger),
       report: (error) => this.#report(error),
     }
+    this.handOvers = new HandOvers(this.#parts)
     this.#election = new Election(this.#parts)
     this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
     this.#refusals = new Refusals(this.#parts)
@@ -99,6 +103,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#running = Promise.allSettled([
       store.mirror(this.#parts.report),
       this.#election.run(),
+      this.handOvers.run(),
       new Member(this.#parts).run(),
       recordOrders(this.#parts),
       backups.schedule(this.#election),

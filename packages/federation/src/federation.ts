@@ -7,6 +7,7 @@ import { type Address, type Clock, DwcpError, type Logger, systemClock } from '@
 import { type Border, openBorder } from './border.js'
 import { Catalogue } from './catalogue.js'
 import { federationError } from './errors.js'
+import { startHandOvers } from './handover/start.js'
 import { cardOf, listPeers, type PeerCard, type PeerStatus, peerOperations } from './operations.js'
 import type { Parts } from './parts.js'
 
@@ -91,6 +92,7 @@ async function open(
   const parts = { ...given, cluster, identity, trust, clock, logger: completeLogger(logger) }
   if (listen === undefined) {
     withdraw(parts).catch(() => undefined)
+    onClose(startHandOvers(parts, undefined))
     return { parts }
   }
   if (cluster.includes('.'))
@@ -101,6 +103,7 @@ async function open(
   const catalogue = new Catalogue(parts, border, writeAddress(address))
   const running = catalogue.run()
   onClose(() => running)
+  onClose(startHandOvers(parts, border))
   return { parts, address, border, catalogue }
 }
 

@@ -32,7 +32,10 @@ export function addMigrateCommand(program: Command): void {
     )
     .argument('[workload...]')
     .usage('[options] <workload>')
-    .requiredOption('--to <host:port>', 'the address or the name of the target, or auto for the best node of the fleet')
+    .requiredOption(
+      '--to <host:port>',
+      'the address or the name of the target, auto for the best node of the fleet, or cluster:NAME for a peer',
+    )
     .option('--downtime <duration>', 'how long the workload may be stopped (default: 100ms, and 300ms for a machine)', (text) =>
       parseDuration(text, '--downtime'),
     )
@@ -59,7 +62,8 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
   const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
   const { caller, directory, ...taker } = await findOrderTaker('migrate', workload, flags.dir)
   // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.
-  const owner = taker.owner ?? (isApi(directory) && !flags.to.includes(':') ? 'its node' : undefined)
+  const isByName = flags.to.startsWith('cluster:') || (isApi(directory) && !flags.to.includes(':'))
+  const owner = taker.owner ?? (isByName ? 'its node' : undefined)
   using display = await createProgressDisplay(output)
   const onProgress = showMove(workload, { display, output })
   using watching = new LinkedAbort(signal)
@@ -110,7 +114,9 @@ async function watchRemote(
 
 function printRemote(report: FleetMigrationReport, output: Output): void {
   const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report
-  output.line(`${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(to)} (epoch ${epoch})`)
+  output.line(
+    `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(to)}${to.startsWith('cluster:') ? '' : ` (epoch ${epoch})`}`,
+  )
   if (placement) output.line(`  ${placement.reason}`)
   output.line(`  it came from ${from} in ${formatDuration(totalMs)}, and stood still for ${formatDuration(pausedMs)}`)
   output.line(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`)

@@ -25,11 +25,24 @@ export function addPeerCommand(program: Command): void {
       'Lists the peers, with their free room, their prices, what they admit of this cluster, and the workloads that they export.',
     )
     .action((flags: ControlFlags) => ask(flags, 'peer.list', printPeers))
+  addControlFlags(peer.command('reclaim'))
+    .argument('<workload>')
+    .description(
+      'Lets a paused workload go on that was offered to a cluster which is lost for good. Delete the card of that cluster first. If it runs the workload after all, both do.',
+    )
+    .action((workload: string, flags: ControlFlags) =>
+      ask(flags, 'peer.reclaim', (_answer, output) => printReclaimed(workload, output), { workload }),
+    )
 }
 
-function ask(flags: ControlFlags, operation: string, print: (answer: unknown, output: Output) => void): Promise<void> {
+function printReclaimed(workload: string, output: Output): void {
+  output.line(`${workload} goes on in this cluster`)
+  output.record({ workload })
+}
+
+function ask(flags: ControlFlags, operation: string, print: (answer: unknown, output: Output) => void, args = {}): Promise<void> {
   return withControl(flags, async (control, output, caller) => {
-    const answer = await caller.call(operation).catch(async (error: unknown) => {
+    const answer = await caller.call(operation, args).catch(async (error: unknown) => {
       if (!isUnknownOperation(error)) throw error
       // This says so if the node has no control plane at all.
       await control.get()

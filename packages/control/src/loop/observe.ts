@@ -1,7 +1,8 @@
 import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import { plan } from '../plan/plan.js'
-import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec } from '../plan/plan-types.js'
+import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import { NOTHING } from '../plan/rooms.js'
+import { reportFor } from '../store/hand-over-record.js'
 import { sourceOf } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
 
@@ -21,7 +22,17 @@ export function observe(parts: Parts): Observed {
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, use: usage.get(owner)?.get(workload) })
   }
-  return { nodes, workloads, mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined }
+  const handOvers = new Map<string, WorkloadReport>()
+  for (const [name, record] of contents.handOvers) {
+    const report = reportFor(record)
+    if (report !== undefined) handOvers.set(name, report)
+  }
+  return {
+    nodes,
+    handOvers,
+    workloads,
+    mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
+  }
 }
 
 function reportOf({ contents, store }: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {

@@ -13,7 +13,20 @@ import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
 
 const POLL_MS = 25
 /** The states in which a spec needs nothing more, and those from which only its user can help it. */
-const SETTLED = ['running', 'finished', 'written', 'linked', 'unlinked', 'declared', 'drained', 'alive', 'suspect', 'gone', 'unknown']
+const SETTLED = [
+  'running',
+  'finished',
+  'handed over',
+  'written',
+  'linked',
+  'unlinked',
+  'declared',
+  'drained',
+  'alive',
+  'suspect',
+  'gone',
+  'unknown',
+]
 const STUCK = ['failed', 'halted']
 
 const Text = v.pipe(v.string(), v.minLength(1), v.maxLength(256))

@@ -5,6 +5,7 @@ import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-
 import { type BackupSpec, namesOf, type Spec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
+import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
 import { unknownSpec } from './write-specs.js'
 
 /** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
@@ -35,6 +36,7 @@ const STATES: readonly WorkloadState[] = [
   'failed',
   'halted',
   'ending',
+  'paused',
   'waiting',
   'degraded',
   'starting',
@@ -42,6 +44,7 @@ const STATES: readonly WorkloadState[] = [
   'moving',
   'running',
   'finished',
+  'handed over',
 ]
 const RECORDS_SHOWN = 20
 const PoolState = v.object({ state: v.string(), why: v.string() })
@@ -94,6 +97,8 @@ export class Status {
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
       return { name, state, why, nodes: this.plan.nodesFor(unwell ?? ''), records }
     }
+    const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
+    if (handOver !== undefined) return { name, ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name)

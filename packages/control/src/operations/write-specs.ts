@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { nearestWord } from '@dwcp/base'
 import type { OperationCall } from '@dwcp/core'
+import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { planNow } from '../loop/observe.js'
@@ -11,6 +12,7 @@ import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
+import { NO_RECORD, stepsFor } from '../store/hand-over-record.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf } from '../store/stored-programs.js'
 
@@ -101,13 +103,22 @@ export async function deleteSpec(
   for (;;) {
     await store.sync(signal)
     const { isDeleted, spec } = contents.spec(kind, name) ?? {}
-    if (spec === undefined) throw unknownSpec(parts, kind, name)
+    const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
+    if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name)
     if (isDeleted) return
-    const step = kind === 'workload' ? putLive(specKey(spec), { spec, isDeleted: true }) : deleteLive(specKey(spec))
+    const key = specKey({ kind, name })
+    const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
-    const revision = await audit.commit([entry], [step, NEW_VERSION], { conditions: [store.unchanged()], signal })
+    const revision = await audit.commit([entry], [step, ...forgotten, NEW_VERSION], { conditions: [store.unchanged()], signal })
     if (revision !== undefined) return store.reach(revision, signal)
   }
+}
+
+/** Frees the name of a workload that another cluster has, and the quota of a guest. */
+function forgetHandOver({ contents, node }: Parts, name: string): readonly TransactionStep[] {
+  const { accepted, awayAt, guestOf, open } = contents.handOvers.get(name) ?? NO_RECORD
+  if (open !== undefined) throw controlError('ERR_CONTROL_HAND_OVER', `the hand-over of ${name} with ${open.cluster} is not settled yet`)
+  return (awayAt ?? guestOf) === undefined ? [] : stepsFor(name, { accepted }, node.handOvers.holdKey(name))
 }
 
 export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string): Error {

@@ -75,6 +75,8 @@ export interface Observed {
   readonly nodes: readonly ObservedNode[]
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
   readonly peers?: readonly Peer[]
+  /** The workloads that another cluster has or may have, which the loop leaves alone. */
+  readonly handOvers?: ReadonlyMap<string, WorkloadReport>
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }
@@ -133,6 +135,8 @@ export type WorkloadState =
   | 'halted'
   | 'failed'
   | 'finished'
+  | 'paused'
+  | 'handed over'
   | 'ending'
 
 /** The state of a declared workload, and its reason. */

@@ -118,6 +118,8 @@ class Planner {
   #keepRunning(workload: Declared): void {
     const { name } = workload
     const seen = this.#live(name)
+    const handOver = this.#observed.handOvers?.get(name)
+    if (handOver !== undefined) return this.#tell(name, handOver.state, handOver.why)
     const doing = this.#history.busy.get(name)
     if (doing !== undefined) return this.#tell(name, STATE_DURING[doing.action], doing.why)
     if (seen === undefined) return workload.isDeleted ? undefined : this.#start(workload)

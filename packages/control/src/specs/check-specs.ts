@@ -111,6 +111,10 @@ const mappingOf = <T>(
     v.minEntries(1, 'is empty'),
     v.maxEntries(most, `has more than ${most} entries`),
   )
+const Url = textThat(
+  (text) => /^https?:\/\/[!-~]{1,500}$/.test(text) && !/[@?#]/.test(text) && URL.canParse(text),
+  'a URL such as https://example.com',
+)
 const PeerSchema = fields({
   kind: v.literal('peer'),
   name: ClusterName,
@@ -121,12 +125,8 @@ const PeerSchema = fields({
     "east: '192.0.2.1:7420'",
     16,
   ),
-  gateway: v.optional(
-    textThat(
-      (text) => /^https?:\/\/[!-~]{1,500}$/.test(text) && !/[@?#]/.test(text) && URL.canParse(text),
-      'a URL such as https://example.com',
-    ),
-  ),
+  gateway: v.optional(Url),
+  sites: v.optional(mappingOf(Name, Url, 'cart: https://cart.example.com', 256)),
   quota: v.optional(PeerQuota),
   tenants: v.optional(mappingOf(TenantName, fields({ quota: PeerQuota }), 'shop: { quota: { cpu: 2 } }', 64)),
   prices: v.optional(fields({ usdPerCoreHour: v.optional(Usd), usdPerGibHour: v.optional(Usd) })),

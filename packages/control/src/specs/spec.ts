@@ -162,6 +162,8 @@ export interface PeerSpec {
   readonly nodes: Readonly<Record<string, string>>
   /** The URL to which callers of a workload that was handed over to it are sent on. */
   readonly gateway?: string | undefined
+  /** The same for the visitors of a program's own port, by the name of its workload. */
+  readonly sites?: Readonly<Record<string, string>> | undefined
   /** What it may run here without a tenant. @defaultValue nothing */
   readonly quota?: PeerQuota | undefined
   /** What it may run here for each of these tenants. @defaultValue nothing */

@@ -6,6 +6,7 @@ import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
 import type { Spec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
+import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { Borders } from './peers.js'
 import type { LiveEntry, Store } from './store.js'
 
@@ -36,6 +37,7 @@ export class Contents {
   readonly #store: Store
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
   #declared: { readonly revision: number; readonly workloads: ReadonlyMap<string, Declared> } | undefined
+  #handOvers: { readonly revision: number; readonly records: ReadonlyMap<string, HandOverRecord> } | undefined
   #rules: { readonly revision: number; readonly rules: Rules } | undefined
 
   constructor(store: Store) {
@@ -57,6 +59,17 @@ export class Contents {
     const { revision } = this.#store
     if (this.#declared?.revision !== revision) this.#declared = { revision, workloads: declaredBy(this.specs()) }
     return this.#declared.workloads
+  }
+
+  /** The record of each workload that has been part of a hand-over between clusters. */
+  get handOvers(): ReadonlyMap<string, HandOverRecord> {
+    const { revision } = this.#store
+    if (this.#handOvers?.revision === revision) return this.#handOvers.records
+    const records = this.#store
+      .under('handovers/')
+      .flatMap(([name, { value }]) => (v.is(RecordSchema, value) ? [[name, value] as const] : []))
+    this.#handOvers = { revision, records: new Map(records) }
+    return this.#handOvers.records
   }
 
   get rules(): Rules {

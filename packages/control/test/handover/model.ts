@@ -1,6 +1,6 @@
 // Two clusters that hand one workload back and forth. The records are the real ones. Each other step is one linearizable act of a group,
 // and any task may die or stand still between two of them, so a write whose outcome is unknown is a task that goes on very late.
-import { type Attempt, after, type HandOverEvent, type HandOverRecord, hasAccepted, NO_RECORD } from '../../src/handover/record.ts'
+import { type Attempt, after, type HandOverEvent, type HandOverRecord, hasAccepted, NO_RECORD } from '../../src/store/hand-over-record.ts'
 
 export const MISTAKES = [
   'a keeper that takes over ignores the hold',
@@ -254,9 +254,9 @@ const clone = ({ a, b, tasks, ...counts }: World): World => ({
 
 function keyOf({ a, answered, attempts, b, takeOvers, tasks }: World): string {
   const ofCluster = ({ copy, isDeclared, record: { accepted, awayAt, open } }: Cluster): string =>
-    `${open?.step}${open?.id} ${awayAt} ${accepted} ${isDeclared} ${copy?.life}${copy?.epoch}${copy?.answers}${copy?.mode}`
+    `${open?.step}${open?.id} ${awayAt} ${accepted.join()} ${isDeclared} ${copy?.life}${copy?.epoch}${copy?.answers}${copy?.mode}`
   const ofTasks = tasks.map((task) => `${task.kind}${task.at}${task.attempt.id}${task.next}${task.epoch}${task.answers}${task.isTaken}`)
-  return `${answered}${attempts}${takeOvers} ${ofCluster(a)} ${ofCluster(b)} ${ofTasks.sort()}`
+  return `${answered}${attempts}${takeOvers} ${ofCluster(a)} ${ofCluster(b)} ${ofTasks.sort().join()}`
 }
 
 /** Visits every state that can be reached, and stops at the first problem, with the shortest way to it. */

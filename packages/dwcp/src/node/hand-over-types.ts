@@ -22,7 +22,7 @@ export interface ArrivalOptions extends Omit<CheckpointReport['options'], 'durab
   readonly durable: DurableOptions
   readonly life: string
   /** Writes the hold. It is called when this node owns the name, and before anything is stored that could run. */
-  hold(): Promise<void>
+  readonly hold: () => Promise<void>
 }
 
 /** Hands a durable workload of this node over to a cluster. */

@@ -5,6 +5,7 @@ import { toJson } from '@dwcp/program/wire'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
 import { MAX_CALL_BYTES, parseBody, readBody, traceOf } from '../http/requests.js'
+import { sendOn } from '../http/send-on.js'
 import type { ServerParts } from '../http/server.js'
 import { Feeds } from '../programs/feeds.js'
 import type { ApiCaller } from './api-caller.js'
@@ -32,7 +33,12 @@ export class WorkloadRoutes {
     this.#feeds = new Feeds(node.programs, parts)
   }
 
-  async answer(request: IncomingMessage, response: ServerResponse, { path, query, caller, check }: Admitted): Promise<void> {
+  answer(request: IncomingMessage, response: ServerResponse, admitted: Admitted): Promise<void> {
+    const redirect = (error: unknown): Promise<never> => sendOn(error, this.#node.operations, request.url ?? '', ({ gateway }) => gateway)
+    return this.#answer(request, response, admitted).catch(redirect)
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse, { path, query, caller, check }: Admitted): Promise<void> {
     const [, called, method, followed, feed] = ROUTE.exec(`${request.method} ${path}`) ?? []
     const workload = decode(called ?? followed ?? '')
     if (workload === '')

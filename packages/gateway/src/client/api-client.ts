@@ -79,7 +79,7 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
       throw gatewayError('ERR_GATEWAY_TOKEN', 'the token has characters that no token has')
     const headers = { ...init.headers, ...(secret !== undefined && { authorization: `Bearer ${secret}` }) }
     try {
-      const response = await fetch(base + path, { method: 'POST', ...init, headers, redirect: 'error' })
+      const response = await fetch(base + path, { method: 'POST', ...init, headers, redirect: 'manual' })
       if (response.ok) return await read(response)
       if (response.headers.get('content-type') === 'application/json') throw errorOf(await response.text())
       throw new Error(`it has answered with the status ${response.status}`)

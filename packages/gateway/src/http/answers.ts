@@ -14,7 +14,7 @@ const STATUSES: Readonly<Record<number, RegExp>> = {
   401: /^ERR_GATEWAY_TOKEN$/,
   403: /^ERR_(GATEWAY_FORBIDDEN|CORE_DENIED)$/,
   404: /^ERR_(GATEWAY_NOT_FOUND|CORE_UNKNOWN_WORKLOAD|PROGRAM_NO_MEMBER)$/,
-  410: /_(FEED_GAP|WORKLOAD_ENDED)$/,
+  410: /_(FEED_GAP|WORKLOAD_ENDED|HANDED_OVER)$/,
   413: /^ERR_(GATEWAY_TOO_LARGE|WORKLOAD_LIMIT)$/,
   422: /^ERR_GATEWAY_KEY_REUSED$/,
   429: /^ERR_GATEWAY_RATE$/,
@@ -25,6 +25,8 @@ const STATUSES: Readonly<Record<number, RegExp>> = {
 
 export function failureOf(thrown: unknown): Failure {
   const { name, message } = asError(thrown)
+  if (isDwcpError(thrown, 'ERR_CORE_HANDED_OVER') && typeof thrown.details['location'] === 'string')
+    return { status: 307, error: { code: thrown.code, message, retryable: false, ...thrown.details } }
   // An operation refuses an argument with these two.
   const code = !isDwcpError(thrown) && (name === 'TypeError' || name === 'RangeError') ? 'ERR_GATEWAY_REQUEST' : codeOf(thrown)
   const retryable = isDwcpError(thrown) && thrown.retryable
@@ -35,6 +37,7 @@ export function failureOf(thrown: unknown): Failure {
 
 export function sendFailure(response: ServerResponse, { status, error }: Failure): void {
   if (response.headersSent) return void response.end(`event: error\ndata: ${JSON.stringify({ error })}\n\n`)
+  if (status === 307) response.setHeader('location', String(error['location']))
   if (status === 401) response.setHeader('www-authenticate', 'Bearer')
   if (status === 429 || status === 503) response.setHeader('retry-after', '1')
   send(response, status, JSON.stringify({ error }))

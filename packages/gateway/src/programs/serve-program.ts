@@ -1,9 +1,10 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
-import type { ProgramClient } from '@dwcp/core'
+import type { DwcpNode, ProgramClient } from '@dwcp/core'
 import { gatewayError } from '../errors.js'
 import { type Failure, failureOf } from '../http/answers.js'
 import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
+import { sendOn } from '../http/send-on.js'
 import { type Gateway, type GatewayOptions, openServer } from '../http/server.js'
 import { Feeds } from './feeds.js'
 
@@ -24,7 +25,7 @@ const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
  * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
  */
 export async function serveProgram(
-  client: Pick<ProgramClient, 'programs'>,
+  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'operations'>>,
   workload: string,
   options: ProgramGatewayOptions = {},
 ): Promise<Gateway> {
@@ -69,13 +70,19 @@ export async function serveProgram(
     function describe(thrown: unknown): Failure {
       const failure = failureOf(thrown)
       const { code, message, stack = message } = failure.error
-      if (/^ERR_(GATEWAY_.*|PROGRAM_FEED_GAP)$/.test(code)) return failure
-      const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST)$/.test(code)
+      if (/^ERR_(GATEWAY_.*|PROGRAM_FEED_GAP)$/.test(code) || failure.status === 307) return failure
+      const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER)$/.test(code)
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
       return { status, error: { code, message: STATUS_CODES[status] ?? '' } }
     }
 
-    return { answer, describe }
+    return {
+      answer: (request, response) =>
+        answer(request, response).catch((error: unknown) =>
+          sendOn(error, client.operations, request.url ?? '', ({ sites }) => sites?.[workload]),
+        ),
+      describe,
+    }
   })
 }

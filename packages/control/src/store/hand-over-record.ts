@@ -1,5 +1,8 @@
 // What a cluster remembers about the hand-overs of one workload. docs/wire/handover.md describes the protocol.
+import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
+import type { WorkloadReport } from '../plan/plan-types.js'
+import { putLive } from './store.js'
 
 /** One attempt to hand a workload over. */
 export interface Attempt {
@@ -10,6 +13,7 @@ export interface Attempt {
   readonly life: string
 }
 
+/** It stays for ever, since the other cluster may ask about an attempt at any time. */
 export interface HandOverRecord {
   /** While this is present, the copy must not run. A copy that is `spare` was given away or refused, and is to be deleted. */
   readonly open?: (Attempt & { readonly step: 'offered' | 'arriving' | 'spare' }) | undefined
@@ -63,3 +67,18 @@ export function after(record: HandOverRecord, event: HandOverEvent, attempt: Att
 
 export const hasAccepted = ({ accepted }: HandOverRecord, { cluster, id }: Omit<Attempt, 'life'>): boolean =>
   accepted.some(([from, attempt]) => from === cluster && attempt === id)
+
+/** Writes a record together with the hold that core obeys. */
+export function stepsFor(workload: string, record: HandOverRecord, holdKey: string): readonly TransactionStep[] {
+  const held = record.open?.life ?? (record.awayAt === undefined ? undefined : '')
+  return [putLive(`handovers/${workload}`, record), held === undefined ? { delete: holdKey } : { put: holdKey, value: held }]
+}
+
+/** The state of a workload that the loop must leave alone. */
+export function reportFor({ awayAt, open }: HandOverRecord): WorkloadReport | undefined {
+  if (open?.step === 'arriving') return { state: 'starting', why: `the cluster ${open.cluster} is handing it over` }
+  if (awayAt !== undefined) return { state: 'handed over', why: `it was handed over to the cluster ${awayAt}` }
+  if (open?.step === 'spare') return { state: 'ending', why: `its hand-over from the cluster ${open.cluster} was given up` }
+  const why = `it was offered to the cluster ${open?.cluster}, and stays paused until that cluster says whether it has taken it`
+  return open && { state: 'paused', why }
+}

@@ -1,0 +1,103 @@
+// What a cluster checks before a workload leaves it, and before one comes.
+import { isRecord } from '@dwcp/base'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { declaredBy } from '../plan/declared.js'
+import { checkSpecs } from '../specs/check-specs.js'
+import { digestOf } from '../specs/modules.js'
+import { quotaOf } from '../specs/peer-spec.js'
+import type { WorkloadSpec } from '../specs/spec.js'
+import { readProgram } from '../store/stored-programs.js'
+import { whyOverQuota } from '../tenants/quota.js'
+
+/** What goes along with a workload. */
+export interface Papers {
+  readonly spec: WorkloadSpec<string>
+  readonly tenant?: string | undefined
+}
+
+const MIB = 2 ** 20
+
+export const handOverRefusal = (message: string): Error => controlError('ERR_CONTROL_HAND_OVER', message)
+
+/** A member of a former version would run a workload that is held, or start one anew that has left. */
+export async function requireAbleGroup({ contents, node, store }: Parts, signal: AbortSignal | undefined): Promise<void> {
+  const { settings } = await store.use(signal, (kv, options) => kv.status(options))
+  if (settings === undefined) throw handOverRefusal("a hand-over needs the control plane in the group's own store, and it is in etcd")
+  const { incoming, learners, outgoing } = node.group.status().members
+  for (const member of [...incoming, ...outgoing, ...learners]) {
+    const obeys = node.handOvers.obeysHolds(member)
+    if (obeys === false) throw handOverRefusal(`the member ${member} has an older version: upgrade it`)
+    if (obeys === undefined && contents.handOvers.size === 0)
+      throw handOverRefusal(`the first hand-over of a cluster needs all members up, and ${member} is not`)
+  }
+}
+
+/** The papers of a workload that runs here, and the program that they name. One without a spec gets a plain one. */
+export async function papersOf(
+  { contents, node, store }: Parts,
+  name: string,
+  signal: AbortSignal,
+): Promise<Papers & { readonly program: Uint8Array }> {
+  const { declared, handOvers, rules } = contents
+  const [workload, own] = [node.workload(name), declared.get(name)]
+  const { durable, shards = 1, state } = node.workloads().find(({ id }) => id === name) ?? {}
+  if (workload?.module === undefined || durable === undefined)
+    throw handOverRefusal(`${name} is no durable program that runs on ${node.id}`)
+  if (shards > 1) throw handOverRefusal(`${name} has shards, which must stay in one cluster`)
+  if (state !== 'running' || handOvers.get(name)?.open !== undefined || own?.isDeleted)
+    throw handOverRefusal(`${name} is moving, paused or ending; dwcp explain ${name} says more`)
+  const program = own?.spec.program === undefined ? workload.module : await readProgram(store, own.spec.program, signal)
+  const needed = own?.demand ?? node.fleet.workloads().find(({ id }) => id === name)?.demand
+  const { memoryBytes } = await workload.stats()
+  const spec: WorkloadSpec<string> = {
+    ...(own?.spec ?? { kind: 'workload', demand: needed?.cpuMilli ? { cpu: needed.cpuMilli / 1000 } : undefined }),
+    name,
+    count: undefined,
+    program: digestOf(program),
+    jurisdictions: rules.jurisdictionsOf(name),
+  }
+  // The target counts the demand against its quota.
+  const isEnough = memoryBytes <= demandOf(spec).memoryBytes
+  const demand = isEnough ? spec.demand : { ...spec.demand, memory: `${Math.ceil(memoryBytes / MIB)}MiB` }
+  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), program }
+}
+
+/** Checks what another cluster has sent as papers. @throws `ERR_CONTROL_SPEC` */
+export function checkPapers(papers: unknown): Papers {
+  const { spec: given, tenant } = isRecord(papers) ? papers : {}
+  const [spec] = checkSpecs([given])
+  const isOne = spec?.kind === 'workload' && spec.count === undefined && (spec.shards ?? 1) === 1 && spec.durable !== false
+  if (!isOne || typeof spec.program !== 'string') throw handOverRefusal('the spec is not that of one durable program')
+  return { spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined }
+}
+
+/** Why this node does not take a workload from a cluster, if the workload has a memory of this size. */
+export function whyNotAdmitted({ contents, node }: Parts, cluster: string, papers: Papers, memoryBytes = 0): string | undefined {
+  const { borders, declared, handOvers, rules } = contents
+  const { spec, tenant } = papers
+  const { jurisdictions, name } = spec
+  const card = borders.card(cluster)
+  const quota = card && quotaOf(card, tenant)
+  const whose = tenant === undefined ? 'workloads without a tenant' : `the tenant ${tenant}`
+  if (quota === undefined) return `the card of ${cluster} has no quota for ${whose}`
+  if (rules.tenantOf(name) !== tenant) return tenant === undefined ? `the name ${name} belongs to a tenant` : `there is no tenant ${tenant}`
+  const place = rules.node(node.id)?.jurisdiction
+  if (jurisdictions?.includes(place ?? '') === false)
+    return `it is in ${place ?? 'no declared jurisdiction'}, and ${name} must stay in ${jurisdictions.join(' or ')}`
+  const guests = [...handOvers].flatMap(([other, { awayAt, guestOf, open }]) => {
+    const host = open?.step === 'arriving' ? open.cluster : awayAt === undefined ? guestOf : undefined
+    return host === cluster && other !== name && rules.tenantOf(other) === tenant ? (declared.get(other)?.demand ?? []) : []
+  })
+  const demand = demandOf(spec)
+  const over = whyOverQuota(quota, {
+    workloads: guests.length + 1,
+    cpuMilli: guests.reduce((sum, guest) => sum + guest.cpuMilli, demand.cpuMilli),
+    memoryBytes: guests.reduce((sum, guest) => sum + guest.memoryBytes, Math.max(demand.memoryBytes, memoryBytes)),
+  })
+  return over && `${cluster} would pass ${over}`
+}
+
+export function demandOf(spec: WorkloadSpec<string>): { readonly cpuMilli: number; readonly memoryBytes: number } {
+  return declaredBy([{ spec, revision: 0 }]).get(spec.name)?.demand ?? { cpuMilli: 0, memoryBytes: 0 }
+}

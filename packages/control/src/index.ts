@@ -9,7 +9,7 @@ export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/loop-state.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
-export { plan } from './plan/plan.js'
+export { plan, type Rehearsal, rehearse } from './plan/plan.js'
 export type {
   Action,
   History,

@@ -20,6 +20,7 @@ interface DemoFlags {
   readonly downtime?: number
   readonly keep?: boolean
   readonly vm?: boolean
+  readonly burst?: boolean
   readonly json?: boolean
 }
 
@@ -73,6 +74,17 @@ export function addDemoCommand(program: Command): void {
         'keep',
       ]),
     )
+    .addOption(
+      new Option('--burst', 'show instead how a full group rents a machine and gives it back; it needs no account').conflicts([
+        'workload',
+        'bytes',
+        'dirtyRate',
+        'downtime',
+        'link',
+        'vm',
+        'keep',
+      ]),
+    )
     .option('--keep', 'keep the nodes running, and print how to use them')
     .option('--json', 'print one JSON object on each line; the last one is the report')
     .action(async (flags: DemoFlags) => {
@@ -83,7 +95,9 @@ export function addDemoCommand(program: Command): void {
       tellMissingAddon()
       using display = await createProgressDisplay(output)
       const show = flags.vm ? (await import('./machine-demo.js')).showMachine : showPrograms
-      const report = await show({ ...options, signal: interruption.signal }, output, display)
+      const report = flags.burst
+        ? await (await import('./burst-demo.js')).showBurst(interruption.signal, output)
+        : await show({ ...options, signal: interruption.signal }, output, display)
       output.record(report)
       if (!report.verified) throw cliError('ERR_CLI_NOT_VERIFIED', 'the state or an answer is not right; the report says which')
     })

@@ -1,13 +1,14 @@
 import { writeAddress } from '@dwcp/base'
 import type { DwcpNode, NodeGroupOptions } from '@dwcp/core'
 import type { Address } from '@dwcp/interface'
+import type { RentingNode } from '../cloud/renting.js'
 import { usageError } from '../errors.js'
 import type { Gateways } from '../gateway/gateway-flags.js'
-import type { Security } from '../security-flags.js'
 import type { NodeLog } from './node-log.js'
 
-export interface ServiceOptions extends Gateways {
-  readonly security: Security
+export interface ServiceOptions extends Gateways, RentingNode {
+  /** Present if other nodes may join here. */
+  readonly invitation?: object
   /** The directory of the node's identity and trust store. */
   readonly membership?: string
   /** The node's group, given by the first members. The list is empty if the members add this node later. */
@@ -24,12 +25,15 @@ type Service = Disposable | AsyncDisposable | undefined
  * whatever adds operations must do that before the first `await`.
  */
 export async function loadServices(
-  { api, federation: listen, group, membership: directory, security }: ServiceOptions,
+  options: ServiceOptions,
   { logger, tell }: NodeLog,
 ): Promise<(node: DwcpNode) => Promise<AsyncDisposable>> {
+  const { api, federation: listen, group, membership: directory, security } = options
   const gateway = (api ?? group) && (await import('@dwcp/gateway'))
   const plane = group && (await import('@dwcp/control'))
   const peers = group && directory !== undefined ? await import('@dwcp/federation') : undefined
+  const cloud = group && (await import('../cloud/renting.js'))
+  const renting = options.invitation && directory !== undefined ? cloud?.rentingOf(directory, options) : undefined
   const telemetry = api && (await import('@dwcp/telemetry'))
   return async (node) => {
     const started: Service[] = []
@@ -40,7 +44,7 @@ export async function loadServices(
     }
     try {
       const control = plane?.startControl(node, { logger })
-      started.push(control)
+      started.push(control, control && cloud?.startCloud(node, control, { renting, logger }))
       if (group) started.push(gateway?.addTokenOperations(node))
       if (peers && control && directory !== undefined) {
         const federation = await peers.startFederation(node, control, { directory, listen, postQuantum: security.postQuantum, logger })

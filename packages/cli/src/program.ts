@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { addCostCommand } from './cloud/cost-command.js'
 import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
@@ -69,6 +70,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Declare what should run:')
   addSpecCommands(program)
   addAuditCommand(program)
+  addCostCommand(program)
   program.commandsGroup('Keep data:')
   addKvCommand(program)
   addStateCommand(program)

@@ -5,11 +5,13 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type CostReport, localProvider } from '@dwcp/cloud'
 import { ControlClient, type PoolSpec } from '@dwcp/control'
-import { foundCluster, kv } from '@dwcp/core'
+import { connectClient, foundCluster, kv } from '@dwcp/core'
 import { printCost } from '../cloud/cost-command.js'
 import { answerWith } from '../control/call.js'
 import { cliError } from '../errors.js'
+import { statusOf } from '../node/running-node.js'
 import type { Output } from '../output.js'
+import { readSecurity } from '../security-flags.js'
 import { ownCommand, startNodeProcess } from './child.js'
 import { type Later, withCleanUp } from './clean-up.js'
 
@@ -59,10 +61,9 @@ async function runSteps(signal: AbortSignal, output: Output, later: Later): Prom
   later(() => home[Symbol.asyncDispose]())
   const control = new ControlClient((...call) => home.caller.call(...call))
   const cost = async (): Promise<CostReport> => answerWith<CostReport>(await home.caller.call('cost', {}), 'pools', 'machines')
-  const ask = async (payload: Uint8Array): Promise<Uint8Array> => {
-    const answer = await home.caller.call('request', { workload: 'shop/report', payload: Buffer.from(payload).toString('base64') })
-    return Buffer.from(answerWith<{ readonly payload: string }>(answer, 'payload').payload, 'base64')
-  }
+  const client = await connectClient({ nodes: [(await statusOf(home)).address], ...(await readSecurity({ identity })) })
+  later(() => client.close())
+  const ask = async (payload: Uint8Array): Promise<Uint8Array> => (await client.request('shop/report', payload, { signal })).payload
   let [shown, orderedMs] = [0, Number.NaN]
   /** Prints the decisions of the loop until a condition holds. */
   const until = async (what: string, holds: () => Promise<boolean>): Promise<void> => {

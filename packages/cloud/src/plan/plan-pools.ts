@@ -89,7 +89,8 @@ class PoolPlanner {
     const { atMs = 0, machines } = listings.get(placeOf(order.site)) ?? {}
     const isListed = machines?.some((one) => one.name === name)
     // Each call starts the wait anew, also that of another renter.
-    const missingMs = isListed === false && !busy.has(name) ? atMs - this.#begin(`missing ${name} ${order.calls}`) : Number.NEGATIVE_INFINITY
+    const missingMs =
+      isListed === false && !busy.has(name) ? atMs - this.#begin(`missing ${name} ${order.calls}`) : Number.NEGATIVE_INFINITY
     const node = observed.nodes.find(({ id }) => id === name)
     const isAlive = node?.state === 'alive' && node.kinds.length > 0
     if (isListed && !order.wasListed) this.#act('see', name, { ...order, wasListed: true }, 'the provider lists it')

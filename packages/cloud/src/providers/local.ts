@@ -3,8 +3,9 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { checkArray, checkString, sleep } from '@dwcp/base'
-import { type MachineProvider, systemClock } from '@dwcp/interface'
+import { setTimeout as delay } from 'node:timers/promises'
+import { checkArray, checkString } from '@dwcp/base'
+import type { MachineProvider } from '@dwcp/interface'
 import { readUserData } from './cloud-init.js'
 import { type ProviderOptions, tagOf } from './tags.js'
 
@@ -76,7 +77,7 @@ export function localProvider(options: LocalOptions): MachineProvider {
       const home = join(directory, id)
       await rm(join(home, power))
       // After a restart of this host there is no shell that would delete the folder.
-      for (let waitedMs = 0; waitedMs < END_MS && existsSync(home); waitedMs += POLL_MS) await sleep(systemClock, POLL_MS, signal)
+      for (let waitedMs = 0; waitedMs < END_MS && existsSync(home); waitedMs += POLL_MS) await delay(POLL_MS, undefined, { signal })
       await rm(home, { recursive: true, force: true })
     },
   }

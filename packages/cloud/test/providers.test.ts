@@ -1,0 +1,120 @@
+// The providers of the clouds run here over clients in memory. `npm run test:cloud` runs the same suite with the real SDKs.
+import { mkdtempSync, readFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type ProviderLab, providerCompliance } from '@dwcp/compliance'
+import type { MachineOrder, MachineProvider } from '@dwcp/interface'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { awsProvider, azureProvider, gcpProvider, localProvider } from '../src/index.ts'
+import { writeUserData } from '../src/providers/cloud-init.ts'
+
+const { signal } = new AbortController()
+const order = (name: string): MachineOrder => {
+  const userData = writeUserData({ join: ['secret', '127.0.0.1:7400', '--node-id', name], node: ['--labels', "it's=$HOME"] })
+  return { name, type: 'small', isSpot: false, userData }
+}
+const failure = (fields: object): Error => Object.assign(new Error('refused'), fields)
+
+/** The machines of a cloud with their clusters. Each page has one. */
+class Cloud extends Map<string, string> {
+  page(tag: string, from = '0'): { names: string[]; next?: string } {
+    const names = [...this].flatMap(([name, cluster]) => (cluster === tag ? [name] : [])).slice(Number(from))
+    return { names: names.slice(0, 1), ...(names.length > 1 && { next: String(Number(from) + 1) }) }
+  }
+}
+
+function inMemory(name: string, open: (cloud: Cloud, cluster: string) => MachineProvider): void {
+  providerCompliance(`${name} over a client in memory`, async () => {
+    const cloud = new Cloud()
+    return { open: (cluster) => open(cloud, cluster), order, close: async () => undefined }
+  })
+}
+
+const call =
+  <Input, Output>(answer: (input: Input) => Output) =>
+  async (input: object, options: { signal?: AbortSignal; abortSignal?: AbortSignal }): Promise<Output> => {
+    ;(options.signal ?? options.abortSignal)?.throwIfAborted()
+    return answer(input as Input)
+  }
+
+inMemory('aws', (cloud, cluster) => {
+  const client = {
+    describeInstances: call(({ Filters, NextToken }: { Filters: [{ Values: [string] }]; NextToken?: string }) => {
+      const { names, next } = cloud.page(Filters[0].Values[0], NextToken)
+      return {
+        Reservations: [{ Instances: names.map((Value) => ({ InstanceId: `i-${Value}`, Tags: [{ Key: 'Name', Value }] })) }],
+        NextToken: next,
+      }
+    }),
+    runInstances: call(({ TagSpecifications: [{ Tags }] }: { TagSpecifications: [{ Tags: [{ Value: string }, { Value: string }] }] }) => {
+      const name = cloud.has(Tags[0].Value) ? `${Tags[0].Value} again` : Tags[0].Value
+      cloud.set(name, Tags[1].Value)
+      return { Instances: [{ InstanceId: `i-${name}` }] }
+    }),
+    terminateInstances: call(({ InstanceIds: [id] }: { InstanceIds: [string] }) => {
+      if (!cloud.delete(id.slice(2))) throw failure({ name: 'InvalidInstanceID.NotFound' })
+    }),
+  }
+  return awsProvider(client, { cluster })
+})
+
+inMemory('azure', (cloud, cluster) => {
+  const poller = (work: () => void) => ({ pollUntilDone: (options: object) => call(work)({}, options) })
+  const virtualMachines = {
+    async *list(_group: string, { abortSignal }: { abortSignal: AbortSignal }) {
+      abortSignal.throwIfAborted()
+      for (const [name, tag] of cloud) yield { name, tags: { 'dwcp-cluster': tag } }
+    },
+    createOrUpdate: (_group: string, name: string, { tags }: { tags?: Record<string, string> }) =>
+      poller(() => {
+        if (cloud.has(name)) throw failure({ statusCode: 412 })
+        cloud.set(name, tags?.['dwcp-cluster'] ?? '')
+      }),
+    delete: (_group: string, name: string) => poller(() => cloud.delete(name)),
+  }
+  return azureProvider({ virtualMachines }, { cluster })
+})
+
+inMemory('gcp', (cloud, cluster) => {
+  const instances = {
+    list: call(({ filter, pageToken }: { filter: string; pageToken?: string }) => {
+      const { names, next = null } = cloud.page(filter.split('"')[1] ?? '', pageToken)
+      return { data: { items: names.map((name) => ({ name })), nextPageToken: next } }
+    }),
+    insert: call(({ requestBody: { labels, name } }: { requestBody: { name: string; labels: Record<string, string> } }) => {
+      if (cloud.has(name)) throw failure({ status: 409 })
+      cloud.set(name, labels['dwcp-cluster'] ?? '')
+      return { data: { status: 'RUNNING' } }
+    }),
+    delete: call(({ instance }: { instance: string }) => {
+      if (!cloud.delete(instance)) throw failure({ status: 404 })
+      return { data: { status: 'RUNNING' } }
+    }),
+  }
+  return gcpProvider({ instances, zoneOperations: { wait: call(() => ({ data: { status: 'DONE' } })) } }, { cluster })
+})
+
+/** In the place of `dwcp` stands a script that prints its words. The demo runs the real one. */
+async function localLab(): Promise<ProviderLab & { readonly directory: string }> {
+  const directory = mkdtempSync(join(tmpdir(), 'dwcp-local '))
+  const command = ['sh', '-c', 'echo "$@"; if [ "$1" = node ]; then echo "process $$"; exec sleep 600; else cat; echo; fi', 'dwcp']
+  const close = (): Promise<void> => rm(directory, { recursive: true, force: true, maxRetries: 5 })
+  return { directory, open: (cluster) => localProvider({ cluster, directory, command }), order, close }
+}
+
+providerCompliance('local processes', localLab)
+
+test('a local machine joins with the token on its input, runs its node with the words as they are, and ends with its process', async () => {
+  const lab = await localLab()
+  onTestFinished(lab.close)
+  const provider = await lab.open('lab')
+  await provider.create(order('m-1'), signal)
+  const log = (): string => readFileSync(join(lab.directory, 'm-1', 'log'), 'utf8')
+  await vi.waitFor(() => expect(log()).toMatch(/process \d+\n/), { timeout: 20_000 })
+  const [joins, token, runs, pid] = log().split('\n')
+  expect([joins, token]).toEqual(['trust join - 127.0.0.1:7400 --node-id m-1 --identity identity', 'secret'])
+  expect(runs).toMatch(/^node --labels it's=\$HOME --identity identity .* --listen 127.0.0.1:0$/)
+  await provider.destroy('m-1', signal)
+  expect(() => process.kill(Number(pid?.split(' ')[1]), 0)).toThrow('ESRCH')
+})

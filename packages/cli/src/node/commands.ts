@@ -15,7 +15,7 @@ import { defaultName } from '../program-source.js'
 import { admitTo, openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
-import { parseDuration } from '../units.js'
+import { parseDuration, wholeNumber } from '../units.js'
 import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
 import { addPeer, addRestriction, addShardsFlag } from './node-flags.js'
@@ -24,7 +24,6 @@ import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
 const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']
 export const NODE_PORT = 7400
-const MAX_SEED = Number.MAX_SAFE_INTEGER
 
 export interface NodeFlags
   extends SecurityFlags,
@@ -67,7 +66,7 @@ export function addNodeCommands(program: Command): void {
     )
     .argument('<file>', 'the program')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')
-    .option('--seed <number>', 'the seed of the program’s random numbers (default: random)', parseSeed)
+    .option('--seed <number>', 'the seed of the program’s random numbers (default: random)', wholeNumber('--seed', 0))
     .option('--upgrade', 'if the durable workload exists with another program, upgrade it to this one')
     .action(async (source: string, flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
@@ -229,10 +228,4 @@ function parseCarriers(text: string): typeof CARRIERS {
   if (names.some((name) => !['tcp', ...CARRIERS].includes(name)))
     throw usageError(`--carriers ${text}: write ${CARRIERS.join(', ')} or tcp, with commas between them`)
   return names.flatMap((name) => CARRIERS.filter((kind) => kind === name))
-}
-
-function parseSeed(text: string): number {
-  const seed = Number(text)
-  if (!/^\d+$/.test(text) || seed > MAX_SEED) throw usageError(`--seed ${text}: write a whole number up to ${MAX_SEED}`)
-  return seed
 }

@@ -5,7 +5,7 @@ import type { Command } from 'commander'
 import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import type { Output } from '../output.js'
-import { parseDuration } from '../units.js'
+import { parseDuration, wholeNumber } from '../units.js'
 import { callWithPlace, parsePlace, parseTime } from './backup-command.js'
 import { type ControlFlags, withControl } from './reach-control.js'
 import { addControlFlags, printRecords } from './spec-commands.js'
@@ -31,7 +31,7 @@ export function addAuditCommand(program: Command): void {
   addControlFlags(audit.command('list'))
     .description('Prints the newest records, oldest first.')
     .argument('[subject]', 'only the records about this workload or node')
-    .option('--limit <number>', 'how many, up to 10000', parseLimit, 50)
+    .option('--limit <number>', 'how many, up to 10000', wholeNumber('--limit', 1, 10_000), 50)
     .option('--from <place>', 'read the log of the last backup at this place', parsePlace)
     .option('--at <time>', 'read the log of the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
     .action(printList)
@@ -99,9 +99,4 @@ function printReport(flags: ReportFlags): Promise<void> {
     if (failed.length > 0)
       throw cliError('ERR_CLI_NOT_VERIFIED', `${failed.length} of ${evidence.checks.length} checks have failed: ${failed.join(', ')}`)
   })
-}
-
-function parseLimit(text: string): number {
-  if (!/^[1-9]\d{0,3}$|^10000$/.test(text)) throw usageError(`--limit ${text}: write a number from 1 to 10000`)
-  return Number(text)
 }

@@ -7,7 +7,7 @@ import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor } from '../output.js'
 import { formatTable } from '../table.js'
-import { formatBytes } from '../units.js'
+import { formatBytes, wholeNumber } from '../units.js'
 import { type ControlFlags, withControl } from './reach-control.js'
 import { addControlFlags } from './spec-commands.js'
 
@@ -49,7 +49,7 @@ export function addBackupCommand(program: Command): void {
     .description('Takes a backup while everything runs. If it would lack anything, it fails and says what.')
     .option('--to <place>', `${PLACE} (default: as the backup spec says)`, parsePlace)
     .option('--passphrase-file <file>', "include the authority's key, encrypted with the first line of this file", parsePath)
-    .option('--keep <count>', 'then delete all but so many backups, and those that they build on', parseKeep)
+    .option('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber('--keep', 1, 999_999))
     .option('--tenant <name>', "take only this tenant's data")
     .option('--jurisdiction <name>', 'where the place is, for rules of residence')
     .action((flags: BackupFlags) =>
@@ -170,9 +170,4 @@ export function parseTime(text: string): string {
   if (Number.isNaN(Date.parse(time)) || new Date(day).toJSON()?.slice(0, 10) !== day)
     throw usageError(`--at ${text}: write a day and a time, such as 2030-01-31T12:00Z`)
   return new Date(time).toISOString()
-}
-
-function parseKeep(text: string): number {
-  if (!/^[1-9]\d{0,5}$/.test(text)) throw usageError(`--keep ${text}: write a number from 1`)
-  return Number(text)
 }

@@ -11,7 +11,7 @@ const work = join(root, 'build', 'reference-entries')
 const { homepage, version } = readJson(join(root, 'package.json'))
 const FRONT_PAGE = `These pages list the functions and types of DWCP. [The manual](${homepage}#readme) explains how to use them.
 
-Most applications need only {@link "${FACADE}"}: {@link "${FACADE}".startNode | startNode} starts a node, and
+Most applications need only {@link "${FACADE}" | ${FACADE}}: {@link "${FACADE}".startNode | startNode} starts a node, and
 {@link "${FACADE}".connectClient | connectClient} connects to one. {@link "${FACADE}/program".buildProgram | buildProgram} makes a workload of a class.
 
 Deprecated names are left out. They still work, and your editor names the replacement of each.`
@@ -32,6 +32,7 @@ const application = await Application.bootstrap({
   readme: write('README.md', FRONT_PAGE),
   disableSources: true,
   excludeExternals: true,
+  navigation: { includeFolders: false },
   sortEntryPoints: false,
   validation: { notExported: false },
 })

@@ -21,7 +21,9 @@ const backends = { zstd, lz4, xxh3: hash.backend, blake3: blake3.backend, ...oth
 if (zstd.canEncode) same(await native.zstdDecompress(await native.zstdCompress(target), { maxBytes: BYTES }))
 same(await native.lz4Decompress(await native.lz4Compress(target), { lengthBytes: BYTES }))
 same(await native.deltaApply(await native.deltaMatch(target, base), base, { lengthBytes: BYTES }))
-same(await native.applyPageDelta(await native.encodePageDelta(target, base, PAGES), base.slice(), PAGES))
+const pages = base.slice()
+await native.applyPageDelta(await native.encodePageDelta(target, base, PAGES), pages, PAGES)
+same(pages)
 const chunks = await native.cutChunks(target, { leastBytes: 2048, averageBytes: 8192, mostBytes: 65_536, digest: 'blake3' })
 
 const start = (id) => startNode({ id, dataDirectory: mkdtempSync('data-'), plaintext: true })

@@ -13,6 +13,7 @@ import { HandOvers } from './handover/hand-overs.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
 import { type LoopState, loopState } from './loop/loop-state.js'
 import { Member } from './loop/member.js'
+import { nodeRules } from './loop/node-rules.js'
 import { peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
 import { controlOperations } from './operations/operations.js'
@@ -25,6 +26,7 @@ import { type BackupStats, backupStats } from './store/backup-outcomes.js'
 import { Contents } from './store/contents.js'
 import type { Borders } from './store/peers.js'
 import { Store } from './store/store.js'
+import { StoreQuota } from './store/store-quota.js'
 import type { Rules } from './tenants/rules.js'
 
 /** The options of {@link startControl}. Give all members the same. */
@@ -75,16 +77,19 @@ export class Control extends ControlClient implements AsyncDisposable {
     }
     setMaxListeners(0, this.#closing.signal)
     const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal)
+    const contents = new Contents(store)
     this.#parts = {
       node,
       store,
-      contents: new Contents(store),
+      contents,
+      quota: new StoreQuota(contents, store, new Store(open, clock, store.closing)),
       audit: new AuditLog(store, node.id, recordsKept),
       ownCallers: new WeakSet<OperationCaller>(),
       logger: completeLogger(options.logger),
       report: (error) => this.#report(error),
     }
     this.handOvers = new HandOvers(this.#parts)
+    node.obey(nodeRules(this.#parts))
     this.#election = new Election(this.#parts)
     this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
     this.#refusals = new Refusals(this.#parts)
@@ -227,7 +232,7 @@ export class Control extends ControlClient implements AsyncDisposable {
 
 /**
  * Starts the control plane on a member of a group: it adds its operations to the node, records each change in the audit log, and runs the
- * loop whenever this node is elected. Start it on each member. It stops when it or the node is closed.
+ * loop whenever this node is elected. Start it on each member, before the first `await` after `startNode`. It stops when it or the node is closed.
  *
  * @example
  * ```ts

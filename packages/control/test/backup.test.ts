@@ -3,7 +3,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, trunca
 import { join } from 'node:path'
 import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore } from '@dwcp/core'
 import { expect, test } from 'vitest'
-import { type BackupReport, restoreAuthority } from '../src/index.ts'
+import { type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
 import { COUNT, counter, FINISH } from './counter.ts'
 import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
 
@@ -210,6 +210,8 @@ test("residence binds a backup and a restore, and a tenant's backup has nothing 
   await a.control.setPaused(true)
   await declare(a, { kind: 'tenant', name: 'shop', jurisdictions: ['eu'] })
   await declare(a, { kind: 'tenant', name: 'bank', jurisdictions: ['ch'] })
+  const ofShop = new ControlClient((name, args) => a.node.operations.call(name, args, { tenant: 'shop', role: 'deployer' }))
+  await ofShop.apply([{ kind: 'workload', name: 'shop/later', program: counter(3) }])
   const order = { to, tenant: 'shop', jurisdiction: 'eu' }
   await fails(call(a, 'run', { ...order, tenant: 'shoq' }), 'no tenant shoq')
   await fails(call(a, 'run', { ...order, jurisdiction: undefined }), `${to} is in no declared jurisdiction`)
@@ -222,11 +224,19 @@ test("residence binds a backup and a restore, and a tenant's backup has nothing 
   expect(workloads).toEqual(['shop/cart'])
   for (const name of readdirSync(join(to, id))) expect(readFileSync(join(to, id, name), 'latin1')).not.toContain('bank')
 
+  // A copy under another name is bound as its original is, until it ends.
+  await call(a, 'restore', { from: to, workload: 'shop/cart', as: 'copy' })
+  expect(a.control.rules.jurisdictionsOf('copy')).toEqual(['eu'])
+  await a.node.end('copy')
+  await a.control.setPaused(false)
+  await eventually(() => expect(a.control.rules.jurisdictionsOf('copy')).toBeUndefined())
+
   const x = await new Members('x').start('x')
   await fails(call(x, 'run', { to }), 'has the backups of shop')
   await fails(call(x, 'restore', { from: to }), 'shop/cart needs a member that is declared to be in eu')
-  await declare(x, { kind: 'node', name: 'x', jurisdiction: 'eu' })
+  // A node takes the workload only if it knows its tenant before the specs are back.
+  await declare(x, { kind: 'node', name: 'x', jurisdiction: 'eu', tenant: 'shop' })
   await call(x, 'restore', { from: to })
-  await x.control.wait([{ kind: 'workload', name: 'shop/cart' }])
+  await x.control.wait(['shop/cart', 'shop/later'].map((name) => ({ kind: 'workload', name })))
   expect((await (await x.node.kv).get('shop/key'))?.value).toHaveLength(8)
 })

@@ -190,8 +190,10 @@ test('a token is kept as a digest, expires, and is revoked on all nodes with its
   await fails(brief.call('status', {}), 'ERR_GATEWAY_TOKEN', 'expired')
   await fails(as('admin').call('token.revoke', { name: 'ci' }), 'ERR_GATEWAY_NOT_FOUND')
   // A token with a bound that this version does not know is not taken for one without.
-  await store.put('dwcp/tokens/ci', JSON.stringify({ ...JSON.parse(stored), tenant: 'shop' }))
+  await store.put('dwcp/tokens/ci', JSON.stringify({ ...JSON.parse(stored), address: '::1' }))
   await fails(ci.call('status', {}), 'ERR_GATEWAY_TOKEN')
+  await store.put('dwcp/tokens/ci', JSON.stringify({ ...JSON.parse(stored), tenant: 'shop' }))
+  await fails(ci.call('status', {}), 'ERR_GATEWAY_FORBIDDEN', 'shop of this token is not declared')
 })
 
 test('each token has its own rate, and so have unknown tokens', async () => {
@@ -230,6 +232,10 @@ test('an OIDC token needs the issuer’s signature, the audience, its time and a
   const refused = [sign({ aud: 'x' }), sign({ iss: `${issuer}/x` }), sign({ exp: 1 }), sign({ exp: undefined }), sign({}, stranger)]
   for (const token of [...(await Promise.all(refused)), unsigned, 'nonsense']) expect(await ask(token)).toBe(401)
   expect(await ask(await sign({ realm: { roles: ['admin'] } }))).toBe(403)
+  const withRoles = (...roles: readonly string[]): Promise<unknown> =>
+    createApiClient(gateway.url, { token: () => sign({ realm: { roles } }) }).call('status', {})
+  await fails(withRoles('dwcp:shop:viewer', 'dwcp:shop:admin', 'dwcp:bank:nobody'), 'ERR_GATEWAY_FORBIDDEN', 'the tenant shop')
+  await fails(withRoles('dwcp:shop:viewer', 'dwcp:bank:admin'), 'ERR_GATEWAY_FORBIDDEN', 'several tenants')
   const admin = createApiClient(gateway.url, { token: () => sign({ realm: { roles: ['dwcp:admin', 'dwcp:viewer'] } }) })
   expect(await admin.call('token.create', { name: 'of-ann', role: 'viewer' })).toMatchObject({ createdBy: 'oidc:ann' })
   await using misled = await serveApi(a, { oidc: { ...oidc, issuer: `${issuer}/` } })

@@ -8,6 +8,8 @@ import { type ControlCaller, createCaller } from './call.js'
 
 /** Commands take the URL of `--api` wherever they take a node's directory, which is always absolute. */
 export const isApi = (directory: string): boolean => /^https?:\/\//i.test(directory)
+export const onlyApiIn = ([first = '', second]: readonly string[]): string | undefined =>
+  second === undefined && isApi(first) ? first : undefined
 
 /** @throws `ERR_CLI_NO_NODE` if no node listens there. */
 export async function callNode(directory: string): Promise<ControlCaller> {

@@ -23,8 +23,12 @@ export async function reachFleet(directories: readonly string[]): Promise<Reache
   for (const { caller } of nodes) if (caller !== found?.caller) caller.close()
   if (found !== undefined) return found
   // A node of a former version does not know the operation.
-  const silence = answers.flatMap((one) => (one.status === 'rejected' && isDwcpError(one.reason, 'ERR_CLI_NO_ANSWER') ? [one.reason] : []))
-  if (able.length === 0) throw silence[0] ?? versionMismatch()
+  const reasons = answers.flatMap((one) =>
+    one.status === 'rejected' && (isDwcpError(one.reason, 'ERR_CLI_NO_ANSWER') || isDwcpError(one.reason, 'ERR_CORE_DENIED'))
+      ? [one.reason]
+      : [],
+  )
+  if (able.length === 0) throw reasons[0] ?? versionMismatch()
   const known = able.map(({ directory }) => directory).join(', ')
   throw usageError(`the nodes of this user are not in one fleet: choose one with --dir; there are ${known}`)
 }

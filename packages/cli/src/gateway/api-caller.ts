@@ -34,8 +34,13 @@ export async function callApi(url: string): Promise<ControlCaller> {
   }
   // As with a socket, a node that cannot be asked is reported when it is reached.
   using _late = systemClock.after(CONNECT_MS, () => closed.abort(cliError('ERR_CLI_NO_ANSWER', `the API at ${url} does not answer`)))
-  await call('status')
+  await call('status').catch(unlessDenied)
   return { call, close: () => closed.abort(cliError('ERR_CLI_CONTROL', `the connection to ${url} was closed here`)) }
+}
+
+/** A tenant may not ask how a node or its fleet does, and its commands do without. */
+const unlessDenied = (error: unknown): undefined => {
+  if (!isDwcpError(error, 'ERR_CORE_DENIED')) throw error
 }
 
 /** What the commands need of a client. */

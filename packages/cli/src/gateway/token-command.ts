@@ -10,9 +10,15 @@ import { parseDuration } from '../units.js'
 interface Token {
   readonly name: string
   readonly role: Role
+  readonly tenant?: string
   readonly createdAt: string
   readonly createdBy?: string
   readonly expiresAt?: string
+}
+
+interface CreateFlags extends MemberFlags, Pick<Token, 'role' | 'tenant'> {
+  readonly name?: string
+  readonly ttl?: number
 }
 
 const ROLES: readonly Role[] = ['viewer', 'caller', 'deployer', 'admin']
@@ -25,11 +31,12 @@ export function addTokenCommand(program: Command): void {
   addMemberFlags(token.command('create'))
     .description('Makes a token and prints it. It cannot be shown again.')
     .addOption(new Option('--role <role>', 'what it may do; each role includes those before it').choices(ROLES).makeOptionMandatory())
+    .option('--tenant <name>', 'confine it to the workloads and keys of this tenant')
     .option('--name <name>', 'its name in the audit log (default: the role and random digits)')
     .option('--ttl <duration>', 'how long it is valid (default: until it is revoked)', (text) => parseDuration(text, '--ttl'))
-    .action(({ role, name, ttl: ttlMs, ...flags }: MemberFlags & { readonly role: Role; readonly name?: string; readonly ttl?: number }) =>
+    .action(({ role, name, tenant, ttl: ttlMs, ...flags }: CreateFlags) =>
       withQuestions(flags, async (question, output) => {
-        const args = { name: name ?? `${role}-${randomBytes(4).toString('hex')}`, role, ttlMs }
+        const args = { name: name ?? `${role}-${randomBytes(4).toString('hex')}`, role, tenant, ttlMs }
         const made = answerWith<Token & { readonly token: string }>(await question('token.create', args), 'token')
         output.value(made.token)
         output.record(made)
@@ -41,8 +48,15 @@ export function addTokenCommand(program: Command): void {
     .action((flags: MemberFlags) =>
       withQuestions(flags, async (question, output) => {
         const { tokens } = answerWith<{ readonly tokens: readonly Token[] }>(await question('token.list', {}), 'tokens')
-        const rows = tokens.map((one) => [one.name, one.role, one.createdAt, one.createdBy ?? 'local', one.expiresAt ?? 'never'])
-        for (const line of formatTable(['NAME', 'ROLE', 'CREATED', 'BY', 'EXPIRES'], rows)) output.line(line)
+        const rows = tokens.map((one) => [
+          one.name,
+          one.role,
+          one.createdAt,
+          one.createdBy ?? 'local',
+          one.expiresAt ?? 'never',
+          one.tenant ?? '',
+        ])
+        for (const line of formatTable(['NAME', 'ROLE', 'CREATED', 'BY', 'EXPIRES', 'TENANT'], rows)) output.line(line)
         output.record({ tokens })
       }),
     )

@@ -4,6 +4,7 @@ import type { GroupStatus } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { type Command, Option } from 'commander'
 import { answerWith, type CallOptions, type ControlCaller } from '../control/call.js'
+import { callNode, onlyApiIn } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
@@ -25,6 +26,8 @@ export interface MemberStatus extends GroupStatus {
 export interface ReachedMember extends ReachedNode {
   readonly status: MemberStatus
 }
+
+type Asked = Pick<ReachedMember, 'caller'> & Partial<ReachedMember>
 
 export interface MemberFlags extends DirectoryFlags {
   readonly timeout: number
@@ -112,7 +115,7 @@ export async function withMember<T>({ dir }: Pick<MemberFlags, 'dir'>, use: (mem
 
 /** @throws `ERR_CLI_NO_ANSWER` after `timeout`, with the name of the leader; the reason of `signal`; the errors of the node. */
 export async function ask(
-  { caller, status }: ReachedMember,
+  { caller, status }: Asked,
   op: string,
   args: ControlArguments,
   { signal, timeout, ...events }: CallOptions & { readonly signal: AbortSignal; readonly timeout: number },
@@ -123,9 +126,11 @@ export async function ask(
   } catch (error) {
     if (signal.aborted) throw signal.reason
     if (!late.aborted) throw error
-    const now = (await statusIn({ caller })) ?? status
+    const now = (await statusIn({ caller }).catch(() => undefined)) ?? status
+    if (now === undefined)
+      throw cliError('ERR_CLI_NO_ANSWER', `there was no answer within ${formatDuration(timeout)}. A change may still be made`, error)
     const why = now.problem ?? (now.leader === undefined ? `nobody leads; ${quorumText(now)}` : `${now.leader} leads`)
-    const message = `node ${status.id} had no answer from its group within ${formatDuration(timeout)}: ${why}. A change may still be made`
+    const message = `node ${now.id} had no answer from its group within ${formatDuration(timeout)}: ${why}. A change may still be made`
     throw cliError('ERR_CLI_NO_ANSWER', message, error)
   }
 }
@@ -147,5 +152,10 @@ export async function withQuestions(flags: MemberFlags, use: (question: Question
   using interruption = listenForInterruption()
   const { signal } = interruption
   const output = outputFor(flags.json)
-  await withMember(flags, (member) => use((op, args) => ask(member, op, { ...args }, { signal, timeout: flags.timeout }), output))
+  const work = (member: Asked): Promise<void> => use((op, args) => ask(member, op, { ...args }, { signal, timeout: flags.timeout }), output)
+  const url = onlyApiIn(flags.dir)
+  if (url === undefined) return withMember(flags, work)
+  // A tenant may not ask how the group does, and one API leaves no member to choose.
+  const caller = await callNode(url)
+  await work({ caller }).finally(() => caller.close())
 }

@@ -1,5 +1,6 @@
 import type { ControlClient } from '@dwcp/control'
 import { type ControlCaller, closing, isUnknownOperation } from '../control/call.js'
+import { callNode, onlyApiIn } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { type Output, outputFor } from '../output.js'
@@ -15,12 +16,16 @@ export async function withControl(
   run: (control: ControlClient, output: Output, caller: ControlCaller) => Promise<void>,
 ): Promise<void> {
   const { ControlClient } = await import('@dwcp/control/client')
-  const { caller, view } = await reachFleet(dir)
+  // A tenant may not ask for the fleet, so with one API that is done only to explain an error.
+  const url = onlyApiIn(dir)
+  const { caller } = url === undefined ? await reachFleet(dir) : { caller: await callNode(url) }
   using _caller = closing(caller)
   try {
     await run(new ControlClient((...call) => caller.call(...call)), outputFor(json), caller)
   } catch (error) {
     if (!isUnknownOperation(error)) throw error
+    const { view, caller: asked } = await reachFleet(dir)
+    asked.close()
     if (view.group !== undefined)
       throw cliError(
         'ERR_CLI_CONTROL',

@@ -1,10 +1,10 @@
 import { isRecord, messageOf } from '@dwcp/base'
 import type { CheckpointReport } from '@dwcp/core'
-import type { Kv } from '@dwcp/core/consensus'
+import type { Kv, TransactionStep } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
-import { deleteLive, LIVE, NEW_VERSION, parseJson } from '../store/store.js'
+import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { lendPieces } from './directory.js'
 import { restoreState, restoreStore } from './drill.js'
@@ -28,7 +28,8 @@ interface Ready extends Pick<CheckpointReport, 'options'> {
 
 /** What is true only of the old cluster: how far its workloads had come, who led it, and what its loop had noted. */
 const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}memos/`, `${LIVE}usage/`]
-const NODE_SPECS = `${LIVE}specs/node/`
+const SPECS = `${LIVE}specs/`
+const NODE_SPECS = `${SPECS}node/`
 
 const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
 
@@ -58,6 +59,11 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
   await requireEmpty(parts, kv, id, signal)
   await kv.put(restoringKey, id, { signal })
   try {
+    // The specs come last, so until then their rules bind from another place.
+    for await (const { key, value } of lastingEntries(prepared, signal))
+      if (key.startsWith(SPECS) && (!key.startsWith(`${SPECS}workload/`) || Buffer.from(value).includes('"jurisdictions"')))
+        await kv.txn([{ put: `${LIVE}bindings/${key.slice(SPECS.length)}`, value }, NEW_VERSION], { signal })
+    await store.sync(signal)
     onPart('the shared state')
     await node.backups.loadState(state, signal)
     for (const workload of ready) {
@@ -92,13 +98,19 @@ export async function restoreWorkload(
     throw refusal(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
   await store.sync(signal)
   const ready: Ready[] = []
+  const bindings: TransactionStep[] = []
   for (const part of shards) {
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
     if (contents.declared.has(id) || (grant !== undefined && grant.ended === undefined))
       throw refusal(`the name ${id} is taken: choose another`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
+    const spec = { kind: 'workload', name: id, jurisdictions: part.jurisdictions }
+    if (spec.jurisdictions) bindings.push(putLive(`bindings/workload/${id}`, { spec, epoch: grant?.epoch ?? 0 }))
   }
+  // No spec names the copy, and its data is bound as that of the original was.
+  for (const step of bindings) await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
+  await store.sync(signal)
   // The first shard comes last, since clients find the program by it.
   for (const shard of ready.toSorted((one, other) => other.id.length - one.id.length)) {
     onPart(shard.id)

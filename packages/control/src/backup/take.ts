@@ -29,6 +29,7 @@ const RETRY_MS = 500
 const SHOWN = 10
 
 const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
+const keysOfProgram = (name: string): readonly string[] => [`${ROOT}programs/${name}`, `${LIVE}stored/${name}`, `${LIVE}uploads/${name}`]
 
 /** Writes one backup, or nothing. @throws `ERR_CONTROL_BACKUP`, which says what it would lack */
 export async function takeBackup(parts: Parts, place: Place, options: TakeOptions): Promise<Manifest> {
@@ -135,11 +136,11 @@ class Taking {
     await using lone = await startLoneNode(directory)
     const copy = await lone.store()
     const specs = `${LIVE}specs/workload/${tenant}/`
-    const prefixes = [`${tenant}/`, specs]
+    const prefixes = [`${tenant}/`, specs, ...keysOfProgram(`${tenant}/`)]
     for (const { value } of (await kv.range({ prefix: specs }, { revision, signal })).entries) {
       const stored = parseJson(value)
       const program = isRecord(stored) && isRecord(stored['spec']) ? stored['spec']['program'] : undefined
-      if (typeof program === 'string') prefixes.push(`${ROOT}programs/${program}/`, `${LIVE}stored/${program}`, `${LIVE}uploads/${program}`)
+      if (typeof program === 'string') prefixes.push(...keysOfProgram(program))
     }
     const writes: Promise<unknown>[] = []
     for await (const { key, value } of lastingEntries(kv, signal, revision)) {

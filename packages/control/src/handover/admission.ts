@@ -7,7 +7,7 @@ import { checkSpecs } from '../specs/check-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { quotaOf } from '../specs/peer-spec.js'
 import type { WorkloadSpec } from '../specs/spec.js'
-import { readProgram } from '../store/stored-programs.js'
+import { readProgram, storedAs } from '../store/stored-programs.js'
 import { whyOverQuota } from '../tenants/quota.js'
 
 /** What goes along with a workload. */
@@ -47,7 +47,7 @@ export async function papersOf(
   if (shards > 1) throw handOverRefusal(`${name} has shards, which must stay in one cluster`)
   if (state !== 'running' || handOvers.get(name)?.open !== undefined || own?.isDeleted)
     throw handOverRefusal(`${name} is moving, paused or ending; dwcp explain ${name} says more`)
-  const program = own?.spec.program === undefined ? workload.module : await readProgram(store, own.spec.program, signal)
+  const program = own?.spec.program === undefined ? workload.module : await readProgram(store, storedAs(store, own.spec), signal)
   const needed = own?.demand ?? node.fleet.workloads().find(({ id }) => id === name)?.demand
   const { memoryBytes } = await workload.stats()
   const spec: WorkloadSpec<string> = {

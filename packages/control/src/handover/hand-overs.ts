@@ -75,7 +75,7 @@ export class HandOvers {
     await this.#specSteps(attempt, papers)
     if ((await node.ownership.current(name))?.ended === undefined && node.ownership.known(name) !== undefined)
       throw handOverRefusal(`it has a workload named ${name} already`)
-    await sendParts(program, (part) => putPart(store, part, store.closing))
+    await sendParts(program, (part) => putPart(this.#parts, part, { signal: store.closing, tenant: papers.tenant }))
     this.#receiving.add(attempt.id)
     return {
       workload: name,

@@ -1,4 +1,4 @@
-import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { isRecord, messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { memoAfter } from '../plan/outcome.js'
 import type { Action, History } from '../plan/plan-types.js'
@@ -6,9 +6,9 @@ import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { specKey } from '../store/contents.js'
 import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
-import { deleteProgram, readProgram, unusedPrograms } from '../store/stored-programs.js'
+import { deleteProgram, readProgram, storedAs, unusedPrograms } from '../store/stored-programs.js'
 import { planNow } from './observe.js'
-import { carryOut } from './orders.js'
+import { carryOut, throwForTenant } from './orders.js'
 import type { Parts } from './parts.js'
 
 /** Pauses and patience end without an event, so the plan is made at least this often. */
@@ -91,9 +91,10 @@ export class Leader {
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
       this.#onDecision(action.action)
       if (workload === undefined || !ORDERS.includes(action.action)) continue
-      const module = (): Promise<Uint8Array> => this.#module(workload.spec.program ?? '')
+      const module = (): Promise<Uint8Array> => this.#module(storedAs(store, workload.spec))
       this.#busy.set(action.subject, action)
-      const order = this.#settle(action, carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal))
+      const done = carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal)
+      const order = this.#settle(action, workload.tenant === undefined ? done : done.catch(throwForTenant))
       this.#orders.add(order)
       void order.then(() => this.#orders.delete(order))
     }
@@ -119,7 +120,11 @@ export class Leader {
     const isOver = (name: string): boolean => !this.#busy.has(name) && (node.ownership.known(name) ?? { ended: '' }).ended !== undefined
     const specs = contents.specs().filter(({ isDeleted, spec }) => isDeleted && namesOf(spec).every(isOver))
     const memos = store.under('memos/').filter(([name]) => !contents.declared.has(name))
-    const steps = [...specs.map(({ spec }) => specKey(spec)), ...memos.map(([name]) => `memos/${name}`)].slice(0, 100).map(deleteLive)
+    const unbound = store
+      .under('bindings/workload/')
+      .filter(([name, { value }]) => isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']))
+    const notes = [...memos.map(([name]) => `memos/${name}`), ...unbound.map(([name]) => `bindings/workload/${name}`)]
+    const steps = [...specs.map(({ spec }) => specKey(spec)), ...notes].slice(0, 100).map(deleteLive)
     if (steps.length > 0) return void (await this.#commit([], [...steps, NEW_VERSION], [store.unchanged()]))
     const [digest] = unusedPrograms(store, contents.programs())
     if (digest === undefined) return

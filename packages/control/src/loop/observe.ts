@@ -3,7 +3,7 @@ import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import { NOTHING } from '../plan/rooms.js'
 import { reportFor } from '../store/hand-over-record.js'
-import { sourceOf } from '../store/stored-programs.js'
+import { sourceOf, storedAs } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
 
 /** Who owns what comes from the group's log. Gossip, which may be late, only adds how nodes and workloads do. */
@@ -40,7 +40,10 @@ function reportOf({ contents, store }: Parts, { demand, durable, id, migration }
   const [, hash, source] = /^sha-256:(\w+)(?:.*;source=(\w+))?/.exec(program) ?? []
   const declared = contents.declared.get(id)?.spec.program ?? ''
   // A class is the same program in each of its shards, and whichever version has built it.
-  const digest = source !== undefined && source === sourceOf(store, declared) ? declared : hash && `sha256:${hash}`
+  const digest =
+    source !== undefined && source === sourceOf(store, storedAs(store, { name: id, program: declared }))
+      ? declared
+      : hash && `sha256:${hash}`
   return { condition, trap: lastTrap ?? reason, program: digest, movingTo: migration?.to, demand }
 }
 

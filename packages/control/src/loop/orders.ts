@@ -1,5 +1,6 @@
 import { withoutUndefined } from '@dwcp/base'
 import { shardedModule } from '@dwcp/core'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Declared } from '../plan/declared.js'
 import type { Action } from '../plan/plan-types.js'
 import type { Parts } from './parts.js'
@@ -31,4 +32,11 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   else await call(action)
   // The next plan must see the result, which another member may have written to the log.
   await node.ownership.current(name)
+}
+
+/** A tenant reads why an order has failed. These two errors tell how full a node is, and which workloads it runs. */
+export function throwForTenant(error: unknown): never {
+  if (isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD')) throw new DwcpError(error.code, 'it is no longer on that node')
+  if (!isDwcpError(error) || !error.message.includes('there is no place for ')) throw error
+  throw new DwcpError(error.code, 'that node has no place for it', { retryable: error.retryable })
 }

@@ -3,6 +3,7 @@ import type { Logger } from '@dwcp/interface'
 import type { AuditLog } from '../store/audit-log.js'
 import type { Contents } from '../store/contents.js'
 import type { Store } from '../store/store.js'
+import type { StoreQuota } from '../store/store-quota.js'
 
 /** What the parts of the control plane on one node share. */
 export interface Parts {
@@ -10,6 +11,7 @@ export interface Parts {
   readonly store: Store
   readonly contents: Contents
   readonly audit: AuditLog
+  readonly quota: StoreQuota
   /** The callers that stand for the loop. Its orders are recorded as decisions, and not again as changes by a user. */
   readonly ownCallers: WeakSet<OperationCaller>
   readonly logger: Logger

@@ -5,10 +5,11 @@ import { controlError } from '../errors.js'
 import { ELECTION, type Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
-import { NotedHead, RecordSchema } from '../store/audit-log.js'
+import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
-import { Status } from './read-status.js'
+import { isOwnName, isOwnSpec } from '../tenants/names.js'
+import { recordsFor, Status } from './read-status.js'
 import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
 
 const POLL_MS = 25
@@ -46,7 +47,8 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     return new Status(parts, election.leader?.history)
   }
   const reading = { right: 'view', role: 'viewer' } as const
-  const deploying = { right: 'deploy', role: 'deployer', isChange: false } as const
+  const confined = { ...reading, tenants: 'confined' } as const
+  const deploying = { right: 'deploy', role: 'deployer', tenants: 'confined', isChange: false } as const
   return {
     'program.put': defineOperation({
       summary: 'Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored.',
@@ -58,10 +60,10 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
         bytes: v.pipe(v.string(), v.maxLength(4 * Math.ceil(PART_BYTES / 3)), v.description('base64')),
       }),
       result: v.object({ isStored: v.boolean() }),
-      async handle({ bytes, ...part }, { signal }) {
+      async handle({ bytes, ...part }, call) {
         if (part.part >= part.parts)
           throw controlError('ERR_CONTROL_PROGRAM', `there is no part ${part.part} of ${part.parts}: count from 0`)
-        return { isStored: await putPart(store, { ...part, bytes: Buffer.from(bytes, 'base64') }, signal) }
+        return { isStored: await putPart(parts, { ...part, bytes: Buffer.from(bytes, 'base64') }, call) }
       },
     }),
 
@@ -86,7 +88,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
 
     'spec.list': defineOperation({
       summary: 'Lists the specs, and says how each does.',
-      ...reading,
+      ...confined,
       args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
       result: v.object({
         specs: v.array(
@@ -101,12 +103,13 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
         leader: Maybe,
         isPaused: v.boolean(),
       }),
-      async handle({ kind, name }, { signal }) {
+      async handle({ kind, name }, { signal, tenant }) {
         const now = await status(signal)
         const specs = contents
           .specs()
+          .filter(({ spec }) => isOwnSpec(tenant, spec))
           .flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) && spec.name === (name ?? spec.name) ? [now.of(spec)] : []))
-        if (name !== undefined && specs.length === 0) throw unknownSpec(parts, kind, name)
+        if (name !== undefined && specs.length === 0) throw unknownSpec(parts, kind, name, tenant)
         const line = { prefix: `election/${encodeURIComponent(ELECTION)}/` }
         const { entries } = await store.use(signal, (kv, options) => kv.range(line, { ...options, stale: true }))
         const [first] = entries.toSorted((one, other) => one.createRevision - other.createRevision)
@@ -117,10 +120,11 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     'spec.wait': defineOperation({
       summary:
         'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. Events tell each change of their states.',
-      ...reading,
+      ...confined,
       args: v.object({ specs: v.array(v.object(Named)) }),
       result: v.object({}),
-      async handle({ specs }, { send, signal }) {
+      async handle({ specs: named }, { send, signal, tenant }) {
+        const specs = named.filter((spec) => isOwnSpec(tenant, spec))
         const told = new Map<string, string>()
         // Ends when the caller cancels, at the latest.
         for (;;) {
@@ -144,20 +148,21 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
 
     explain: defineOperation({
       summary: 'Says why a workload is where it is, why not elsewhere, and what it waits for.',
-      ...reading,
+      ...confined,
       args: v.object({ name: Text }),
       result: v.object({ name: v.string(), ...State, nodes: v.record(v.string(), v.string()), records: v.array(RecordSchema) }),
-      handle: async ({ name }, { signal }) => (await status(signal)).explain(name, signal),
+      handle: async ({ name }, call) => (await status(call.signal)).explain(name, call),
     }),
 
     'audit.list': defineOperation({
       summary: 'Gives the newest records of the audit log, oldest first.',
-      ...reading,
+      ...confined,
       args: v.object({ subject: v.optional(Text), limit: v.optional(upTo(1, 10_000), 50) }),
       result: v.object({ records: v.array(RecordSchema) }),
-      handle: async ({ limit, subject }, { signal }) => ({
-        records: await audit.list(limit, subject === undefined ? undefined : (record) => record.subject === subject, signal),
-      }),
+      async handle({ limit, subject }, { signal, tenant }) {
+        const accepts = ({ subject: about = '' }: AuditRecord): boolean => about === (subject ?? about) && isOwnName(tenant, about)
+        return { records: recordsFor(tenant, await audit.list(limit, (subject ?? tenant) === undefined ? undefined : accepts, signal)) }
+      },
     }),
 
     'audit.verify': defineOperation({

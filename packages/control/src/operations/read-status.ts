@@ -1,11 +1,14 @@
+import type { OperationCall } from '@dwcp/core'
 import * as v from 'valibot'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
+import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
-import { type BackupSpec, namesOf, type Spec } from '../specs/spec.js'
+import { type BackupSpec, namesOf, type Spec, type TenantSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
+import { isOwnName } from '../tenants/names.js'
 import { unknownSpec } from './write-specs.js'
 
 /** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
@@ -49,6 +52,10 @@ const STATES: readonly WorkloadState[] = [
 const RECORDS_SHOWN = 20
 const PoolState = v.object({ state: v.string(), why: v.string() })
 
+/** The places of its records in the chain would tell a tenant how many records others have caused. */
+export const recordsFor = (tenant: string | undefined, records: readonly AuditRecord[]): readonly AuditRecord[] =>
+  tenant === undefined ? records : records.map((record, index) => ({ ...record, serial: index + 1, previous: '' }))
+
 /** Says how the specs do at one moment. */
 export class Status {
   readonly plan: Plan
@@ -62,7 +69,7 @@ export class Status {
   of(spec: Spec<string>): SpecStatus {
     const { kind, name } = spec
     if (kind === 'node') return { kind, name, spec, ...this.#ofNode(name, spec.drain) }
-    if (kind === 'tenant') return { kind, name, spec, state: 'declared', why: '' }
+    if (kind === 'tenant') return { kind, name, spec, state: 'declared', why: this.#describeUse(spec) }
     if (kind === 'pool') return { kind, name, spec, ...this.#ofPool(name) }
     if (kind === 'peer') return { kind, name, spec, ...this.#ofPeer(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
@@ -84,13 +91,14 @@ export class Status {
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */
-  async explain(name: string, signal: AbortSignal): Promise<Explanation> {
+  async explain(name: string, { signal, tenant }: Pick<OperationCall, 'signal' | 'tenant'>): Promise<Explanation> {
     const { audit, contents, node } = this.#parts
+    if (!isOwnName(tenant, name)) throw unknownSpec(this.#parts, undefined, name, tenant)
     const declared = contents.declared.get(name)
     const { spec } = contents.spec('workload', name) ?? contents.specs().find((one) => one.spec.name === name) ?? {}
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
-    const records = await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal)
+    const records = recordsFor(tenant, await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal))
     if (declared !== undefined) return { name, ...this.#ofWorkload(name), nodes: this.plan.nodesFor(name), records }
     if (spec !== undefined) {
       const { state, why } = this.of(spec)
@@ -101,8 +109,14 @@ export class Status {
     if (handOver !== undefined) return { name, ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
-    if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name)
+    if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
     return { name, state: 'not declared', why: 'no spec names it, so the loop leaves it alone', node: owner, nodes: {}, records }
+  }
+
+  #describeUse({ name, quota = {} }: TenantSpec): string {
+    const { cpuMilli, memoryBytes, workloads } = useOf(this.#parts.contents.declared, name)
+    const of = (limit: string | number | undefined): string => (limit === undefined ? '' : ` of ${limit}`)
+    return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}`
   }
 
   #ofWorkload(name: string): WorkloadReport {

@@ -14,7 +14,9 @@ import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
 import { NO_RECORD, stepsFor } from '../store/hand-over-record.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
-import { putPart, sourceOf } from '../store/stored-programs.js'
+import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
+import { isOwnName, isOwnSpec } from '../tenants/names.js'
+import { checkTenants, nameInUse } from './check-tenants.js'
 
 /** What `apply` has done to a spec, or would do. */
 export interface SpecChange {
@@ -56,24 +58,31 @@ export async function writeSpecs(
   call: OperationCall,
 ): Promise<ApplyReport> {
   const { audit, store } = parts
-  const { signal } = call
+  const { signal, tenant } = call
   const checked = checkSpecs(given)
   for (const { kind } of checked) requireRole(kind, call)
-  const specs = await withDigests(parts, checked, dryRun, signal)
+  const foreign = checked.find(({ name }) => !isOwnName(tenant, name))
+  if (foreign !== undefined) throw refusal([`${foreign.name}: the names of the tenant ${tenant} begin with "${tenant}/"`])
+  const specs = await withDigests(parts, checked, dryRun, call)
   const written = new Set<string>()
   let report: ApplyReport | undefined
   // Repeats until all batches are written. One is tried again if another change has come first.
   for (;;) {
     await store.sync(signal)
-    const changes = changesOf(parts, specs, { dryRun, retry })
+    const unchanged = store.unchanged()
+    await checkTenants(parts, specs, call)
+    const changes = changesOf(parts, specs, { dryRun, retry, tenant })
     const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
     if (report === undefined || written.size === 0)
       report = {
         changes: changes.map(({ spec: { kind, name }, ...change }) => ({ kind, name, ...change })),
-        plan: preview(parts, specs, due),
+        plan: preview(parts, specs, due).filter(({ subject }) => isOwnName(tenant, subject)),
       }
     if (dryRun || due.length === 0) return report
-    const batch = due.slice(0, BATCH)
+    // The rules come before the workloads that they bind.
+    const batch = due
+      .toSorted((one, other) => Number(one.spec.kind === 'workload') - Number(other.spec.kind === 'workload'))
+      .slice(0, BATCH)
     const entries = batch.map(({ change, spec }) => ({
       who: whoIs(call),
       what: 'apply',
@@ -82,7 +91,7 @@ export async function writeSpecs(
       details: { ...spec },
     }))
     const steps = batch.map(({ spec }) => putLive(specKey(spec), { spec }))
-    const revision = await audit.commit(entries, [...steps, NEW_VERSION], { conditions: [store.unchanged()], signal })
+    const revision = await audit.commit(entries, [...steps, NEW_VERSION], { conditions: [unchanged], signal })
     if (revision === undefined) continue
     for (const { spec } of batch) written.add(specKey(spec))
     await store.reach(revision, signal)
@@ -97,19 +106,23 @@ export async function deleteSpec(
   call: OperationCall,
 ): Promise<void> {
   const { audit, contents, store } = parts
-  const { signal } = call
+  const { signal, tenant } = call
   requireRole(kind, call)
+  if (!isOwnName(tenant, name)) throw unknownSpec(parts, kind, name, tenant)
   // Repeats until no other change has come first.
   for (;;) {
     await store.sync(signal)
     const { isDeleted, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
-    if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name)
+    if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
     if (isDeleted) return
+    const unchanged = store.unchanged()
+    const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
+    if (inUse !== undefined) throw refusal([`the tenant ${name} still has ${inUse}: delete that first`])
     const key = specKey({ kind, name })
     const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
-    const revision = await audit.commit([entry], [step, ...forgotten, NEW_VERSION], { conditions: [store.unchanged()], signal })
+    const revision = await audit.commit([entry], [step, ...forgotten, NEW_VERSION], { conditions: [unchanged], signal })
     if (revision !== undefined) return store.reach(revision, signal)
   }
 }
@@ -121,11 +134,12 @@ function forgetHandOver({ contents, node }: Parts, name: string): readonly Trans
   return (awayAt ?? guestOf) === undefined ? [] : stepsFor(name, { accepted }, node.handOvers.holdKey(name))
 }
 
-export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string): Error {
-  const names = contents.specs().flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) ? [spec.name] : []))
-  const parent = contents.declared.get(name)?.spec.name
-  const other = contents.specs().find(({ spec }) => spec.name === name)?.spec.kind
-  const grant = node.ownership.known(name)
+export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string, tenant?: string): Error {
+  const specs = contents.specs().filter(({ spec }) => isOwnSpec(tenant, spec))
+  const names = specs.flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) ? [spec.name] : []))
+  const parent = isOwnName(tenant, name) && contents.declared.get(name)?.spec.name
+  const other = specs.find(({ spec }) => spec.name === name)?.spec.kind
+  const grant = isOwnName(tenant, name) && node.ownership.known(name)
   const hints = [
     other && `a ${other} spec has that name`,
     parent && `it is one of the workloads of the spec ${parent}`,
@@ -138,7 +152,9 @@ export function unknownSpec({ contents, node }: Parts, kind: string | undefined,
   )
 }
 
-function requireRole(kind: string, { role }: OperationCall): void {
+function requireRole(kind: string, { role, tenant }: OperationCall): void {
+  if (kind !== 'workload' && tenant !== undefined)
+    throw new DwcpError('ERR_CORE_DENIED', 'a tenant can change only the specs of its workloads')
   if (kind === 'backup' && role !== undefined)
     throw new DwcpError(
       'ERR_CORE_DENIED',
@@ -148,12 +164,7 @@ function requireRole(kind: string, { role }: OperationCall): void {
     throw new DwcpError('ERR_CORE_DENIED', `a ${kind} spec needs the role admin`)
 }
 
-async function withDigests(
-  { store }: Parts,
-  specs: readonly Spec[],
-  isDry: boolean,
-  signal: AbortSignal,
-): Promise<readonly Spec<string>[]> {
+async function withDigests(parts: Parts, specs: readonly Spec[], isDry: boolean, call: OperationCall): Promise<readonly Spec<string>[]> {
   const digests = new Map<unknown, string>()
   for (const [index, spec] of specs.entries()) {
     const source = spec.kind === 'workload' ? spec.program : undefined
@@ -165,7 +176,7 @@ async function withDigests(
     const module = typeof source === 'string' ? await loadBundled(source) : source
     if (module === undefined)
       throw refusal([`spec ${index + 1}: "program" must be a bundled program, or the digest of an uploaded one; a node reads no file`])
-    if (!isDry) await sendParts(module, (part) => putPart(store, part, signal))
+    if (!isDry) await sendParts(module, (part) => putPart(parts, part, call))
     digests.set(source, digestOf(module))
   }
   // JSON drops what is undefined, so that a spec equals itself after it was stored.
@@ -180,7 +191,7 @@ type Change = Omit<SpecChange, 'kind' | 'name'> & { readonly spec: Spec<string> 
 function changesOf(
   parts: Parts,
   specs: readonly Spec<string>[],
-  { dryRun, retry }: { readonly dryRun: boolean; readonly retry: boolean },
+  { dryRun, retry, tenant }: { readonly dryRun: boolean; readonly retry: boolean; readonly tenant: string | undefined },
 ): readonly Change[] {
   const { contents, node, store } = parts
   const runs = (name: string): boolean => (node.ownership.known(name) ?? { ended: '' }).ended === undefined
@@ -203,7 +214,10 @@ function changesOf(
     const before = former === undefined ? [] : namesOf(former).filter(runs)
     const taken = [...names].find((name) => others.has(name))
     const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
-    const source = sourceOf(store, spec.program ?? '')
+    const stored = storedAs(store, spec)
+    // A tenant may name what it has uploaded itself, and keep what an administrator has given it.
+    const isKnown = isOwnName(tenant, stored) || (former?.kind === 'workload' && former.program === spec.program)
+    const source = isKnown ? sourceOf(store, stored) : undefined
     count += names.size
     if (isDeleted) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
     else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
@@ -221,7 +235,8 @@ function changesOf(
       ...(adopted.length > 0 && { note: `running already, and taken over with the options of its start: ${some(adopted)}` }),
     }
   })
-  if (count > WORKLOADS_MAX) mistakes.push(`at most ${WORKLOADS_MAX} workloads can be declared, and these specs would make ${count}`)
+  if (count > WORKLOADS_MAX)
+    mistakes.push(`at most ${WORKLOADS_MAX} workloads can be declared${tenant ? ' in the group' : `, and these specs would make ${count}`}`)
   if (mistakes.length > 0) throw refusal(mistakes)
   return changes
 }

@@ -1,5 +1,6 @@
 import type { NodeResources } from '@dwcp/core'
 import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
+import { Rules } from '../tenants/rules.js'
 import type { StoredSpec } from './plan-types.js'
 
 /** One workload of a spec, with the defaults filled in. */
@@ -8,6 +9,8 @@ export interface Declared extends Omit<StoredSpec, 'spec'> {
   readonly spec: WorkloadSpec<string>
   readonly isDurable: boolean
   readonly demand: NodeResources
+  readonly tenant: string | undefined
+  readonly rules: Rules
 }
 
 /** These are the defaults of `--on auto`. Without any demand, a node would never fill up. */
@@ -18,13 +21,23 @@ export const resourcesOf = ({ cpu = 0, memory = '0B' }: SpecResources = {}): Nod
   memoryBytes: bytesIn(memory),
 })
 
+export const DEFAULT_DEMAND: NodeResources = resourcesOf(DEMAND)
+
 export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, Declared> {
   const declared = new Map<string, Declared>()
+  const rules = new Rules(specs.map(({ spec }) => spec))
   for (const { spec, ...stored } of specs) {
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
     const isDurable = spec.durable ?? spec.machine === undefined
-    for (const name of namesOf(spec)) declared.set(name, { ...stored, name, spec, isDurable, demand })
+    for (const name of namesOf(spec)) declared.set(name, { ...stored, name, spec, isDurable, demand, rules, tenant: rules.tenantOf(name) })
   }
   return declared
+}
+
+/** What the workloads of a tenant take of its quota. */
+export function useOf(declared: ReadonlyMap<string, Declared>, tenant: string): NodeResources & { readonly workloads: number } {
+  const demands = [...declared.values()].flatMap((one) => (one.tenant === tenant ? [one.demand] : []))
+  const sum = (what: keyof NodeResources): number => demands.reduce((total, demand) => total + demand[what], 0)
+  return { workloads: demands.length, cpuMilli: sum('cpuMilli'), memoryBytes: sum('memoryBytes') }
 }

@@ -170,7 +170,8 @@ class Planner {
     if (room === undefined) this.#homeless.add(name)
     if (room === undefined) return this.#tell(name, 'waiting', `no node can take it (${this.#refusals(claim)})`)
     room.add(claim.load, workload.spec.name)
-    const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has the most room for it (now ${room.describeLoad()})`
+    const load = room.describeLoad(workload, ' (now')
+    const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has the most room for it${load && `${load})`}`
     this.#act({ action: 'start', subject: name, node: room.node.id, why, memo: { ...memo, ...attempt, epoch } })
   }
 
@@ -213,32 +214,32 @@ class Planner {
     }
   }
 
-  /** All workloads that are to get the same program take turns, whichever specs declare them. @returns those that a halt concerns. */
+  /** All workloads of a tenant that are to get the same program take turns, whichever specs declare them. @returns those that a halt concerns. */
   #upgrade(): ReadonlyMap<string, string> {
     const halted = new Map<string, string>()
     const halts = new Map<unknown, string>()
     const turns = new Map<unknown, string>()
     for (const workload of this.#declared.values()) {
-      const { isDeleted, name, spec } = workload
+      const { isDeleted, name } = workload
       const { halt = this.#actions.find((one) => one.action === 'halt' && one.subject === name)?.why, upgradedMs } = this.#memo(workload)
       if (isDeleted) continue
-      if (halt !== undefined) halts.set(spec.program, halt)
+      if (halt !== undefined) halts.set(rolloutOf(workload), halt)
       const isWatched = this.#isWatched(workload)
       const isUnproven = upgradedMs !== undefined && this.#live(name)?.report === undefined && this.#live(name) !== undefined
-      if (isWatched || isUnproven || this.#history.busy.get(name)?.action === 'upgrade') turns.set(spec.program, name)
+      if (isWatched || isUnproven || this.#history.busy.get(name)?.action === 'upgrade') turns.set(rolloutOf(workload), name)
       if (isWatched && this.#idle.has(name)) this.#tell(name, 'upgrading', 'it is watched for a moment after its upgrade')
     }
     for (const workload of this.#declared.values()) {
       const { isDeleted, name, spec } = workload
       const isBehind = !isDeleted && !this.#isCurrent(workload)
-      const [halt, turn] = [halts.get(spec.program), turns.get(spec.program)]
+      const [halt, turn] = [halts.get(rolloutOf(workload)), turns.get(rolloutOf(workload))]
       if (halt !== undefined && !isDeleted && (isBehind || this.#memo(workload).halt !== undefined)) halted.set(name, halt)
       else if (!isBehind || !(this.#idle.has(name) || this.#failed.has(name)) || turn === name) continue
       else if (turn !== undefined) this.#tell(name, 'upgrading', `it waits for the upgrade of ${turn}`)
       else if (
         this.#order(workload, 'upgrade', `its spec names another program, ${spec.program?.slice(0, 19)}`, { upgradedMs: this.#nowMs })
       )
-        turns.set(spec.program, name)
+        turns.set(rolloutOf(workload), name)
     }
     return halted
   }
@@ -261,7 +262,7 @@ class Planner {
         const claim = this.#claim(placed.workload, TARGET_FULL_RATIO)
         if (!this.#mayMove() || room.fullRatio() <= 1) break
         if (room.fullRatio(claim.load, -1) < room.fullRatio())
-          this.#move(placed, claim, `${id} is too full, with ${room.describeLoad()}`, { movedMs: this.#nowMs })
+          this.#move(placed, claim, `${id} is too full${room.describeLoad(placed.workload, ', with')}`, { movedMs: this.#nowMs })
       }
       if (room.fullRatio() <= 1) for (const { workload } of here) this.#homeless.delete(workload.name)
     }
@@ -340,8 +341,10 @@ class Planner {
     return upgradedMs !== undefined && this.#nowMs < upgradedMs + millisecondsIn(workload.spec.upgradePause ?? '2s')
   }
 
-  #isRollingOut({ spec: { program } }: Declared): boolean {
-    return [...this.#declared.values()].some((one) => one.spec.program === program && (this.#isWatched(one) || !this.#isCurrent(one)))
+  #isRollingOut(workload: Declared): boolean {
+    return [...this.#declared.values()].some(
+      (one) => rolloutOf(one) === rolloutOf(workload) && (this.#isWatched(one) || !this.#isCurrent(one)),
+    )
   }
 
   /** The greatest of what the spec asks for, what the node has reserved, and what the workload uses. */
@@ -398,9 +401,9 @@ class Planner {
     if (workload === undefined) return {}
     const about = (room: Room, id: string): string => {
       if (id === seen?.node)
-        return `it has the workload, and is ${room.node.state === 'alive' ? `at ${room.describeLoad()}` : room.node.state}`
+        return `it has the workload${room.node.state === 'alive' ? room.describeLoad(workload, ', and is at') : `, and is ${room.node.state}`}`
       if (id === target) return 'it is chosen'
-      const why = room.whyNot(this.#claim(workload, 1)) ?? `it could take the workload, and is at ${room.describeLoad()}`
+      const why = room.whyNot(this.#claim(workload, 1)) ?? `it could take the workload${room.describeLoad(workload, ', and is at')}`
       return seen?.keepers?.includes(id) ? `${why}; it keeps a copy` : why
     }
     return Object.fromEntries([...this.#rooms].map(([id, room]) => [id, about(room, id)]))
@@ -418,6 +421,9 @@ const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
   finish: 'finished',
   replace: 'waiting',
 }
+
+/** One tenant's failed upgrade must not halt that of another. */
+const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.program}`
 
 function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
   const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')

@@ -70,28 +70,32 @@ export class Room {
     return Math.max((this.#cpuMilli + times * load.cpuMilli) / cpuMilli, (this.#memoryBytes + times * load.memoryBytes) / memoryBytes)
   }
 
-  describeLoad(load: NodeResources = NOTHING): string {
+  /** Gives the figures behind the words `before`, or nothing for a tenant's workload: they would tell it what the others have. */
+  describeLoad({ tenant }: Declared, before: string, load: NodeResources = NOTHING): string {
+    if (tenant !== undefined) return ''
     const cpuMilli = this.#cpuMilli + load.cpuMilli
     const memoryBytes = this.#memoryBytes + load.memoryBytes
     return cpuMilli / this.#capacity.cpuMilli >= memoryBytes / this.#capacity.memoryBytes
-      ? `${cores(cpuMilli)} of ${cores(this.#capacity.cpuMilli)} cores`
-      : `${mebibytes(memoryBytes)} of ${mebibytes(this.#capacity.memoryBytes)} MiB`
+      ? `${before} ${cores(cpuMilli)} of ${cores(this.#capacity.cpuMilli)} cores`
+      : `${before} ${mebibytes(memoryBytes)} of ${mebibytes(this.#capacity.memoryBytes)} MiB`
   }
 
   /** Why the workload may not be on this node, whatever room there is. */
-  whyForbidden({ spec }: Declared): string | undefined {
+  whyForbidden({ name: workload, rules, spec }: Declared): string | undefined {
     const { isUntrusted, labels } = this.node
     if (this.spec?.drain) return 'its spec drains it'
     if (isUntrusted && spec.domain !== 'any') return 'it is not in the trusted domain'
     const lacking = spec.nodeLabels && Object.entries(spec.nodeLabels).find(([name, value]) => labels[name] !== value)
-    return lacking && `it lacks the label ${lacking.join('=')}`
+    return lacking ? `it lacks the label ${lacking.join('=')}` : rules.whyNotOn(workload, this.node.id)
   }
 
   /** Why the workload cannot come here now. */
   whyNot(claim: Claim): string | undefined {
     return (
       this.#whyUnable(claim) ??
-      (this.#fits(claim) ? undefined : `it has too little room: the workload would bring it to ${this.describeLoad(claim.load)}`)
+      (this.#fits(claim)
+        ? undefined
+        : `it has too little room${this.describeLoad(claim.workload, ': the workload would bring it to', claim.load)}`)
     )
   }
 

@@ -74,7 +74,8 @@ export class Contents {
 
   get rules(): Rules {
     const { revision } = this.#store
-    if (this.#rules?.revision !== revision) this.#rules = { revision, rules: new Rules(this.#written()) }
+    if (this.#rules?.revision !== revision)
+      this.#rules = { revision, rules: new Rules([...this.#written('bindings/'), ...this.#written()]) }
     return this.#rules.rules
   }
 
@@ -93,7 +94,11 @@ export class Contents {
 
   /** The programs that specs name, also those specs that only a later version can read. */
   programs(): ReadonlySet<unknown> {
-    return new Set(this.#written().map((spec) => isRecord(spec) && spec['program']))
+    return new Set(
+      this.#written()
+        .filter(isRecord)
+        .flatMap(({ name, program }) => [program, `${String(name).split('/', 1)[0]}/${String(program)}`]),
+    )
   }
 
   memos(): ReadonlyMap<string, Memo> {
@@ -105,8 +110,9 @@ export class Contents {
     return new Map(Object.entries(v.parse(Usage, this.#store.get(`usage/${node}`)?.value)))
   }
 
-  #written(): readonly unknown[] {
-    return this.#store.under('specs/').map(([, { value }]) => isRecord(value) && value['spec'])
+  /** Under `bindings/` are the rules for restored workloads that have no spec yet. The loop does not act on them. */
+  #written(prefix = 'specs/'): readonly unknown[] {
+    return this.#store.under(prefix).map(([, { value }]) => isRecord(value) && value['spec'])
   }
 
   #parse(entry: LiveEntry): readonly StoredSpec[] {

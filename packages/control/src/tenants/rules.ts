@@ -28,10 +28,13 @@ export class Rules {
   readonly #workloads = new Map<string, WorkloadSpec>()
   /** The specs of the tenants and workloads that have `jurisdictions`. */
   readonly bound: readonly (TenantSpec | WorkloadSpec)[]
+  /** Whether any workload may be kept from any node. */
+  readonly isBinding: boolean
 
   constructor(values: readonly unknown[]) {
     const specs = values.filter((value): value is Spec => v.is(Binding, value))
     this.bound = specs.flatMap((spec) => ((spec.kind === 'tenant' || spec.kind === 'workload') && spec.jurisdictions ? [spec] : []))
+    this.isBinding = this.bound.length > 0 || specs.some((spec) => spec.kind === 'tenant' || (spec.kind === 'node' && spec.tenant))
     for (const spec of specs) {
       if (spec.kind === 'tenant') this.#tenants.set(spec.name, spec)
       if (spec.kind === 'node') this.#nodes.set(spec.name, spec)

@@ -17,6 +17,8 @@ const OWN_ELECTIONS = 'election/dwcp%2F'
 const CONTROL = 'dwcp/control/'
 /** The keys with these prefixes name paths of nodes. */
 const WITH_PATHS = [`${CONTROL}live/specs/backup/`, `${CONTROL}live/backups/`]
+/** Nobody writes this key. A tenant reads it in place of a foreign one. */
+const NO_KEY = 'dwcp/none'
 
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
@@ -28,14 +30,16 @@ export const STORE_OPERATIONS: Operations = {
     summary: 'Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one.',
     right: 'administer',
     role: 'admin',
+    tenants: 'confined',
     isChange: false,
     args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
     result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
     async handle({ after, revision, ...keys }, context) {
-      const { prefix, selection } = selectionOf(keys)
-      const { signal } = context
+      const { prefix, selection } = selectionOf(keys, context)
+      const { signal, tenant } = context
       const kv = await storeOf(context)
-      let range = await kv.range(after === undefined ? selection : { from: `${after}\0` }, { signal, ...withoutUndefined({ revision }) })
+      const rest = after === undefined || after < prefix ? selection : { from: `${after}\0`, ...(tenant && { to: `${tenant}0` }) }
+      let range = await kv.range(rest, { signal, ...withoutUndefined({ revision }) })
       while (range.isMore && range.entries.every(({ key }) => isHidden(key, prefix))) {
         const last = range.entries.at(-1)?.key ?? ''
         range = await kv.range({ from: last < OWN.to ? OWN.to : `${last}\0` }, { signal, revision: range.revision })
@@ -51,11 +55,17 @@ export const STORE_OPERATIONS: Operations = {
     summary: 'Writes a key.',
     right: 'administer',
     role: 'admin',
+    tenants: 'confined',
     args: v.object({ key: v.string(), value: v.optional(Base64, '') }),
     result: v.object({ revision: Count }),
     async handle({ key, value }, context) {
       if (key.startsWith(CONTROL)) requireLocal(context, `the keys under ${CONTROL} cannot be written`)
-      const { revision } = await (await storeOf(context)).put(key, Buffer.from(value, 'base64'), { signal: context.signal })
+      const { node, signal, tenant } = context
+      const [kv, bytes] = [await storeOf(context), Buffer.from(value, 'base64')]
+      const put = () => kv.put(key, bytes, { signal })
+      if (tenant !== undefined && !key.startsWith(`${tenant}/`))
+        throw new DwcpError('ERR_CORE_DENIED', `the keys of the tenant ${tenant} begin with "${tenant}/"`)
+      const { revision } = await (tenant === undefined ? put() : node.rules.withinQuota({ tenant, key, bytes: bytes.length }, put))
       return { revision }
     },
   }),
@@ -64,10 +74,11 @@ export const STORE_OPERATIONS: Operations = {
     summary: 'Deletes a `key`, or the keys with a `prefix`.',
     right: 'administer',
     role: 'admin',
+    tenants: 'confined',
     args: Keys,
     result: v.object({ deleted: Count }),
     async handle(keys, context) {
-      const { prefix, selection } = selectionOf(keys)
+      const { prefix, selection } = selectionOf(keys, context)
       if (prefix.startsWith(CONTROL) || (keys.prefix?.startsWith(OWN.from) && CONTROL.startsWith(prefix)))
         requireLocal(context, `the keys under ${CONTROL} cannot be deleted`)
       const end = prefix && prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
@@ -85,12 +96,13 @@ export const STORE_OPERATIONS: Operations = {
     summary: 'Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision.',
     right: 'administer',
     role: 'admin',
+    tenants: 'confined',
     isChange: false,
     args: v.object({ ...Keys.entries, from: v.optional(Count) }),
     result: v.object({ revision: Count, changes: v.array(Described('change')) }),
     async handle({ from, ...keys }, context) {
       const { signal } = context
-      const { prefix, selection } = selectionOf(keys)
+      const { prefix, selection } = selectionOf(keys, context)
       const kv = await storeOf(context)
       if (from === undefined) return { revision: (await kv.range('', { signal })).revision, changes: [] }
       for await (const { revision, changes } of kv.watch(selection, { from, signal }))
@@ -210,10 +222,17 @@ async function statusOf(kv: Kv): Promise<v.InferOutput<typeof StoreStatus>> {
   return { revision, keptRevision, storeBytes, storeBytesMax: settings?.storeBytesMax, revisionsKept: settings?.revisionsKept }
 }
 
-function selectionOf({ key, prefix }: v.InferOutput<typeof Keys>): { readonly prefix: string; readonly selection: Selection } {
-  if (prefix !== undefined) return { prefix, selection: { prefix } }
-  if (key === undefined) throw operationError('"key" is missing')
-  return { prefix: key, selection: key }
+/** For a tenant, the store has no keys but its own. */
+function selectionOf(
+  { key, prefix }: v.InferOutput<typeof Keys>,
+  { tenant }: OperationContext,
+): { readonly prefix: string; readonly selection: Selection } {
+  const [own, named] = [tenant === undefined ? '' : `${tenant}/`, prefix ?? key]
+  if (named === undefined) throw operationError('"key" is missing')
+  if (named.startsWith(own)) return { prefix: named, selection: prefix === undefined ? named : { prefix } }
+  return prefix !== undefined && own.startsWith(prefix)
+    ? { prefix: own, selection: { prefix: own } }
+    : { prefix: NO_KEY, selection: NO_KEY }
 }
 
 const isHidden = (key: string, prefix: string): boolean =>

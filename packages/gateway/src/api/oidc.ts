@@ -1,5 +1,5 @@
 import { isRecord, messageOf } from '@dwcp/base'
-import { ROLES } from '@dwcp/core'
+import { ROLES, type Role } from '@dwcp/core'
 import type { Clock } from '@dwcp/interface'
 import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { gatewayError } from '../errors.js'
@@ -12,7 +12,7 @@ export interface OidcOptions {
   readonly issuer: string
   /** What a token must have in `aud`. */
   readonly audience: string
-  /** The claim with the roles, such as `groups` or `realm_access.roles`. They are written `dwcp:deployer`. @defaultValue `'roles'` */
+  /** The claim with the roles, such as `groups` or `realm_access.roles`. They are written `dwcp:deployer`, or `dwcp:shop:deployer` for a tenant. @defaultValue `'roles'` */
   readonly rolesClaim?: string
 }
 
@@ -47,10 +47,15 @@ export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOption
     // The name of a claim may itself have dots, as a URL does.
     const claim = payload[rolesClaim] ?? rolesClaim.split('.').reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), payload)
     const names: readonly unknown[] = Array.isArray(claim) ? claim : typeof claim === 'string' ? claim.split(' ') : []
-    const role = ROLES.findLast((each) => names.includes(`dwcp:${each}`))
+    const roleIn = (prefix: string): Role | undefined => ROLES.findLast((each) => names.includes(`${prefix}:${each}`))
+    const prefixes = names.flatMap((name) => /^(dwcp:[\w.-]+):\w+$/.exec(String(name))?.[1] ?? []).filter(roleIn)
+    const [prefix = 'dwcp', second] = roleIn('dwcp') ? [] : new Set(prefixes)
+    if (second !== undefined)
+      throw gatewayError('ERR_GATEWAY_FORBIDDEN', `the claim "${rolesClaim}" of the token has roles of several tenants`)
+    const role = roleIn(prefix)
     if (role === undefined)
       throw gatewayError('ERR_GATEWAY_FORBIDDEN', `the claim "${rolesClaim}" of the token has no role, such as dwcp:viewer`)
-    return { user: `oidc:${payload.sub}`, role }
+    return { user: `oidc:${payload.sub}`, role, tenant: prefix.split(':')[1] }
   }
 }
 

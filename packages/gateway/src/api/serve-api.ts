@@ -5,12 +5,13 @@ import { type DwcpNode, ROLES } from '@dwcp/core'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
+import { RateLimit } from '../http/rate-limit.js'
 import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
 import { type Gateway, type GatewayOptions, openServer, type Routes, type ServerParts } from '../http/server.js'
+import { TenantGate } from '../http/tenant-gate.js'
 import type { ApiCaller } from './api-caller.js'
 import type { OidcOptions } from './oidc.js'
 import { answerOperation } from './operation-route.js'
-import { RateLimit } from './rate-limit.js'
 import { isOwnToken, TokenCheck } from './tokens.js'
 import { WorkloadRoutes } from './workload-routes.js'
 
@@ -32,6 +33,8 @@ const DOCUMENTS_PER_SECOND = 10
 const PROBES_PER_SECOND = 200
 /** A module of 64 MiB fits in base64. */
 const MAX_UPLOAD_BYTES = 96 * 2 ** 20
+/** A tenant sends programs in parts. A value of the store fits in base64. */
+const MAX_TENANT_UPLOAD_BYTES = 2 * 2 ** 20
 const REFUSED = [401, 403, 429]
 const refusals = channel('dwcp:refusal')
 
@@ -61,6 +64,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
   const { clock, closing, isPrivate, pages, requestsPerSecond = REQUESTS_PER_SECOND } = parts
   const tokens = new TokenCheck(node, clock)
   const workloads = new WorkloadRoutes(node, parts)
+  const tenants = new TenantGate(node, clock)
   const rate = new RateLimit(requestsPerSecond, 'requests', clock)
   const misses = new RateLimit(UNKNOWN_TOKENS_PER_SECOND, 'unknown tokens', clock)
   const documents = new RateLimit(DOCUMENTS_PER_SECOND, 'requests for /openapi.json', clock)
@@ -86,25 +90,29 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     }
     if (isRead && pages && (path === '/metrics' || path === '/healthz' || path === '/readyz')) {
       probes.take(request.socket.remoteAddress ?? '')
-      if (path === '/metrics' && !isPrivate) await authenticate(request)
+      const isChecked = path === '/metrics' && (!isPrivate || request.headers.authorization !== undefined)
+      if (isChecked && (await authenticate(request)).tenant !== undefined)
+        throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'the metrics tell of the whole fleet, and are not for tenants')
       const { status, body, type } = await pages[path]()
       return send(response, status, body, type)
     }
     const caller = await authenticate(request)
     who = caller.user
+    using _admitted = caller.tenant === undefined ? undefined : await tenants.admit(caller.tenant)
     rate.take(caller.user)
     // A stream ends when its token does, but not when that cannot be checked for a moment.
     const check = (): Promise<unknown> =>
       authenticate(request).catch((error: unknown) => (isDwcpError(error, 'ERR_GATEWAY_BUSY') ? undefined : Promise.reject(error)))
-    if (path.startsWith('/v1/workloads/')) return workloads.answer(request, response, { path, query, caller, check })
+    if (path.startsWith('/v1/workloads/')) return await workloads.answer(request, response, { path, query, caller, check })
     const names = node.operations.list().map(({ name }) => name)
     const name = path.slice('/v1/'.length)
     if (method !== 'POST' || !path.startsWith('/v1/') || !names.includes(name)) {
       const hint = `the nearest is POST /v1/${nearestWord(name, names)}, and /openapi.json lists all`
       throw gatewayError('ERR_GATEWAY_NOT_FOUND', `this node has no route ${method} ${path.slice(0, 80)}: ${hint}`)
     }
-    const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? MAX_UPLOAD_BYTES : MAX_CALL_BYTES
-    return answerOperation(request, response, {
+    const uploadBytes = caller.tenant === undefined ? MAX_UPLOAD_BYTES : MAX_TENANT_UPLOAD_BYTES
+    const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? uploadBytes : MAX_CALL_BYTES
+    return await answerOperation(request, response, {
       call: (args, given) => node.operations.call(name, args, { ...given, ...caller, trace: traceOf(request) }),
       maxBodyBytes,
       signal: closing,

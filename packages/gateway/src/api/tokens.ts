@@ -5,6 +5,7 @@ import type { Kv, KvEntry } from '@dwcp/core/consensus'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { gatewayError } from '../errors.js'
+import { findTenant } from '../http/tenant-gate.js'
 import type { ApiCaller } from './api-caller.js'
 
 const PREFIX = 'dwcp/tokens/'
@@ -14,8 +15,14 @@ const GROUP_WAIT_MS = 2000
 const YEAR_MS = 365 * 86_400_000
 
 const Name = v.pipe(v.string(), v.regex(/^[a-zA-Z0-9][a-zA-Z0-9.-]{0,62}$/, 'write up to 63 letters, digits, dots or dashes'))
-const Facts = { role: v.picklist(ROLES), createdAt: v.string(), createdBy: v.optional(v.string()), expiresAt: v.optional(v.string()) }
-/** It is strict, so that a token which a later version has confined, as to a tenant, is not valid here without its bounds. */
+const Facts = {
+  role: v.picklist(ROLES),
+  tenant: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(63))),
+  createdAt: v.string(),
+  createdBy: v.optional(v.string()),
+  expiresAt: v.optional(v.string()),
+}
+/** It is strict, so that a token which a later version has confined in some way is not valid here without its bounds. */
 const Stored = v.pipe(v.string(), v.parseJson(), v.strictObject({ digest: v.string(), ...Facts }))
 
 export const isOwnToken = (token: string): boolean => token.startsWith('dwcp_')
@@ -33,15 +40,18 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
       args: v.strictObject({
         name: Name,
         role: Facts.role,
+        tenant: Facts.tenant,
         ttlMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(100 * YEAR_MS))),
       }),
       result: v.object({ name: Name, token: v.string(), ...Facts }),
-      audited: ['name', 'role', 'ttlMs'],
-      async handle({ name, role, ttlMs }, { signal, user }) {
+      audited: ['name', 'role', 'tenant', 'ttlMs'],
+      async handle({ name, role, tenant, ttlMs }, { signal, user }) {
         const kv = await storeOf(node, signal)
+        if (tenant !== undefined && (await findTenant(node, tenant)) === undefined)
+          throw gatewayError('ERR_GATEWAY_NOT_FOUND', `there is no tenant ${tenant}: declare it with dwcp apply`)
         const token = `dwcp_${name}_${randomBytes(32).toString('base64url')}`
         const time = (afterMs: number): string => new Date(clock.nowMs() + afterMs).toISOString()
-        const facts = { role, createdAt: time(0), createdBy: user, expiresAt: ttlMs === undefined ? undefined : time(ttlMs) }
+        const facts = { role, tenant, createdAt: time(0), createdBy: user, expiresAt: ttlMs === undefined ? undefined : time(ttlMs) }
         const key = PREFIX + name
         const steps = [{ put: key, value: JSON.stringify({ digest: hash('sha256', token), ...facts }) }]
         const { succeeded } = await kv.txn(steps, { if: [{ key, field: 'version', is: '=', to: 0 }], signal })
@@ -125,7 +135,7 @@ export class TokenCheck {
       if (name !== undefined) stored = storedOf(await this.#askGroup(PREFIX + name))
     }
     if (stored?.digest !== digest) throw gatewayError('ERR_GATEWAY_TOKEN', 'the token is not known, or was revoked')
-    return { caller: { user: `token:${name}`, role: stored.role }, expiresAt: stored.expiresAt }
+    return { caller: { user: `token:${name}`, role: stored.role, tenant: stored.tenant }, expiresAt: stored.expiresAt }
   }
 
   async #askGroup(key: string): Promise<KvEntry | undefined> {

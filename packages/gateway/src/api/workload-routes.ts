@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { DwcpNode, WorkloadRequestOptions } from '@dwcp/core'
+import { callAsTenant, type DwcpNode, type WorkloadRequestOptions } from '@dwcp/core'
 import { toJson } from '@dwcp/program/wire'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
@@ -45,22 +45,24 @@ export class WorkloadRoutes {
       throw gatewayError('ERR_GATEWAY_NOT_FOUND', 'a workload has the routes POST requests, POST calls/<method> and GET feeds/<name>')
     if (caller.role === 'viewer') throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'a workload needs the role caller, and this is a viewer')
     const target = { workload, object: (query && new URLSearchParams(query).get('object')) || undefined }
-    if (feed !== undefined) return this.#feeds.stream(request, response, { target, feed: decode(feed), check })
+    if (feed !== undefined)
+      return callAsTenant(caller.tenant, workload, () => this.#feeds.stream(request, response, { target, feed: decode(feed), check }))
     const body = await readBody(request, MAX_CALL_BYTES)
-    const call = async (named?: Pick<WorkloadRequestOptions, 'caller'>): Promise<string | Uint8Array> => {
+    const ask = async (named?: Pick<WorkloadRequestOptions, 'caller'>): Promise<string | Uint8Array> => {
       const options = { tenant: caller.tenant, traceparent: traceOf(request), ...named }
       if (method === undefined) return (await this.#node.request(workload, body, options)).payload
       const args = parseBody(body) ?? []
       if (!Array.isArray(args)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the body must be a JSON array with the arguments')
       return toJson(await this.#node.programs.call(target, decode(method), args, { ...options, encoding: 'json' }))
     }
+    const call: typeof ask = (named) => callAsTenant(caller.tenant, workload, () => ask(named))
     const key = request.headers['idempotency-key']
     const type = method === undefined ? 'application/octet-stream' : undefined
     if (key === undefined) return send(response, 200, await call(), type)
     if (key === '' || key.length > MAX_KEY_LENGTH)
       throw gatewayError('ERR_GATEWAY_REQUEST', `an Idempotency-Key has 1 to ${MAX_KEY_LENGTH} characters`)
     // Each gateway makes the same name, and no other user can, so nobody gets the answer of another.
-    const name = hash('sha256', JSON.stringify([caller.user, target, method && decode(method), key]), 'base64url')
+    const name = hash('sha256', JSON.stringify([caller.user, caller.tenant, target, method && decode(method), key]), 'base64url')
     send(response, 200, await this.#kept.once(name, hash('sha256', body, 'base64url'), () => call({ caller: { name, sequence: 1 } })), type)
   }
 }

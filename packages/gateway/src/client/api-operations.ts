@@ -107,13 +107,15 @@ export interface ApiOperations {
   /** Gives the present or the last rollout. */
   'flags.rollout-status': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
   /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
-  'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string } }
+  'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; createdAt: string; createdBy?: string; expiresAt?: string } }
   /** Lists the tokens, without their secrets. */
-  'token.list': { args: Record<string, unknown>; result: { tokens: ReadonlyArray<{ name: string; role: "viewer" | "caller" | "deployer" | "admin"; createdAt: string; createdBy?: string; expiresAt?: string }> } }
+  'token.list': { args: Record<string, unknown>; result: { tokens: ReadonlyArray<{ name: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; createdAt: string; createdBy?: string; expiresAt?: string }> } }
   /** Makes a token invalid on all nodes of the group. */
   'token.revoke': { args: { name: string }; result: null }
   /** Gives the card of this cluster, which another cluster applies as a spec. */
   'peer.card': { args: Record<string, unknown>; result: { kind: "peer"; name: string; authority: string; nodes: Record<string, string> } }
   /** Lists the peers, each with its link, its room, its prices and what it admits of this cluster. */
   'peer.list': { args: Record<string, unknown>; result: { peers: ReadonlyArray<{ name: string; isLinked: boolean; why: string; ageMs?: number; offer?: { revision: number; room: ReadonlyArray<{ cpuMilli: number; memoryBytes: number; jurisdiction?: string }>; prices?: { usdPerCoreHour?: number; usdPerGibHour?: number }; admits: ReadonlyArray<{ tenant?: string; quota: { workloads?: number; cpu?: number; memory?: string } }>; exported: number }; workloads?: ReadonlyArray<{ name: string; isRunning: boolean }> }> } }
+  /** Lets a workload go on that was offered to a cluster which is lost for good. If that cluster runs it after all, both do. */
+  'peer.reclaim': { args: { workload: string }; result: { cluster: string } }
 }

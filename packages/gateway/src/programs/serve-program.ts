@@ -6,6 +6,7 @@ import { type Failure, failureOf } from '../http/answers.js'
 import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
 import { sendOn } from '../http/send-on.js'
 import { type Gateway, type GatewayOptions, openServer } from '../http/server.js'
+import { TenantGate } from '../http/tenant-gate.js'
 import { Feeds } from './feeds.js'
 
 /** The options of a program's own port. */
@@ -20,12 +21,12 @@ const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
 
 /**
  * Serves the method `fetch` of a class and the named feeds over HTTP, wherever the workload runs. Nothing else of it can be reached.
- * `client` is a node or a client.
+ * `client` is a node or a client. A node holds the port of a tenant's workload to that tenant's rate.
  *
  * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
  */
 export async function serveProgram(
-  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'operations'>>,
+  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'operations' | 'rules'>>,
   workload: string,
   options: ProgramGatewayOptions = {},
 ): Promise<Gateway> {
@@ -33,19 +34,22 @@ export async function serveProgram(
   checkObject('client.programs', client.programs, 'fetch')
   checkString('workload', workload)
   checkFields('options', options, {}, { feeds: listOf(checkString) })
-  const { programs } = client
+  const { programs, rules } = client
+  const prefix = workload.slice(0, Math.max(0, workload.indexOf('/')))
   const target = { workload }
   const feedsByPath = new Map(options.feeds?.map((feed) => [`/feeds/${encodeURIComponent(feed)}`, feed]))
   const scheme = options.tls ? 'https' : 'http'
   return openServer(options, (parts) => {
     const feeds = new Feeds(programs, parts)
+    const tenants = rules && new TenantGate({ rules }, parts.clock)
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
       const { method = 'GET', url = '', rawHeaders } = request
       const { host = 'localhost' } = request.headers
       if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
+      using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
       const feed = method === 'GET' ? feedsByPath.get(url.split('?', 1)[0] ?? '') : undefined
-      if (feed !== undefined) return feeds.stream(request, response, { target, feed })
+      if (feed !== undefined) return await feeds.stream(request, response, { target, feed })
       const headers: [string, string][] = []
       for (let at = 0; at < rawHeaders.length; at += 2) {
         const name = rawHeaders[at]?.toLowerCase() ?? ''

@@ -17,16 +17,16 @@ export class RateLimit {
   }
 
   /** @throws `ERR_GATEWAY_RATE` */
-  take(name: string): void {
+  take(name: string, perSecond: number = this.#perSecond): void {
     const nowMs = this.#clock.monotonicMs()
     let bucket = this.#buckets.get(name)
     if (bucket === undefined) {
       if (this.#buckets.size >= MAX_NAMES) this.#buckets.clear()
-      this.#buckets.set(name, (bucket = { tokens: this.#perSecond, atMs: nowMs }))
+      this.#buckets.set(name, (bucket = { tokens: perSecond, atMs: nowMs }))
     }
-    bucket.tokens = Math.min(this.#perSecond, bucket.tokens + ((nowMs - bucket.atMs) / 1000) * this.#perSecond)
+    bucket.tokens = Math.min(perSecond, bucket.tokens + ((nowMs - bucket.atMs) / 1000) * perSecond)
     bucket.atMs = nowMs
-    if (bucket.tokens < 1) throw gatewayError('ERR_GATEWAY_RATE', `${name} has sent more than ${this.#perSecond} ${this.#what} a second`)
+    if (bucket.tokens < 1) throw gatewayError('ERR_GATEWAY_RATE', `${name} has sent more than ${perSecond} ${this.#what} a second`)
     bucket.tokens--
   }
 }

@@ -1,0 +1,92 @@
+import { messageOf } from '@dwcp/base'
+import { allowedHosts, type OperationCall } from '@dwcp/core'
+import * as v from 'valibot'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { type Declared, declaredBy, useOf } from '../plan/declared.js'
+import { refusal } from '../specs/check-specs.js'
+import type { Spec, TenantSpec } from '../specs/spec.js'
+import { specKey } from '../store/contents.js'
+import { whyOverQuota } from '../tenants/quota.js'
+
+/** The store uses these prefixes itself. */
+const RESERVED = ['dwcp', 'election', 'lock']
+const CPU_MILLI_MIN = 10
+const Tokens = v.object({ tokens: v.array(v.object({ name: v.string(), tenant: v.optional(v.string()) })) })
+
+/**
+ * Checks specs against what the stored ones say about tenants. Write them only on condition that those have not changed since.
+ *
+ * @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_QUOTA`
+ */
+export async function checkTenants(parts: Parts, specs: readonly Spec<string>[], call: OperationCall): Promise<void> {
+  const { contents } = parts
+  const { declared, rules } = contents
+  const applied = new Set(specs.map(specKey))
+  const all = [...contents.specs().filter(({ spec }) => !applied.has(specKey(spec))), ...specs.map((spec) => ({ spec, revision: -1 }))]
+  const planned = declaredBy(all)
+  const tenants = all.flatMap(({ spec }) => (spec.kind === 'tenant' ? [spec] : []))
+  const mistakes = new Set<string | undefined>()
+  for (const spec of specs) {
+    if (spec.kind !== 'tenant') continue
+    const inUse = rules.tenant(spec.name) ? undefined : await nameInUse(parts, spec.name, call.signal)
+    mistakes.add(inUse ? `the tenant ${spec.name} cannot be declared, since it would own ${inUse}` : mistakeInTenant(spec, tenants))
+  }
+  for (const workload of planned.values()) if (applied.has(specKey(workload.spec))) mistakes.add(mistakeIn(workload))
+  for (const former of declared.values())
+    if (former.tenant !== undefined && applied.has(specKey(former.spec)))
+      mistakes.add(whyNotShrunk(parts, former, planned.get(former.name), call))
+  mistakes.delete(undefined)
+  if (mistakes.size > 0) throw refusal([...mistakes].map(String))
+  for (const { name, quota = {} } of tenants) {
+    const [before, after] = [useOf(declared, name), useOf(planned, name)]
+    // A tenant that is beyond a lowered quota may still change its workloads, as long as it takes no more.
+    const grown = (['workloads', 'cpuMilli', 'memoryBytes'] as const).flatMap((what) =>
+      after[what] > before[what] ? [[what, after[what]]] : [],
+    )
+    const why = whyOverQuota(quota, Object.fromEntries(grown))
+    if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${name} would pass ${why}`)
+  }
+}
+
+/** Names one thing that a tenant of this name has, or would get by being declared. */
+export async function nameInUse({ contents, node, quota }: Parts, tenant: string, signal: AbortSignal): Promise<string | undefined> {
+  const prefix = `${tenant}/`
+  const running = (await node.ownership.grants()).flatMap(({ ended, workload }) => (ended === undefined ? [workload] : []))
+  const workload = [...contents.declared.keys(), ...running].find((name) => name.startsWith(prefix))
+  if (workload !== undefined) return `the workload ${workload}`
+  if (RESERVED.includes(tenant) || (await quota.hasKeys(tenant, signal))) return `keys of the store that begin with "${prefix}"`
+  if (!node.operations.list().some(({ name }) => name === 'token.list')) return undefined
+  const token = v.parse(Tokens, await node.operations.call('token.list', {}, { signal })).tokens.find((one) => one.tenant === tenant)
+  return token && `the token ${token.name}`
+}
+
+function mistakeInTenant({ allowFetch = [], machines = [], name }: TenantSpec, tenants: readonly TenantSpec[]): string | undefined {
+  try {
+    allowedHosts(allowFetch)
+  } catch (error) {
+    return `${name}: ${messageOf(error)}`
+  }
+  // A definition names the disk images of its machine, and its network.
+  const other = tenants.find((one) => one.name !== name && one.machines?.some((machine) => machines.includes(machine)))
+  return other && `${name}: one of its machines belongs to ${other.name}, and tenants share none`
+}
+
+function mistakeIn({ demand, name, rules, spec, tenant }: Declared): string | undefined {
+  if (rules.jurisdictionsOf(name)?.length === 0) return `${spec.name}: its tenant allows none of its jurisdictions`
+  if (tenant === undefined) return undefined
+  if (spec.machine !== undefined && !rules.tenant(tenant)?.machines?.includes(spec.machine))
+    return `${spec.name}: the spec of the tenant ${tenant} has no ${spec.machine} in "machines"`
+  return demand.cpuMilli < CPU_MILLI_MIN
+    ? `${spec.name}: its demand is its limit, so it needs ${CPU_MILLI_MIN / 1000} cores at least`
+    : undefined
+}
+
+/** What runs on must stay in the quota. */
+function whyNotShrunk({ node }: Parts, former: Declared, next: Declared | undefined, { tenant }: OperationCall): string | undefined {
+  const grant = node.ownership.known(former.name)
+  if (tenant === undefined || former.isDeleted || grant?.ended !== undefined) return undefined
+  // One that has no grant yet may be starting at this moment.
+  const what = next === undefined ? '"count"' : next.demand.memoryBytes < former.demand.memoryBytes ? 'its memory' : undefined
+  return what && `${former.spec.name}: only an administrator can lower ${what}, which would not free what runs; dwcp delete ends it`
+}

@@ -144,6 +144,9 @@ importers:
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp
+      '@dwcp/federation':
+        specifier: workspace:*
+        version: link:../packages/federation
       '@dwcp/gateway':
         specifier: workspace:*
         version: link:../packages/gateway

@@ -36,6 +36,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   durable: () => import('../suites/durable.js'),
   telemetry: () => import('../suites/telemetry.js'),
   flags: () => import('../suites/flags.js'),
+  federation: () => import('../suites/federation.js'),
   soak: () => import('../suites/soak.js'),
   control: () => import('../suites/control.js'),
   membership: () => import('../suites/membership.js'),

@@ -9,7 +9,8 @@ export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/loop-state.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
-export { plan, type Rehearsal, rehearse } from './plan/plan.js'
+export { type PeerChoice, rankPeers } from './plan/overflow.js'
+export { plan, rehearse } from './plan/plan.js'
 export type {
   Action,
   History,
@@ -20,6 +21,7 @@ export type {
   Peer,
   PeerOffer,
   Plan,
+  Rehearsal,
   StoredSpec,
   WorkloadReport,
   WorkloadState,

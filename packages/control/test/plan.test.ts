@@ -6,6 +6,8 @@ import {
   type Memo,
   type ObservedNode,
   type ObservedWorkload,
+  type Peer,
+  type PeerOffer,
   type Plan,
   plan,
   type Spec,
@@ -40,9 +42,10 @@ function planAfter(
   nodes: ObservedNode[],
   workloads: ObservedWorkload[],
   history: Partial<History> = {},
+  peers: readonly Peer[] = [],
 ): Plan {
   const stored = specs.map((spec) => ({ spec, revision: 1 }))
-  const observed = { nodes, workloads: new Map(workloads.map((one, index) => [`w-${index}`, one])), mayChangeVoters: true }
+  const observed = { nodes, workloads: new Map(workloads.map((one, index) => [`w-${index}`, one])), peers, mayChangeVoters: true }
   const given = { memos: new Map(), busy: new Map(), since: new Map(), ...history }
   return plan(stored, observed, { ...given, since: plan(stored, observed, given, 0).since }, laterMs)
 }
@@ -260,4 +263,52 @@ function simulate(seed: number): void {
 test('under crashes and partitions no second copy runs, the limits hold, and afterwards all runs as declared', { timeout: 300_000 }, () => {
   const from = 1 + 1000 * (Number(process.env['DWCP_SEED'] ?? 0) % 1000)
   expect(explore({ run: simulate, from, seeds: process.env['DWCP_WHOLE'] === '1' ? 1000 : 25 }).failure).toBeUndefined()
+})
+
+const peer = (name: string, offer: Partial<PeerOffer> = {}, isLinked = true): Peer => ({
+  spec: { kind: 'peer', name, authority: '', nodes: {} },
+  isLinked,
+  why: '',
+  offer: {
+    revision: 1,
+    room: [{ cpuMilli: 1000, memoryBytes: 2 ** 30, jurisdiction: 'eu' }],
+    admits: [{ quota: {} }],
+    exported: 0,
+    ...offer,
+  },
+})
+
+test('a workload goes to a peer that its spec allows when no node can take it, and only one at a time', () => {
+  const spec = { ...shop(2, 0.4), peers: ['paris'] }
+  const drained: Spec<string> = { kind: 'node', name: 'a', drain: true }
+  const after = (laterMs: number, specs: Spec<string>[], nodes = [node('a')], history = {}): readonly string[] =>
+    words(planAfter(laterMs, specs, nodes, [on('a'), on('a')], history, [peer('paris')]))
+  expect(after(4000, [spec, drained])).toEqual([])
+  expect(after(5000, [spec, drained])).toEqual(['move w-0 cluster:paris'])
+  expect(after(5000, [shop(2, 0.4), drained])).toEqual([])
+  expect(after(5000, [spec, drained], [node('a'), node('b')])).toEqual(['move w-0 b', 'move w-1 b'])
+  const third = { ...shop(3, 0.4), peers: ['paris'] }
+  expect(after(5000, [third])).toEqual(['move w-0 cluster:paris'])
+  const busy = new Map([['w-0', { action: 'move', subject: 'w-0', node: 'cluster:paris', why: '' }]])
+  expect(after(5000, [third], [node('a')], { busy })).toEqual([])
+})
+
+test('each peer that cannot take a workload says why', () => {
+  const peers = [
+    peer('away', {}, false),
+    peer('closed', { admits: [{ tenant: 'shop', quota: {} }] }),
+    peer('tight', { admits: [{ quota: { cpu: 0.1 } }] }),
+    peer('full', { room: [{ cpuMilli: 100, memoryBytes: 2 ** 30, jurisdiction: 'eu' }] }),
+    peer('abroad', { room: [{ cpuMilli: 1000, memoryBytes: 2 ** 30, jurisdiction: 'us' }] }),
+  ]
+  const spec = { ...shop(1, 0.4), jurisdictions: ['eu'], peers: peers.map((one) => one.spec.name) }
+  const made = planAfter(5000, [spec], [node('a')], [on('a')], {}, peers)
+  expect(words(made)).toEqual([])
+  expect(made.nodesFor('w-0')).toMatchObject({
+    'cluster:away': 'it is not linked',
+    'cluster:closed': 'it gives this cluster no quota for workloads without a tenant',
+    'cluster:tight': 'the workload alone would pass its quota of 0.1 cores (it would have 0.4)',
+    'cluster:full': 'it has too little room',
+    'cluster:abroad': 'it is in us, and w-0 must stay in eu',
+  })
 })

@@ -3,7 +3,7 @@ import type { BorderNote, PeerSpec } from '@dwcp/control'
 import type { ClusterId, IncomingObject, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { type Border, nodesOf } from './border.js'
-import { describeCluster, ENTRY_BYTES_MAX, type Entry, EntrySchema } from './entry.js'
+import { describeCluster, ENTRY_BYTES_MAX, type Entry, EntrySchema, type EntryWriter } from './entry.js'
 import type { Parts } from './parts.js'
 import { STATEMENTS_MAX, statementsAbout } from './peer-trust.js'
 
@@ -31,6 +31,8 @@ export class Catalogue {
   /** The entry that each node was sent in its present session, as JSON. */
   readonly #sent = new Map<NodeId, string>()
   readonly #busy = new Set<string>()
+  /** Undefined when this cluster may have changed. */
+  #write: EntryWriter | undefined
 
   constructor(parts: Parts, border: Border, address: string) {
     this.#parts = parts
@@ -50,9 +52,9 @@ export class Catalogue {
   /** Runs until the federation closes. */
   async run(): Promise<void> {
     const { clock, closing: signal, control, logger, node, trust } = this.#parts
-    const follow = async <T>(changes: AsyncIterable<T>, on?: (change: T) => void): Promise<void> => {
+    const follow = async <T>(changes: AsyncIterable<T>, on = (_change: T): unknown => (this.#write = undefined)): Promise<void> => {
       for await (const change of untilAborted(changes, signal)) {
-        on?.(change)
+        on(change)
         this.#changed.notify()
       }
     }
@@ -87,8 +89,8 @@ export class Catalogue {
       ...notes.flatMap(({ name, statements }) => (name === cluster ? statements : [])),
       ...nodesOf(this.#border.spec(cluster)).flatMap((name) => this.#heard.get(name)?.statements ?? []),
     ])
-    const entryFor = describeCluster(this.#parts, statementsAbout([...records.keys()], trust.statements()).slice(-STATEMENTS_MAX))
-    for (const spec of specs) this.#tell(nodesOf(spec), entryFor(spec))
+    this.#write ??= describeCluster(this.#parts, statementsAbout([...records.keys()], trust.statements()).slice(-STATEMENTS_MAX))
+    for (const spec of specs) this.#tell(spec, this.#write)
     const stored = records.get(node.id)
     const peers = specs.map((spec) =>
       this.#note(
@@ -101,12 +103,13 @@ export class Catalogue {
       this.#once('the store', () => control.borders.put(node.id, record).then(() => this.#pause()))
   }
 
-  #tell(nodes: readonly NodeId[], entry: Entry): void {
+  #tell(spec: PeerSpec, write: EntryWriter): void {
     const { closing: signal, control } = this.#parts
-    const text = JSON.stringify(entry)
-    for (const to of nodes.filter((one) => this.#sent.get(one) !== text)) {
+    // A new revision alone is no news.
+    const text = write(spec, 0)
+    for (const to of nodesOf(spec).filter((one) => this.#sent.get(one) !== text)) {
       this.#once(to, async () => {
-        const bytes = Buffer.from(JSON.stringify({ ...entry, offer: { ...entry.offer, revision: control.borders.revision } }))
+        const bytes = Buffer.from(write(spec, control.borders.revision))
         this.#sent.set(to, text)
         await this.#border.transport.sendObject(to, CHANNEL, bytes, { class: 'sync', signal })
       })

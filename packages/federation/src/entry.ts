@@ -26,8 +26,11 @@ export const EntrySchema: v.GenericSchema<unknown, Entry> = v.object({
   statements: v.pipe(v.array(v.pipe(v.string(), v.maxLength(2048))), v.maxLength(STATEMENTS_MAX)),
 })
 
-/** Reads how this cluster does now, and gives the function that makes its entry for a peer. The revision is added when it is sent. */
-export function describeCluster({ control, node }: Parts, statements: readonly string[]): (peer: PeerSpec) => Entry {
+/** Gives a cluster's entry for a peer as JSON. */
+export type EntryWriter = (peer: PeerSpec, revision: number) => string
+
+/** Reads how this cluster does now. */
+export function describeCluster({ control, node }: Parts, statements: readonly string[]): EntryWriter {
   const running = new Set(node.fleet.workloads().map(({ id }) => id))
   const workloads = control
     .specs()
@@ -44,8 +47,11 @@ export function describeCluster({ control, node }: Parts, statements: readonly s
     })
     .sort((one, other) => other.cpuMilli - one.cpuMilli)
     .slice(0, BORDERS_MAX)
-  return ({ prices, quota, tenants = {} }) => {
+  // The long part is the same for all peers.
+  const shared = JSON.stringify({ workloads, statements }).slice(1)
+  return ({ prices, quota, tenants = {} }, revision) => {
     const admits = [...(quota ? [{ quota }] : []), ...Object.entries(tenants).map(([tenant, terms]) => ({ tenant, ...terms }))]
-    return { offer: { revision: 0, room, prices, admits, exported: workloads.length }, workloads, statements }
+    const offer: PeerOffer = { revision, room, prices, admits, exported: workloads.length }
+    return `{"offer":${JSON.stringify(offer)},${shared}`
   }
 }

@@ -40,9 +40,12 @@ export type Terms = Partial<PeerSpec>
 /** Clusters with authorities and groups of their own, in this process. Their links go through proxies, which can be cut. */
 export class Clusters {
   readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-federation-'))
+  /** Is added to the time of day of the loop and the federation. */
+  skippedMs = 0
   /** The ticks of the loop and the pauses of the catalogue are a tenth as long. */
   readonly clock: Clock = {
     ...systemClock,
+    nowMs: () => Date.now() + this.skippedMs,
     after: (delayMs, callback) => systemClock.after(delayMs === 250 || delayMs === 500 ? delayMs / 10 : delayMs, callback),
   }
   readonly #clusters = new Map<Cluster, { readonly ids: readonly string[]; readonly options: ClusterOptions }>()

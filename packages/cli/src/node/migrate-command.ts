@@ -67,16 +67,23 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
   using display = await createProgressDisplay(output)
   const onProgress = showMove(workload, { display, output })
   using watching = new LinkedAbort(signal)
+  const migrateByName = async (): Promise<void> => {
+    const answer = await caller.call('fleet-migrate', args, { signal })
+    display.end()
+    printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+  }
   try {
     display.begin(`${workload} → ${flags.to}`)
     if (owner !== undefined) {
       // The migration does not depend on how well it can be followed.
       watchRemote(workload, directory, watching.signal, onProgress).catch(() => undefined)
-      const answer = await caller.call('fleet-migrate', args, { signal })
-      display.end()
-      return printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+      return await migrateByName()
     }
-    const report = await callMigrate(caller, { args, signal, onProgress })
+    const report = await callMigrate(caller, { args, signal, onProgress }).catch((error: unknown) => {
+      if (flags.to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+    })
+    // Only that operation goes on to the peers that a spec allows.
+    if (report === undefined) return await migrateByName()
     display.end()
     output.line(
       `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,

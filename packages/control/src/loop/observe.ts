@@ -30,6 +30,7 @@ export function observe(parts: Parts): Observed {
   return {
     nodes,
     handOvers,
+    peers: peersNow(parts),
     workloads,
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }
@@ -53,7 +54,7 @@ function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): 
 }
 
 export function peersNow({ contents, node }: Parts): readonly Peer[] {
-  return contents.borders.peers((id) => node.fleet.nodes().some((one) => one.id === id && one.state !== 'gone'))
+  return contents.borders.peers((id) => id === node.id || node.fleet.nodes().some((one) => one.id === id && one.state !== 'gone'))
 }
 
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */

@@ -154,3 +154,13 @@ export interface Plan {
   /** Says for each node why the workload is there, could be there, or cannot be. */
   nodesFor(workload: string): Readonly<Record<string, string>>
 }
+
+/** What would come of the workloads if the loop had all the time that it needs. */
+export interface Rehearsal {
+  /** Those that must start or move, and find no room. */
+  readonly homeless: readonly string[]
+  /** The targets of those that would move. */
+  readonly moves: ReadonlyMap<string, string>
+  /** The nodes that could keep a copy of a workload. */
+  readonly keepersFor: (workload: string) => readonly string[]
+}

@@ -2,8 +2,21 @@ import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
-import type { Action, History, Memo, Observed, ObservedWorkload, Plan, StoredSpec, WorkloadReport, WorkloadState } from './plan-types.js'
+import { type PeerChoice, rankPeers, whyMakeRoom } from './overflow.js'
+import type {
+  Action,
+  History,
+  Memo,
+  Observed,
+  ObservedWorkload,
+  Plan,
+  Rehearsal,
+  StoredSpec,
+  WorkloadReport,
+  WorkloadState,
+} from './plan-types.js'
 import { bestRoom, type Claim, greater, NOTHING, ONLY_ON_SPOT, Room } from './rooms.js'
+import { STATE_DURING, whyWait } from './states.js'
 
 const ATTEMPTS_MAX = 5
 const MOVES_MAX = 2
@@ -17,16 +30,6 @@ const TARGET_FULL_RATIO = 0.9
 const MEASURED_MS = 15_000
 /** With these reasons a workload has ended by no fault of its own. */
 const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)| was declared dead /
-
-/** What would come of the workloads if the loop had all the time that it needs. */
-export interface Rehearsal {
-  /** Those that must start or move, and find no room. */
-  readonly homeless: readonly string[]
-  /** The targets of those that would move. */
-  readonly moves: ReadonlyMap<string, string>
-  /** The nodes that could keep a copy of a workload. */
-  readonly keepersFor: (workload: string) => readonly string[]
-}
 
 /** A declared workload that has an owner. */
 interface Placed {
@@ -67,7 +70,8 @@ class Planner {
   /** The workloads that run, and to which nothing is being done. */
   readonly #idle = new Map<string, Placed>()
   readonly #failed = new Map<string, Placed>()
-  readonly #homeless = new Set<string>()
+  /** The workloads that find no room. Those that run have the reason why they should move. */
+  readonly #homeless = new Map<string, string | undefined>()
   #moves = 0
   #isRehearsal = false
 
@@ -89,6 +93,7 @@ class Planner {
     for (const placed of this.#failed.values()) this.#revive(placed)
     for (const [name, why] of halted) this.#tell(name, 'halted', why)
     this.#relieve()
+    if (!this.#isRehearsal) this.#overflow()
     this.#replaceVoter()
     return {
       actions: this.#actions,
@@ -101,17 +106,18 @@ class Planner {
   rehearse(): Rehearsal {
     this.#isRehearsal = true
     const moves = new Map(this.run().actions.flatMap(({ action, node, subject }) => (action === 'move' ? [[subject, node]] : [])))
-    return { homeless: [...this.#homeless], moves, keepersFor: (name) => this.#keepersFor(name) }
+    return { homeless: [...this.#homeless.keys()], moves, keepersFor: (name) => this.#keepersFor(name) }
   }
 
-  /** A workload that is starting or moving counts where it will be. */
+  /** A workload that is starting or moving counts where it will be. One that leaves the cluster counts until it has. */
   #addLoads(): void {
     const { busy } = this.#history
     for (const name of new Set([...this.#observed.workloads.keys(), ...busy.keys()])) {
       const [seen, doing, spec] = [this.#live(name), busy.get(name), this.#declared.get(name)?.spec.name]
       const target = doing?.action === 'start' || doing?.action === 'move' ? doing.node : seen?.report?.movingTo
       if (spec !== undefined && target !== undefined && doing?.action !== 'start') this.#moves++
-      this.#rooms.get(target ?? seen?.node ?? '')?.add(this.#loadOf(name), spec)
+      const room = this.#rooms.get(target ?? '') ?? this.#rooms.get(seen?.node ?? '')
+      room?.add(this.#loadOf(name), spec)
     }
   }
 
@@ -167,7 +173,7 @@ class Planner {
     if (attempt === undefined) return
     const claim = this.#claim(workload, 1)
     const room = bestRoom(this.#rooms.values(), claim)
-    if (room === undefined) this.#homeless.add(name)
+    if (room === undefined) this.#homeless.set(name, undefined)
     if (room === undefined) return this.#tell(name, 'waiting', `no node can take it (${this.#refusals(claim)})`)
     room.add(claim.load, workload.spec.name)
     const load = room.describeLoad(workload, ' (now')
@@ -268,6 +274,27 @@ class Planner {
     }
   }
 
+  /** Hands one workload at a time over to a peer, when no move within the cluster helps. */
+  #overflow(): void {
+    const stuck = new Map([...this.#homeless].filter(([name]) => this.#lasts(`homeless ${name}`) >= PATIENCE_MS))
+    const isUnsettled = [...(this.#observed.handOvers?.keys() ?? [])].some((name) => this.#live(name))
+    if (stuck.size === 0 || this.#moves > 0 || isUnsettled) return
+    const waiting = [...this.#declared.values()]
+      .filter(({ name }) => stuck.has(name) && !this.#live(name))
+      .map((one) => this.#claim(one, 1))
+    for (const { seen, workload } of this.#idle.values()) {
+      const [peer] = this.#peersFor(workload)
+      if (!peer?.isFit) continue
+      const need = stuck.get(workload.name) ?? whyMakeRoom(this.#claim(workload, 1), this.#rooms.get(seen.node), waiting)
+      const why = `${need}, and no other node has room; ${peer.why}`
+      if (need !== undefined) return this.#act({ action: 'move', subject: workload.name, node: peer.node, why, memo: this.#memo(workload) })
+    }
+  }
+
+  #peersFor(workload: Declared): readonly PeerChoice[] {
+    return workload.spec.peers ? rankPeers(this.#claim(workload, 1), this.#observed.peers ?? [], workload.rules) : []
+  }
+
   #replaceVoter(): void {
     const rooms = [...this.#rooms.values()]
     const learner = rooms.find(
@@ -287,7 +314,7 @@ class Planner {
     const others = [...this.#rooms.values()].filter((room) => room !== from)
     const to = bestRoom(others, claim, seen.keepers)
     if (to === undefined) {
-      this.#homeless.add(workload.name)
+      this.#homeless.set(workload.name, why)
       return false
     }
     from?.add(claim.load, workload.spec.name, -1)
@@ -406,27 +433,10 @@ class Planner {
       const why = room.whyNot(this.#claim(workload, 1)) ?? `it could take the workload${room.describeLoad(workload, ', and is at')}`
       return seen?.keepers?.includes(id) ? `${why}; it keeps a copy` : why
     }
-    return Object.fromEntries([...this.#rooms].map(([id, room]) => [id, about(room, id)]))
+    const abroad = this.#peersFor(workload).map(({ node, why }) => [node, why])
+    return Object.fromEntries([...[...this.#rooms].map(([id, room]) => [id, about(room, id)]), ...abroad])
   }
-}
-
-const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
-  start: 'starting',
-  upgrade: 'upgrading',
-  revive: 'degraded',
-  move: 'moving',
-  end: 'ending',
-  halt: 'halted',
-  'give up': 'failed',
-  finish: 'finished',
-  replace: 'waiting',
 }
 
 /** One tenant's failed upgrade must not halt that of another. */
 const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.program}`
-
-function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
-  const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
-  if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
-  return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
-}

@@ -312,6 +312,8 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (machine !== undefined && program !== undefined) return [{ path: ['machine'], message: 'give "program" or "machine", not both' }]
   if (machine !== undefined && durable) return [{ path: ['durable'], message: 'a machine cannot be durable' }]
   if (spec.count !== undefined && spec.shards !== undefined) return [{ path: ['shards'], message: 'give "count" or "shards", not both' }]
+  if (spec.peers !== undefined && (spec.shards ?? 1) > 1)
+    return [{ path: ['peers'], message: '"peers" is not for shards, which stay in one cluster' }]
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
     ...(machine === undefined ? [] : ['count', 'shards']),

@@ -4,7 +4,7 @@ import type { LogShipping } from '@dwcp/migration/durable'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { nameTaken } from '../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX, handedOverReason } from '../workloads/handed-over.js'
-import type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess } from './hand-over-types.js'
+import type { ArrivalOptions, Departure, HandOverAccess } from './hand-over-types.js'
 import type { FleetParts } from './node-fleet.js'
 import type { Runtime } from './runtime.js'
 
@@ -15,9 +15,9 @@ export function handOverAccess(runtime: Runtime, fleet: FleetParts): HandOverAcc
       const metadata = fleet.view.metadata(member)
       return metadata && metadata.holds === true
     },
-    carryWith(carry: CarryToCluster) {
-      fleet.scheduler.carry = carry
-      return disposable(() => void (fleet.scheduler.carry = undefined))
+    carryWith(carry, overflow) {
+      fleet.scheduler.federation = { carry, overflow }
+      return disposable(() => void (fleet.scheduler.federation = undefined))
     },
     depart: (workload) => depart(runtime, workload),
     receive: (workload, options) => receive(runtime, fleet, workload, options),

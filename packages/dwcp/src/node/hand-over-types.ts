@@ -1,4 +1,4 @@
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { DwcpError, NodeId, WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -28,14 +28,17 @@ export interface ArrivalOptions extends Omit<CheckpointReport['options'], 'durab
 /** Hands a durable workload of this node over to a cluster. */
 export type CarryToCluster = (workload: WorkloadId, cluster: string, options: FleetMigrateOptions) => Promise<FleetMigrationReport>
 
+/** Finds a place in another cluster for a workload of this node, after `auto` has failed with `noRoom`. */
+export type Overflow = (workload: WorkloadId, options: FleetMigrateOptions, noRoom: DwcpError) => Promise<FleetMigrationReport>
+
 /** What a hand-over between clusters needs of a member of a group. `@dwcp/federation` carries hand-overs out with it. */
 export interface HandOverAccess {
   /** The key of the group's store that holds a workload. No member runs the life that it names, or starts a durable namesake. */
   holdKey(workload: WorkloadId): string
   /** Whether a member obeys holds. Undefined if nothing is known of it. */
   obeysHolds(member: NodeId): boolean | undefined
-  /** Has `carry` called for each order to move a workload of this node to `cluster:NAME`. */
-  carryWith(carry: CarryToCluster): Disposable
+  /** Has `carry` called for each order to move a workload of this node to `cluster:NAME`, and `overflow` where `auto` finds no node. */
+  carryWith(carry: CarryToCluster, overflow: Overflow): Disposable
   /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_WORKLOAD_STATE` */
   depart(workload: WorkloadId): Promise<Departure>
   /** Resolves when the workload is held on this node, and has all the copies that it can get. */

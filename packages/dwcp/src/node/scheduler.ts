@@ -22,7 +22,7 @@ import { membersOf } from '../membership/group-members.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { chooseKeepers, chooseNode, whyUnfit } from './choose-node.js'
-import type { CarryToCluster } from './hand-over-types.js'
+import type { CarryToCluster, Overflow } from './hand-over-types.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
@@ -44,7 +44,7 @@ const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ER
 /** Starts and moves workloads: here, on a node that the caller names, or on the best one. */
 export class Scheduler {
   /** Present while a federation runs on this node. */
-  carry: CarryToCluster | undefined
+  federation: { readonly carry: CarryToCluster; readonly overflow: Overflow } | undefined
   readonly #parts: SchedulerParts
   readonly #self: NodeId
   /** The nodes that were sent a workload, and have not said whether they started it. */

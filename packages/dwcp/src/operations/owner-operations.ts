@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
@@ -28,13 +28,19 @@ export const OWNER_OPERATIONS: Operations = {
     },
     async handle({ workload, to, ...options }, { fleet: { scheduler, view }, node, signal }) {
       requireMove(workload, node.id, to)
+      const [{ federation }, order] = [scheduler, { ...withoutUndefined(options), signal }]
       if (to.startsWith(CLUSTER_PREFIX)) {
-        if (scheduler.carry === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} is in no federation of clusters`)
-        return scheduler.carry(workload, to.slice(CLUSTER_PREFIX.length), { ...withoutUndefined(options), signal })
+        if (federation === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} is in no federation of clusters`)
+        return federation.carry(workload, to.slice(CLUSTER_PREFIX.length), order)
       }
       // Only names are accepted, so that no other node can make this one dial an address of its choice.
       if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw scheduler.unknownNode(to)
-      return v.parse(ReportSchema, await node.migrate(workload, to, { ...withoutUndefined(options), signal }))
+      try {
+        return v.parse(ReportSchema, await node.migrate(workload, to, order))
+      } catch (error) {
+        if (to !== 'auto' || federation === undefined || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+        return federation.overflow(workload, order, error)
+      }
     },
   }),
 

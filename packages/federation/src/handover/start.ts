@@ -2,6 +2,7 @@ import { defineOperation } from '@dwcp/core'
 import * as v from 'valibot'
 import type { Border } from '../border.js'
 import { federationError } from '../errors.js'
+import { overflow } from '../overflow.js'
 import type { Parts } from '../parts.js'
 import { CHANNEL } from './messages.js'
 import { Source } from './source.js'
@@ -12,7 +13,10 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
   const { control, node } = parts
   const [source, target] = [new Source(parts, border), new Target(parts)]
   const added = [
-    node.handOvers.carryWith((workload, cluster, options) => source.carry(workload, cluster, options)),
+    node.handOvers.carryWith(
+      (workload, cluster, options) => source.carry(workload, cluster, options),
+      (...call) => overflow(parts, ...call),
+    ),
     border?.transport.receiveObject(CHANNEL, (from, { stream }) => target.receive(from.nodeId, stream)),
     node.operations.add({
       'peer.reclaim': defineOperation({

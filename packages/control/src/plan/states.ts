@@ -1,0 +1,21 @@
+import type { Action, ObservedWorkload, WorkloadState } from './plan-types.js'
+import type { Room } from './rooms.js'
+
+export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
+  start: 'starting',
+  upgrade: 'upgrading',
+  revive: 'degraded',
+  move: 'moving',
+  end: 'ending',
+  halt: 'halted',
+  'give up': 'failed',
+  finish: 'finished',
+  replace: 'waiting',
+}
+
+/** Says what a workload waits for whose node is away. */
+export function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
+  const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
+  if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
+  return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
+}

@@ -14,7 +14,8 @@ const MANIFEST = 'manifest.json'
 const MANIFEST_BYTES_MAX = 64 << 20
 /** All files are written whole again when one base is this old, so that the deltas stay small and old backups can go. */
 const BASE_MS = 86_400_000
-const LENT_BYTES = 8 << 20
+/** A file is synced in such steps. The log of a workload may be on the same disk, and then waits for one step at most. */
+const STEP_BYTES = 4 << 20
 
 export const readPieces = (path: string): Bytes => ({
   [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
@@ -23,7 +24,7 @@ export const readPieces = (path: string): Bytes => ({
 /** Reads into one buffer, since a new one for each piece keeps the garbage collector busier than the reading. Each piece is valid until the next. */
 export async function* lendPieces(path: string): Bytes {
   await using file = await open(path, 'r')
-  const buffer = Buffer.allocUnsafeSlow(Math.min((await file.stat()).size, LENT_BYTES))
+  const buffer = Buffer.allocUnsafeSlow(Math.min((await file.stat()).size, 2 * STEP_BYTES))
   for (let piece = await file.read(buffer); piece.bytesRead > 0; piece = await file.read(buffer)) yield buffer.subarray(0, piece.bytesRead)
 }
 
@@ -86,7 +87,9 @@ export class Draft implements AsyncDisposable {
     await mkdir(path, { recursive: true, mode: 0o700 })
     const last = (await idsIn(root)).at(-1)
     const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
-    const bases = former?.parts.map(({ base = former.id, name }) => [name, base] as const) ?? []
+    // A part whose last delta has saved less than half is written whole again.
+    const worthy = former?.parts.filter(({ base, bytes, storedBytes }) => base === undefined || storedBytes <= bytes / 2)
+    const bases = worthy?.map(({ base = last ?? '', name }) => [name, base] as const) ?? []
     const isFresh = bases.every(([, base]) => nowMs - Date.parse(timeOf(base)) < BASE_MS)
     return new Draft(root, path, new Map(isFresh ? bases : []), signal)
   }
@@ -94,11 +97,11 @@ export class Draft implements AsyncDisposable {
   /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all. */
   async add(name: string, bytes: Bytes | Iterable<Uint8Array>, read: (bytes: Bytes) => Promise<void> = drain): Promise<Part> {
     const tally = new Tally(this.#signal)
-    await read(written(join(this.#path, fileOf(name)), tally.count(bytes)))
+    await read(written(join(this.#path, fileOf(name)), tally.count(bytes), !this.#bases.has(name)))
     return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
   }
 
-  /** Replaces a part by its delta if that saves half of it or more, and puts it on stable storage. */
+  /** Replaces a part by its delta, unless it is small and that saves little, and puts it on stable storage. */
   async pack(part: Part): Promise<Part> {
     const [file, base, signal] = [fileOf(part.name), this.#bases.get(part.name), this.#signal]
     const [whole, delta] = [join(this.#path, file), join(this.#path, `${file}.delta`)]
@@ -106,9 +109,10 @@ export class Draft implements AsyncDisposable {
     const tally = new Tally(signal)
     if (former !== undefined) {
       await using next = await fileBase(whole)
-      await drain(written(delta, tally.count(createDeltaEncoder({ level: 'fast' }).encode(next, { base: former, signal }))))
+      const pieces = createDeltaEncoder({ level: 'fast' }).encode(next, { base: former, signal, lends: true })
+      await drain(written(delta, tally.count(pieces), true))
     }
-    const isDelta = former !== undefined && tally.bytes <= part.bytes / 2
+    const isDelta = former !== undefined && (tally.bytes <= part.bytes / 2 || part.bytes > STEP_BYTES)
     await rm(isDelta ? whole : delta, { force: true })
     await sync(isDelta ? delta : whole)
     return isDelta ? { ...part, base, storedBytes: tally.bytes } : part
@@ -160,10 +164,14 @@ class Tally {
   }
 }
 
-async function* written(path: string, pieces: Bytes): Bytes {
+/** @param isKept - Whether the file will have to reach the disk. */
+async function* written(path: string, pieces: Bytes, isKept = false): Bytes {
   await using file = await open(path, 'w', 0o600)
+  let unsyncedBytes = 0
   for await (const piece of pieces) {
     await writeAll(file, piece)
+    unsyncedBytes += piece.length
+    if (isKept && unsyncedBytes >= STEP_BYTES) await file.datasync().then(() => (unsyncedBytes = 0))
     yield piece
   }
 }

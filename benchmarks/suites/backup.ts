@@ -39,10 +39,8 @@ class Cluster implements AsyncDisposable {
     return this
   }
 
-  async call<Result = BackupReport>(name: string, args: object, method = 'call'): Promise<Result> {
-    const [first] = this.#members.values()
-    if (first === undefined) throw new Error('no member runs')
-    return first.ask({ method, argument: method === 'call' ? [name, args] : name })
+  call<Result = BackupReport>(name: string, args: object, on?: string): Promise<Result> {
+    return this.#member(on).ask({ method: 'call', argument: [name, args] })
   }
 
   async ask(request: Uint8Array): Promise<ReturnType<typeof simulation.decode>> {
@@ -50,7 +48,7 @@ class Cluster implements AsyncDisposable {
   }
 
   async fill(memory: Memory): Promise<void> {
-    await this.call(WORKLOAD, {}, 'run')
+    await this.#member().ask({ method: 'run', argument: WORKLOAD })
     await this.ask(simulation.configure(memory))
     await until('the memory is filled', async () => (await this.ask(simulation.status())).filled === memory.pages || undefined)
   }
@@ -66,6 +64,12 @@ class Cluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#client?.close()
     await Promise.all([...this.#members.values()].map((peer) => peer[Symbol.asyncDispose]()))
+  }
+
+  #member(id = [...this.#members.keys()][0]): Peer {
+    const member = this.#members.get(id ?? '')
+    if (member === undefined) throw new Error(`the member ${id} does not run`)
+    return member
   }
 }
 
@@ -152,44 +156,46 @@ function longestWait(): Case {
     name: 'a client during a backup of 128 MiB',
     metrics: [{ name: 'longest wait', unit: 'ms', better: 'lower', exact: false }],
     runs: 5,
-    open(context) {
+    async open(context) {
       const memory = memoryOf(context.short ? 4 : 128, 1000)
+      const members = ['a', 'b', 'c']
       context.note(
-        'The workload changes 1,000 pages a second and has a replica. One client asks it without a pause. A move goes to the member that has no copy.',
+        'The workload changes 1,000 pages a second and has a replica. One client asks it without a pause. The member that has no copy writes the backup, or gets the move. Each contender has a cluster of its own, since the first checkpoint after a move is copied whole.',
       )
-      return openCase(['a', 'b', 'c'], memory, async (cluster, root) => {
-        const during = async (work: Promise<unknown>): Promise<Measurement> => {
-          const state = { isOver: false, longestMs: 0 }
-          const ask = async (): Promise<void> => {
-            while (!state.isOver) {
-              const startMs = performance.now()
-              await cluster.ask(simulation.status())
-              state.longestMs = Math.max(state.longestMs, performance.now() - startMs)
+      const open = (name: string, order: (other: string, root: string) => Parameters<Cluster['call']>): ReturnType<Case['open']> =>
+        openCase(members, memory, async (cluster, root) => {
+          const run = async (): Promise<Measurement> => {
+            const keepers = await until('it has both copies', async () => {
+              const { workloads } = await cluster.call<{ workloads: { durable?: { keepers: string[] } }[] }>('fleet', {})
+              return workloads.length === 1 && workloads[0]?.durable?.keepers.length === 2 ? workloads[0].durable.keepers : undefined
+            })
+            const state = { isOver: false, longestMs: 0 }
+            const ask = async (): Promise<void> => {
+              while (!state.isOver) {
+                const startMs = performance.now()
+                await cluster.ask(simulation.status())
+                state.longestMs = Math.max(state.longestMs, performance.now() - startMs)
+              }
             }
+            const work = cluster.call(...order(members.find((id) => !keepers.includes(id)) ?? '', root))
+            await Promise.all([ask(), work.finally(() => (state.isOver = true))])
+            await cluster.check(memory)
+            return { 'longest wait': state.longestMs }
           }
-          await Promise.all([ask(), work.finally(() => (state.isOver = true))])
-          await cluster.check(memory)
-          return { 'longest wait': state.longestMs }
-        }
-        const keepers = (): Promise<readonly string[]> =>
-          until('it has both copies', async () => {
-            const { workloads } = await cluster.call<{ workloads: { durable?: { keepers: string[] } }[] }>('fleet', {})
-            return workloads.length === 1 && workloads[0]?.durable?.keepers.length === 2 ? workloads[0].durable.keepers : undefined
-          })
-        const backUp = async (): Promise<Measurement> => {
-          await keepers()
-          return during(cluster.call('backup.run', { to: join(root, 'place'), keep: 1 }))
-        }
-        const move = async (): Promise<Measurement> => {
-          const kept = await keepers()
-          const to = ['a', 'b', 'c'].find((id) => !kept.includes(id))
-          return during(cluster.call('fleet-migrate', { workload: WORKLOAD, to, exceedDowntime: true }))
-        }
-        return [
-          { name: 'backup', ours: true, run: backUp },
-          { name: 'move', ours: false, run: move },
-        ]
-      })
+          return [{ name, ours: name === 'backup', run }]
+        })
+      const backups = await open('backup', (other, root) => ['backup.run', { to: join(root, 'place'), keep: 1 }, other])
+      const moves = await open('move', (to) => ['fleet-migrate', { workload: WORKLOAD, to, exceedDowntime: true }]).catch(
+        async (error: unknown) => {
+          await backups[Symbol.asyncDispose]()
+          throw error
+        },
+      )
+      return {
+        ...backups,
+        contenders: [...backups.contenders, ...moves.contenders],
+        [Symbol.asyncDispose]: async () => void (await Promise.all([backups, moves].map((one) => one[Symbol.asyncDispose]()))),
+      }
     },
   }
 }

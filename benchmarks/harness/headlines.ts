@@ -172,6 +172,21 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     })),
     { what: 'The memory of a guest with Redis, 30 s later', ...RELEASE, case: 'redis guest, 0 to 30 s, dwcp delta balanced' },
   ],
+  backup: [
+    {
+      what: '128 MiB with 1 % changed: the second backup adds',
+      suite: 'backup',
+      case: 'second backup of 128 MiB, 1 % changed',
+      metric: 'added',
+    },
+    {
+      what: 'A backup of 128 MiB: a client waits at most',
+      suite: 'backup',
+      case: 'a client during a backup of 128 MiB',
+      metric: 'longest wait',
+    },
+    { what: 'A restore of 1 GiB: first answer after', suite: 'backup', case: 'restore of 1 GiB', metric: 'time' },
+  ],
   durable: [
     { what: 'Nodes were killed, and no answer was lost, repeated or given by two', suite: 'durable', case: 'kills', metric: 'kills' },
     { what: 'An answer to one client, from one disk', suite: 'durable', case: 'one client', metric: 'latency' },

@@ -7,13 +7,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
 import type { BackupReport } from '@dwcp/control'
 import { connectClient, kv } from '@dwcp/core'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { reachFleet } from '../src/fleet/reach-fleet.ts'
+import { run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
 const KILLS = Number(process.env['DWCP_KILLS'] ?? 2)
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 const SLOTS = 16
+const hasScript = spawnSync('script', ['--version']).status === 0
 const hasRestic = spawnSync('restic', ['version']).status === 0
 
 async function startMember(home: string, id: string) {
@@ -113,7 +116,7 @@ async function backUpAndRestore(home: string, place: string): Promise<void> {
 }
 
 // restic takes half a second for each of its starts.
-test.runIf(hasRestic && process.env['DWCP_WHOLE'])('restic keeps backups encrypted, and forgets old ones', LONG, async () => {
+test.runIf(hasRestic && IS_WHOLE)('restic keeps backups encrypted, and forgets old ones', LONG, async () => {
   const home = await openHome()
   vi.stubEnv('RESTIC_PASSWORD', 'made up')
   onTestFinished(() => void vi.unstubAllEnvs())
@@ -147,6 +150,47 @@ test.runIf(process.env['DWCP_S3'])('restic takes backups to an S3 server', LONG,
   for (const [name, value] of Object.entries({ ...variables, RESTIC_PASSWORD: 'made up' })) vi.stubEnv(name, value)
   onTestFinished(() => void vi.unstubAllEnvs())
   await backUpAndRestore(home, 'restic:s3:http://127.0.0.1:26536/backups')
+})
+
+test.runIf(IS_WHOLE)('the shards of a class come back together, under another name and in a new cluster', LONG, async () => {
+  const home = await openHome()
+  const [to, file, objects] = [join(home, 'backups'), join(home, 'counter.ts'), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']]
+  const [a, x] = await Promise.all([startMember(home, 'a'), startMember(home, 'x')])
+  writeFileSync(file, 'export default class Counter { count = 0; add() { return ++this.count } }')
+  await a.prints(`start ${file} --id counter --durable --shards 3`, 'counter')
+  const add = async (member: typeof a, name: string, count: number): Promise<void> => {
+    for (const object of objects)
+      expect((await run('call', name, 'add', '--object', object, '--nodes', member.address)).stdout).toBe(`${count}\n`)
+  }
+  await add(a, 'counter', 1)
+  await a.prints(`backup run --to ${to}`, 'with 3 durable workloads')
+  await add(a, 'counter', 2)
+  await a.prints('backup restore --workload counter --as copy --yes', 'restored copy, copy~1, copy~2')
+  await add(a, 'copy', 2)
+  await add(a, 'counter', 3)
+  await x.prints(`backup restore --from ${to} --yes`, 'restored')
+  await add(x, 'counter', 2)
+})
+
+test.runIf(hasScript)('on a terminal, a restore asks first and takes only yes', LONG, async () => {
+  const home = await openHome()
+  const a = await startMember(home, 'a')
+  await a.prints(`backup run --to ${join(home, 'backups')}`, 'wrote')
+  const type = async (answer: string): Promise<string> => {
+    const env = { ...process.env, NODE: process.execPath, MAIN: join(import.meta.dirname, '../dist/main.js'), DIR: join(home, 'a') }
+    const terminal = spawn('script', ['--quiet', '--return', '--command', '"$NODE" "$MAIN" backup restore --dir "$DIR"', '/dev/null'], {
+      env,
+    })
+    onTestFinished(() => void terminal.kill('SIGKILL'))
+    const closed = once(terminal, 'close')
+    let screen = ''
+    terminal.stdout.on('data', (text) => (screen += text))
+    await expect.poll(() => screen, WAIT).toMatch(/Is the old cluster down for good\?.*Type yes: /)
+    terminal.stdin.write(answer)
+    return `${(await closed)[0]} ${screen}`
+  }
+  expect(await type('y\n')).toMatch(/^130 [^]*nothing was restored/)
+  expect(await type('yes\n')).toMatch(/^0 [^]*restored .* as of/)
 })
 
 test('the commands refuse what is mistyped, and say what is damaged or left out', LONG, async () => {

@@ -15,7 +15,7 @@ export async function startLoneNode(directory: string): Promise<LoneNode> {
   await foundCluster(identity, { cluster: id, nodeId: id })
   const [tls, trust] = [await openIdentity(identity), await openTrustStore(identity)]
   const options = { id, dataDirectory: join(directory, id), tls, trust, baselineStoreBytes: 0, group: { members: [id] } }
-  const node = await startNode({ ...options, wasm: { maxMemoryBytes: 2 ** 32 } })
+  const node = await startNode({ ...options, stateBytes: 2 ** 32, wasm: { maxMemoryBytes: 2 ** 32 } })
   return {
     node,
     store: async () => (await node.kv).as((await (await node.kv).status()).settings?.administrators ?? []),

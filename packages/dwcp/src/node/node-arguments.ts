@@ -64,6 +64,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   siblingBaselines: amount,
   baselineBytes: amount,
   baselineStoreBytes: amount,
+  stateBytes: amount,
   group: checkObject,
   libvirtSockets: checkName,
   clock: (name, value) => checkObject(name, value, 'nowMs', 'monotonicMs', 'after'),

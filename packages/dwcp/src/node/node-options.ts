@@ -112,6 +112,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * then brings only what has changed since. 0 keeps them in memory only. @defaultValue 4 GiB
    */
   readonly baselineStoreBytes?: number
+  /** How many bytes of the eventual shared state one node may write. Give all nodes the same. @defaultValue 64 MiB */
+  readonly stateBytes?: number
   /**
    * Makes the node a member of a replicated group, which keeps one log and a key-value store (docs/reference/consensus.md,
    * docs/reference/store.md). Under Raft its members must be of the trusted domain, under PBFT they need not

@@ -170,6 +170,7 @@ async function openParts(
       fleet: name,
       group: group?.group,
       formerFleet,
+      limits: withoutUndefined({ maxNodeBytes: options.stateBytes }),
       isV1: () => isV1('stateSync'),
     }),
   )

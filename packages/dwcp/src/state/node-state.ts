@@ -5,7 +5,7 @@ import { openState, type State, type StateGroup, type StateOptions, type SystemS
 import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
 import { membersOf } from '../membership/group-members.js'
 
-export interface NodeStateOptions extends Pick<StateOptions, 'roster' | 'signer' | 'region' | 'clock' | 'logger'> {
+export interface NodeStateOptions extends Pick<StateOptions, 'roster' | 'signer' | 'limits' | 'region' | 'clock' | 'logger'> {
   readonly dataDirectory: string
   readonly fleet: string
   /** The cluster that this node recovers from, whose values it takes along. */

@@ -105,6 +105,7 @@ test('startNode names the option that is wrong, before it touches the disk', asy
     encodingChoice: ['best'],
     sharedBaselines: [-1, '1'],
     baselineStoreBytes: [-1, Number.NaN],
+    stateBytes: [-1, Number.NaN],
     group: [['a']],
     limits: [7, { stallTimeoutMs: 0 }, { idleTimeoutMs: Number.NaN }],
     wasm: ['fast'],

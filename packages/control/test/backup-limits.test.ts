@@ -1,0 +1,52 @@
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import type { AuditRecord, BackupReport } from '../src/index.ts'
+import { eventually, Members } from './members.ts'
+
+const LONG = { timeout: 180_000 }
+
+test("eventual state that is more than one node's share is restored by several members", LONG, async () => {
+  // Two nodes fill five eighths of their shares each.
+  const [options, valueBytes] = IS_WHOLE ? [{}, 1_000_000] : [{ stateBytes: 640_000 }, 10_000]
+  const old = new Members('a')
+  const [a, b] = [await old.start('a', options), await old.start('b', options)]
+  const values = new Map<string, Uint8Array>()
+  for (const { node } of [a, b]) {
+    for (let at = 0; at < 40; at++) values.set(`${node.id}${at}`, new Uint8Array(randomBytes(valueBytes)))
+    for (const [key, value] of [...values].slice(-40)) node.state.map('files').set(key, value)
+    node.state.counter('visits').increment(2)
+  }
+  await eventually(() => expect([a.node.state.map('files').size, a.node.state.counter('visits').get()]).toEqual([80, 4]))
+  const order = { from: join(old.home, 'backups'), isConfirmed: true }
+  await a.node.operations.call('backup.run', { to: order.from })
+
+  const fresh = new Members('x', 'y')
+  const [x, y] = [await fresh.start('x', options), await fresh.start('y', options)]
+  await expect(x.node.operations.call('backup.restore', order)).rejects.toThrow(
+    'x has written its share of the shared state. Repeat the command on another member',
+  )
+  await y.node.operations.call('backup.restore', order)
+  await eventually(() => expect(x.node.state.map('files').size).toBe(80))
+  for (const [key, value] of values)
+    expect(Buffer.from(value).equals(x.node.state.map<Uint8Array>('files').get(key) ?? Buffer.of())).toBe(true)
+  expect(x.node.state.counter('visits').get()).toBe(4)
+})
+
+test('a backup keeps the records that the log drops, and names those that are in none', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a', {}, { recordsKept: 200 })
+  const backUp = async (): Promise<BackupReport> =>
+    (await node.operations.call('backup.run', { to: join(members.home, 'backups') })) as BackupReport
+  await control.record({ who: 'ann', what: 'early', subject: 'cart' })
+  const first = await backUp()
+  await Promise.all(Array.from({ length: 150 }, () => control.record({ who: 'bob', what: 'more' })))
+  await eventually(() => expect(control.stats().unwrittenRecords).toBe(0))
+  await Promise.all(Array.from({ length: 60 }, () => control.record({ who: 'bob', what: 'more' })))
+  await eventually(() => expect(control.stats().unwrittenRecords).toBe(0))
+  expect((await backUp()).leftOut).toContain('the records 2 to 12, which the audit log has dropped since the last backup')
+  expect(await control.records({ subject: 'cart' })).toEqual([])
+  const { records } = (await node.operations.call('backup.records', { at: first.time, subject: 'cart' })) as { records: AuditRecord[] }
+  expect(records).toMatchObject([{ serial: 1, who: 'ann' }])
+})

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore } from '@dwcp/core'
+import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
 import { COUNT, counter, FINISH } from './counter.ts'
@@ -22,11 +23,17 @@ const declare = async ({ control }: TestMember, spec: { kind: string; name: stri
     { put: 'dwcp/control/live/version', value: '' },
   ]))
 
-/** The larger one needs several changes to come back, which takes seconds. */
-const SIZE = process.env['DWCP_WHOLE'] ? 600 : 2
-const NOTES = { title: 'plan', long: randomBytes(8 * SIZE).toString('base64'), list: Array.from({ length: SIZE }, (_, at) => ({ at })) }
+/** It needs several changes to come back. Each node takes a second to open its first document, so only the whole run has it on all. */
+const NOTES = {
+  title: 'plan',
+  long: randomBytes(2000).toString('base64'),
+  list: Array.from({ length: IS_WHOLE ? 600 : 2 }, (_, at) => ({ at })),
+}
+const writeNotes = async ({ state }: DwcpNode): Promise<unknown> =>
+  state.document('notes').change((draft) => void Object.assign(draft, NOTES))
 
-async function fillState({ state }: DwcpNode): Promise<void> {
+async function fillState(node: DwcpNode): Promise<void> {
+  const { state } = node
   const scores = state.map<{ z?: number; best: number }>('scores', { rules: { best: 'largest' } })
   scores.set('ann', { z: 1, best: 3 })
   scores.update('ann', { best: 7 })
@@ -37,7 +44,7 @@ async function fillState({ state }: DwcpNode): Promise<void> {
   state.counter('visits').increment(5)
   state.register('motto').set('go')
   state.ownedMap('load').set('now', 1)
-  await state.document('notes').change((draft) => void Object.assign(draft, NOTES))
+  if (IS_WHOLE) await writeNotes(node)
   await state.flush()
 }
 
@@ -100,7 +107,7 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
   expect(state.map('prices').consistency).toBe('strong')
   expect([state.map('scores').get('ann'), state.map('bytes').get('raw')]).toEqual([{ z: 1, best: 7 }, Uint8Array.of(1, 2)])
   expect([state.set('tags').values(), state.counter('visits').get(), state.register('motto').get()]).toEqual([['new'], 5, 'go'])
-  expect(await state.document('notes').read()).toEqual(NOTES)
+  if (IS_WHOLE) expect(await state.document('notes').read()).toEqual(NOTES)
   expect((await x.control.verify()).problems).toEqual([])
   expect(await decisions(x)).toEqual(expect.arrayContaining(['loop start', 'local backup.run', 'local backup.restore']))
 })
@@ -117,6 +124,17 @@ test('a backup that would lack a workload fails, names it, and leaves nothing', 
   await fails(attempt, 'it would lack the workload far: its node b does not answer')
   expect(readdirSync(to)).toEqual([])
   expect(a.control.stats().backups).toEqual([{ kind: 'backup', tenant: '', hasFailed: true, succeededMs: 0 }])
+})
+
+test('the workloads of a node outside the group are named as left out', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  await using guest = await startNode({ id: 'guest', dataDirectory: join(members.home, 'guest'), plaintext: true, join: [a.node.address] })
+  await guest.run(counter(1), { id: 'own', durable: true })
+  await eventually(() => expect(a.node.fleet.workloads()).toHaveLength(1))
+  expect((await call(a, 'run', { to: join(members.home, 'backups') })).leftOut).toContain(
+    'the workload own, whose node guest is not in the group',
+  )
 })
 
 test('each damage to a backup is refused before anything changes, and the authority needs its passphrase', LONG, async () => {
@@ -192,7 +210,12 @@ test('a spec takes backups on its schedule, keeps the last ones with their bases
   expect(await kindsAfter(1, 2)).toEqual([false, true])
   expect((await kindsAfter(1, 3)).at(-1)).toBe(true)
   expect(await kindsAfter(24, 4)).toEqual([false])
-  expect((await call(a, 'run')).place).toBe(to)
+  await writeNotes(a.node)
+  const { bytes, place } = await call(a, 'run')
+  expect(place).toBe(to)
+  // The drill writes the document into a node of its own, and compares it.
+  expect((await call(a, 'drill')).bytes).toBe(bytes)
+  expect(readFileSync(join(to, readdirSync(to).toSorted().at(-1) ?? '', 'state'), 'latin1')).toContain(NOTES.long)
 })
 
 test("residence binds a backup and a restore, and a tenant's backup has nothing of another", LONG, async () => {

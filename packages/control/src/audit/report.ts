@@ -31,8 +31,9 @@ const Duration = v.pipe(v.number(), v.minValue(1))
 export const reportOperation = (parts: Parts): AddedOperation =>
   defineOperation({
     summary: 'Checks the links, certificates, residence, copies, roles, the last backup and drill, and the audit log.',
-    right: 'view',
+    right: 'administer',
     role: 'admin',
+    isChange: false,
     args: v.object({
       backupWithinMs: v.optional(Duration, 2 * DAY_MS),
       drillWithinMs: v.optional(Duration, 90 * DAY_MS),

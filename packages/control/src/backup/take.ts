@@ -162,6 +162,11 @@ class Taking {
         ended === undefined && !this.#seen.has(workload) && (tenant === undefined || workload.startsWith(`${tenant}/`)),
     )
     const kinds = new Map(node.fleet.workloads().map(({ id, kind }) => [id, kind]))
+    const { incoming, learners, outgoing } = node.group.status().members
+    for (const { id, node: owner } of tenant === undefined ? node.fleet.workloads() : []) {
+      const outside = `the workload ${id}, whose node ${owner} is not in the group`
+      if (![...incoming, ...outgoing, ...learners].includes(owner) && !this.leftOut.includes(outside)) this.leftOut.push(outside)
+    }
     const missing = new Map<string, unknown>()
     for (const { keepers, workload } of fresh) {
       this.#seen.add(workload)

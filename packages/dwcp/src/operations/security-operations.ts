@@ -27,8 +27,9 @@ export const PEER_SECURITY: Operation = operation({
 export const SECURITY_OPERATIONS: Operations = {
   'fleet-security': operation({
     summary: "Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`.",
-    right: 'view',
+    right: 'administer',
     role: 'admin',
+    isChange: false,
     args: NoArguments,
     result: v.object({
       nodes: v.array(v.object({ id: Text, security: v.optional(Security), whyUnknown: v.optional(Text) })),

@@ -11,7 +11,10 @@ const requireLazily = {
 /** Before version 24, Node adds these symbols to its main realm alone, so that the sandbox of Jest lacks them. They are Node's own. */
 const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');"
 
-/** How every package is built: types are written by scripts/dts.mjs. */
+/** esbuild exports getters, which `jest.spyOn` cannot replace. */
+const PLAIN_EXPORTS = 'module.exports = { ...module.exports };'
+
+/** How every package is built: types are written by scripts/dts.mjs. esbuild drops unused code; `treeshake` would take eight times as long. */
 export function library(
   entry: readonly string[] | Readonly<Record<string, string>>,
   { plugins = [], ...options }: { plugins?: readonly object[]; [name: string]: unknown } = {},
@@ -24,8 +27,9 @@ export function library(
     sourcemap: true,
     clean: true,
     target: 'node20',
-    treeshake: true,
-    banner: { js: DISPOSE_SYMBOLS },
+    // The directive counts only as the first statement.
+    banner: ({ format }: { format: string }) => ({ js: `${format === 'cjs' ? '"use strict"; ' : ''}${DISPOSE_SYMBOLS}` }),
+    footer: ({ format }: { format: string }) => (format === 'cjs' ? { js: PLAIN_EXPORTS } : {}),
     plugins: [requireLazily, ...plugins],
     ...options,
   }

@@ -45,6 +45,14 @@ test('nodes run in a sandbox: with TLS, a group, shared state and a migration', 
   expect((await a.migrate('store', b.address)).to).toBe('b')
 })
 
+test('CommonJS is strict, and has exports that a spy can replace', () => {
+  const file = join(root, 'packages', 'interface', 'dist', 'index.cjs')
+  const exported = requireInSandbox(file)
+  expect(Object.getOwnPropertyDescriptor(exported, 'isDwcpError')).toMatchObject({ writable: true, configurable: true })
+  // Only a strict function refuses to tell its caller.
+  expect(() => exported.isDwcpError.caller).toThrow('strict mode')
+})
+
 test('a client bundles without the optional packages', async () => {
   const { build } = createRequire(createRequire(join(core, 'package.json')).resolve('tsup'))('esbuild')
   const stdin = { contents: "export { connectClient } from './dist/index.js'", resolveDir: core }

@@ -13,7 +13,6 @@ const EXEMPT_FILE = /\.test\.ts$/
 const LIMITED_BY = {
   'the package, which ships the file': [
     'ass/documents/bounded-automerge.ts',
-    'cli/run-command-line.ts',
     'migration/wasm/driver/bundled-programs.ts',
     'program/builder/build-program.ts',
   ],

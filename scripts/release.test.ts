@@ -21,8 +21,8 @@ test.each(publishable())('$name describes itself, and leaves to the packing what
 })
 
 test('the notes of a release are its section alone, with links that lead to its files', () => {
-  const changelog = '# Changelog\n## 3.0.10\nlater\n## 3.0.1\n### Fixed\n[a](docs/a.md) [b](https://b.example)\n## 3.0.0\nearlier\n'
-  const notes = '### Fixed\n[a](https://a.example/blob/v3.0.1/docs/a.md) [b](https://b.example)\n'
+  const changelog = '# Changelog\n## 3.0.10\nlater\n## 3.0.1\n### Fixed\n[a](a.md) [b](https://b.example)\n## 3.0.0\nearlier\n'
+  const notes = '### Fixed\n[a](https://a.example/blob/v3.0.1/a.md) [b](https://b.example)\n'
   expect(releaseNotes(changelog, '3.0.1', 'https://a.example')).toBe(notes)
   expect(releaseNotes(changelog, '3.0.2', 'https://a.example')).toBeUndefined()
 })

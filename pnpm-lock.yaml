@@ -138,6 +138,9 @@ importers:
       '@dwcp/cli':
         specifier: workspace:*
         version: link:../packages/cli
+      '@dwcp/cloud':
+        specifier: workspace:*
+        version: link:../packages/cloud
       '@dwcp/control':
         specifier: workspace:*
         version: link:../packages/control

@@ -33,7 +33,7 @@ function inMemory(name: string, open: (cloud: Cloud, cluster: string) => Machine
 
 const call =
   <Input, Output>(answer: (input: Input) => Output) =>
-  async (input: object, options: { signal?: AbortSignal; abortSignal?: AbortSignal }): Promise<Output> => {
+  async (input: object, options: { timeout?: number; signal?: AbortSignal; abortSignal?: AbortSignal }): Promise<Output> => {
     ;(options.signal ?? options.abortSignal)?.throwIfAborted()
     return answer(input as Input)
   }

@@ -63,11 +63,11 @@ test.for<[string, Partial<PoolSpec>, number, string]>([
   expect(stateOf(world)).toMatch(new RegExp(`^degraded: .* finds no room, but ${why}$`))
 })
 
-test('it rents only from a pool whose labels suit the workload', async () => {
+test('it rents only from a pool whose labels and jurisdiction suit the workload', async () => {
   const dear = { machines: pool().machines.slice(0, 1) }
-  const pools = [pool(), pool({ ...dear, name: 'ssd', labels: { disk: 'ssd' } })]
-  const world = await worldWith(3, ...pools, workload('x', 1, { nodeLabels: { disk: 'ssd' } }))
-  expect(world.running.map(({ order }) => order?.pool).sort()).toEqual(['ssd'])
+  const pools = [pool(), pool({ ...dear, name: 'ssd', labels: { disk: 'ssd' } }), pool({ ...dear, name: 'eu', jurisdiction: 'eu' })]
+  const world = await worldWith(3, ...pools, workload('x', 1, { nodeLabels: { disk: 'ssd' } }), workload('y', 1, { jurisdictions: ['eu'] }))
+  expect(world.running.map(({ order }) => order?.pool).sort()).toEqual(['eu', 'ssd'])
 })
 
 test('it rents for the workloads of a node that is drained or too full', async () => {

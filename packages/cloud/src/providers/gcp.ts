@@ -1,4 +1,4 @@
-import { checkObject } from '@dwcp/base'
+import { checkObject, unlessAborted } from '@dwcp/base'
 import type { MachineProvider, RentedMachine } from '@dwcp/interface'
 import { cloudError } from '../errors.js'
 import { CLUSTER_TAG, ignoring, type ProviderOptions, tagOf } from './tags.js'
@@ -11,11 +11,13 @@ type Operation = { name?: string | null; status?: string | null; error?: { error
 export interface GcpClient {
   readonly instances: {
     list(parameters: object, options: Call): Answer<{ items?: { name?: string | null }[]; nextPageToken?: string | null }>
-    insert(parameters: object, options: Call): Answer<Operation>
+    insert(parameters: object, options: { readonly timeout: number }): Answer<Operation>
     delete(parameters: object, options: Call): Answer<Operation>
   }
   readonly zoneOperations: { wait(parameters: object, options: Call): Answer<Operation> }
 }
+
+const INSERT_MS = 60_000
 
 /**
  * Rents instances of Compute Engine, in the zone that `region` names.
@@ -60,7 +62,10 @@ export function gcpProvider(client: GcpClient, options: ProviderOptions): Machin
         metadata: { items: [{ key: 'user-data', value: userData }] },
         ...(isSpot && { scheduling: spot }),
       }
-      await finish(client.instances.insert({ project, zone, requestBody }, { signal }), signal).catch(ignoring('status', 409))
+      // The SDK ends the process with an uncaught error if a request with a body is aborted before it is sent, so this one gets no signal.
+      signal.throwIfAborted()
+      const begun = client.instances.insert({ project, zone, requestBody }, { timeout: INSERT_MS })
+      await finish(unlessAborted(signal, begun), signal).catch(ignoring('status', 409))
       return { id: name, name }
     },
     async destroy(instance, signal) {

@@ -10,23 +10,28 @@ const halves = ['kube', 'aws'].filter((half) => given.includes(half))
 const rest = given.filter((word) => !halves.includes(word))
 if (halves.length === 0) halves.push('kube', 'aws')
 const folders = []
-const cloudInit = join(root, 'node_modules', '.cache', 'tools', 'cloud-init')
+const env = { DWCP_DEPLOY: '1', NO_COLOR: '1' }
 
 if (process.getuid?.() !== 0) throw new Error('test:kube starts processes as the user of the image, so it needs root')
 if (halves.includes('kube')) {
   const kubernetes = ['kubernetes-server=1.34', 'kubernetes-client=1.34', 'etcd', 'kubernetes-helm=4', 'buildah']
   folders.push(condaTool('kube-apiserver', kubernetes))
+  env.CONTAINERS_HELPER_BINARY_DIR = join(unpacked('netavark'), 'usr', 'lib', 'podman')
   capture(process.execPath, [join(root, 'scripts', 'build-image.mjs'), '--context-only'])
 }
 if (halves.includes('aws')) {
   folders.push(condaTool('moto_server', ['moto', 'flask', 'flask-cors']))
   folders.push(condaTool('tofu', ['opentofu', 'terraform-provider-aws=6']), condaTool('aws', ['awscli']))
-  // Debian's package is only unpacked: installed, it would configure this machine at its next boot.
-  if (!existsSync(join(cloudInit, 'usr'))) {
-    mkdirSync(cloudInit, { recursive: true })
-    capture('sh', ['-c', 'apt-get download cloud-init && dpkg-deb --extract cloud-init_*.deb .'], { cwd: cloudInit })
-  }
+  env.CLOUD_INIT = unpacked('cloud-init')
 }
 const files = halves.map((half) => `scripts/deploy/${half}`)
 const vitest = [process.execPath, join(root, 'scripts', 'test.mjs'), '--project=deploy', '--maxWorkers=1', ...files, ...rest]
-process.exit(confined(vitest, { DWCP_DEPLOY: '1', CLOUD_INIT: cloudInit, PATH: [...folders, toolEnv.PATH].join(delimiter) }))
+process.exit(confined(vitest, { ...env, PATH: [...folders, toolEnv.PATH].join(delimiter) }))
+
+/** Unpacks a package of Debian, and returns its folder. Installed, it would change this machine's network or its next boot. */
+function unpacked(name) {
+  const cwd = join(root, 'node_modules', '.cache', 'tools', name)
+  mkdirSync(cwd, { recursive: true })
+  if (!existsSync(join(cwd, 'usr'))) capture('sh', ['-c', `apt-get download ${name} && dpkg-deb --extract ${name}_*.deb .`], { cwd })
+  return cwd
+}

@@ -1,7 +1,7 @@
 // moto boots nothing. So the test reads the user data back, and runs the two commands of each machine's unit as local processes.
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { root } from '../workspace.mjs'
 import { openBench, WAIT, words } from './processes.ts'
@@ -38,24 +38,28 @@ output "nodes" { value = module.dwcp.nodes }
 
 beforeAll(async () => {
   start(words('moto_server -H 127.0.0.1 -p 26500'))
-  await expect.poll(async () => (await fetch(`${MOTO}/moto-api/`)).status, WAIT).toBe(200)
+  await vi.waitFor(() => fetch(`${MOTO}/moto-api/`), WAIT)
   symlinkSync(join(root, 'deploy', 'aws'), join(home, 'aws'))
 })
 
-test('the module makes three machines in three zones, and a new image replaces none of them', async () => {
+test('the module makes three machines in three subnets, and a new image replaces none of them', async () => {
   const subnets = await aws('ec2 describe-subnets --query Subnets[:3].SubnetId')
   const [ami, newer] = await aws('ec2 describe-images --owners amazon --query Images[:2].ImageId')
   writeFileSync(join(home, 'main.tf'), configuration(ami, subnets))
   // The provider of conda-forge lies under the name of another registry.
-  const plugins = join(await binOf('tofu'), '..', 'plugins', 'registry.terraform.io')
-  mkdirSync(join(home, 'plugins'))
-  symlinkSync(plugins, join(home, 'plugins', 'registry.opentofu.org'))
+  const installed = join(await binOf('tofu'), '..', 'plugins', 'registry.terraform.io', 'hashicorp', 'aws')
+  const [version = ''] = readdirSync(installed)
+  const mirror = join(home, 'plugins', 'registry.opentofu.org', 'hashicorp', 'aws', version)
+  mkdirSync(mirror, { recursive: true })
+  for (const platform of readdirSync(join(installed, version))) symlinkSync(join(installed, version, platform), join(mirror, platform))
   await tofu('init -plugin-dir plugins')
   await run(words('tofu fmt -check -diff aws/'))
   await tofu('apply -auto-approve')
   nodes = JSON.parse(await tofu('output -json')).nodes.value
   const instances = await aws('ec2 describe-instances --query Reservations[].Instances[]')
-  expect(new Set(instances.map((one: { Placement: { AvailabilityZone: string } }) => one.Placement.AvailabilityZone)).size).toBe(3)
+  const interfaces = await aws('ec2 describe-network-interfaces --query NetworkInterfaces[?Attachment].[PrivateIpAddress,SubnetId]')
+  const subnetOf = new Map<string, string>(interfaces)
+  expect(Object.values(nodes).map((address) => subnetOf.get(address.split(':')[0] ?? ''))).toEqual(subnets)
   for (const { InstanceId, Tags } of instances) {
     const encoded = await aws(`ec2 describe-instance-attribute --instance-id ${InstanceId} --attribute userData --query UserData.Value`)
     userData[Object.keys(nodes).indexOf(Tags[0].Value)] = Buffer.from(encoded, 'base64').toString()

@@ -3,7 +3,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { chownSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import { root } from '../workspace.mjs'
 import { type Bench, type Started, WAIT, words } from './processes.ts'
 
@@ -62,7 +62,7 @@ export async function startControlPlane({ home, run, start }: Bench): Promise<vo
   }
   process.env['KUBECONFIG'] = join(home, 'kubeconfig')
   writeFileSync(join(home, 'kubeconfig'), JSON.stringify(config), { mode: 0o600 })
-  await expect.poll(() => run(words('kubectl get --raw /readyz')), WAIT).toBe('ok')
+  await vi.waitFor(() => run(words('kubectl get --raw /readyz')), WAIT)
   const controllers = 'statefulset,disruption,deployment,replicaset'
   start(words(`kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --controllers ${controllers}`))
 }

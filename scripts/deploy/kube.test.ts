@@ -93,7 +93,7 @@ test('the disruption budget lets one pod be evicted, and not a second', async ()
 test('a pod that is stopped moves its workload away, and pods come back at new addresses with volumes that fsGroup has opened', async () => {
   await pod(2).exec('dwcp start hash-chain --id chain --durable')
   expect(await pod(2).signal('SIGTERM')).toEqual([0, null])
-  expect(await pod(0).exec('dwcp fleet')).toMatch(/chain .*dwcp-[01]/)
+  await expect.poll(() => pod(0).exec('dwcp fleet'), WAIT).toMatch(/chain .*dwcp-[01]/)
   await pod(0).signal('SIGKILL')
   for (const index of [0, 2]) {
     await bench.run(words(`chmod -R g+rwX ${volumeOf(bench, `dwcp-${index}`, 'data')}`))
@@ -117,7 +117,7 @@ test('a further pod joins and is added, with the API and the post-quantum exchan
   await isReady(3)
   expect(await pod(3).exec('dwcp ps')).toContain('tls1.3 X25519MLKEM768')
   // The Node of this test may lack the exchange, so that of the image asks.
-  const script = `require('https').get({host:'127.0.1.${starts + 10}',port:7480,path:'/readyz',servername:'web',ca:fs.readFileSync('/tls/tls.crt')},(answer)=>console.log(answer.resume().statusCode))`
+  const script = `require('https').get({host:'127.0.1.${starts + 10}',port:7480,path:'/readyz',servername:'web',ca:require('fs').readFileSync('/tls/tls.crt')},(answer)=>console.log(answer.resume().statusCode))`
   expect(await pod(3).exec('node', script)).toBe('200\n')
 })
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll } from 'vitest'
 
-export const WAIT = { timeout: 180_000, interval: 500 }
+export const WAIT = { timeout: 60_000, interval: 500 }
 
 export interface Started {
   readonly child: ChildProcess

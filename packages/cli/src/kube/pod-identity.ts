@@ -2,9 +2,9 @@
 // the authority replaces that with a token and its own address. No key ever enters the Secret.
 import { chmod, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { messageOf, sleep, sleepUntilAborted } from '@dwcp/base'
+import { setTimeout as delay } from 'node:timers/promises'
+import { messageOf } from '@dwcp/base'
 import { foundCluster, hasAuthority, hasIdentity, joinCluster, openIdentity, openTrustStore } from '@dwcp/core'
-import { systemClock } from '@dwcp/interface'
 import { printNotice } from '../output.js'
 import type { PostQuantumFlag } from '../security-flags.js'
 import type { KubeApi } from './kube-api.js'
@@ -31,8 +31,7 @@ const TOKEN_MS = 60_000
 export async function obtainIdentity(pod: Pod, founds: string | undefined): Promise<void> {
   const { identity, nodeId, postQuantum, signal } = pod
   if (await isCertified(identity)) return
-  // Bounded by the signal, with which the sleep rejects.
-  for (const tell = onceEach(); ; await sleep(systemClock, pod.pollMs ?? POLL_MS, signal)) {
+  for (const tell = onceEach(); !signal.aborted; await pause(pod)) {
     try {
       const entries = await read(pod)
       if (founds !== undefined && !entries.has(FOUNDED)) return void (await foundCluster(identity, { cluster: founds, nodeId }))
@@ -43,16 +42,16 @@ export async function obtainIdentity(pod: Pod, founds: string | undefined): Prom
       if (address !== undefined)
         return void (await joinCluster(identity, token, address, { nodeId, signal, ...(postQuantum && { postQuantum }) }))
     } catch (error) {
-      signal.throwIfAborted()
-      tell(`${nodeId} cannot join yet: ${messageOf(error)}`)
+      if (!signal.aborted) tell(`${nodeId} cannot join yet: ${messageOf(error)}`)
     }
   }
+  throw signal.reason
 }
 
 /** Answers the pods that ask for a token, whenever this one holds the authority, until the signal aborts. */
 export async function invitePods(pod: Pod): Promise<void> {
   const { address, identity, signal } = pod
-  for (const tell = onceEach(); !signal.aborted; await sleepUntilAborted(systemClock, pod.pollMs ?? POLL_MS, signal)) {
+  for (const tell = onceEach(); !signal.aborted; await pause(pod)) {
     try {
       if (!hasAuthority(identity)) continue
       const entries = await read(pod)
@@ -67,6 +66,9 @@ export async function invitePods(pod: Pod): Promise<void> {
     }
   }
 }
+
+/** The timers of `systemClock` would let the process end while it waits. */
+const pause = ({ pollMs = POLL_MS, signal }: Pod): Promise<void> => delay(pollMs, undefined, { signal }).catch(() => undefined)
 
 async function isCertified(directory: string): Promise<boolean> {
   // For `fsGroup`, the kubelet opens all files of a volume to that group, and an identity refuses such files.

@@ -57,7 +57,7 @@ test('the option needs TLS, and has one value', async () => {
 
 test.runIf(!hasGroup())('a Node without the exchange refuses to listen, connect or enroll with it, and names the remedy', async () => {
   const { address } = await serve({})
-  const refusal = { code: 'ERR_AMST_POST_QUANTUM', message: expect.stringContaining('use a Node with OpenSSL 3.5') }
+  const refusal = { code: 'ERR_AMST_TLS', message: expect.stringContaining('use a Node with OpenSSL 3.5') }
   await expect(serve({ postQuantum: 'require' })).rejects.toMatchObject(refusal)
   await expect(connect(address, required)).rejects.toMatchObject(refusal)
   await expect(requestEnrollment(address, { request, postQuantum: 'require' })).rejects.toMatchObject(refusal)
@@ -102,7 +102,7 @@ describe.runIf(hasGroup())('with OpenSSL 3.5', () => {
     onTestFinished(() => void server.close())
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
-    const refusal = { code: 'ERR_AMST_POST_QUANTUM', message: expect.stringContaining(`${address.port} lacks the post-quantum`) }
+    const refusal = { code: 'ERR_AMST_SECURITY_MISMATCH', message: expect.stringContaining(`${address.port} lacks the post-quantum`) }
     await expect(connect(address, required)).rejects.toMatchObject(refusal)
     await expect(requestEnrollment(address, { request, postQuantum: 'require' })).rejects.toMatchObject(refusal)
   })

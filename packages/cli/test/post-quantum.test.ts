@@ -38,7 +38,7 @@ async function classicalHandshake(port: number): Promise<string> {
 test.runIf(!hasGroup)('a Node without the exchange says so before a node starts, joins or calls', async () => {
   const { home, at, identity, token } = await found()
   for (const words of [['node'], ['trust', 'join', token, '127.0.0.1:1'], ['request', 'kv', 'x', '--nodes', '127.0.0.1:1']])
-    expect((await run(...words, ...at('a'), ...REQUIRE)).stderr).toMatch(/^dwcp: ERR_AMST_POST_QUANTUM: Node \S+ with OpenSSL \S+ lacks/)
+    expect((await run(...words, ...at('a'), ...REQUIRE)).stderr).toMatch(/^dwcp: ERR_AMST_TLS: Node \S+ with OpenSSL \S+ lacks/)
   const options = { tls: identity, postQuantum: 'require' } as const
   await expect(startNode({ id: 'a', dataDirectory: join(home, 'state'), ...options })).rejects.toThrow(/lacks the post-quantum/)
   await expect(connectClient({ nodes: ['127.0.0.1:1'], ...options })).rejects.toThrow(/lacks the post-quantum/)
@@ -72,7 +72,7 @@ test.runIf(hasGroup)('from code, a node and its API refuse a classical caller, a
   onTestFinished(() => void classical.close())
   await once(classical.listen(0, '127.0.0.1'), 'listening')
   const address = `127.0.0.1:${(classical.address() as AddressInfo).port}`
-  const refusal = { code: 'ERR_AMST_POST_QUANTUM' }
+  const refusal = { code: 'ERR_AMST_SECURITY_MISMATCH' }
   await expect(joinCluster(join(home, 'b'), token, address, { postQuantum })).rejects.toMatchObject(refusal)
   await expect(renewCertificate(join(home, 'a'), address, { postQuantum })).rejects.toMatchObject(refusal)
   await using client = await connectClient({ nodes: [address], tls: identity, postQuantum })

@@ -112,7 +112,7 @@ const callerOptions = (tls: NonNullable<DialSecurity['tls']>, postQuantum: 'requ
 function noCommonGroup(where: string, postQuantum: 'require' | undefined, cause: Error): Error {
   const group = `the post-quantum key exchange ${POST_QUANTUM_GROUP}`
   if (postQuantum)
-    return amstError('ERR_AMST_POST_QUANTUM', `${where} lacks ${group}, which is required here: it needs a Node with OpenSSL 3.5`, {
+    return amstError('ERR_AMST_SECURITY_MISMATCH', `${where} lacks ${group}, which is required here: it needs a Node with OpenSSL 3.5`, {
       cause,
     })
   const text = `${where} refused the TLS handshake: it may require ${group}, which needs OpenSSL 3.5, and this Node has ${process.versions.openssl}`

@@ -49,7 +49,7 @@ const loopback = new BlockList()
 loopback.addSubnet('127.0.0.0', 8)
 loopback.addAddress('::1', 'ipv6')
 
-/** Checks the credentials. @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, `ERR_AMST_POST_QUANTUM`, or TypeError. */
+/** Checks the credentials. @throws `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_IDENTITY`, `ERR_AMST_TLS`, or TypeError. */
 export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.trust && (!options.tls || options.domainOf)) throw new TypeError('"trust" needs "tls", and excludes "domainOf"')
   if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')

@@ -12,7 +12,7 @@ let isAvailable = false
 /**
  * Gives the options of `node:tls` that allow only the post-quantum key exchange, or none if it is not required.
  *
- * @throws `ERR_AMST_POST_QUANTUM` if this Node lacks it.
+ * @throws `ERR_AMST_TLS` if this Node lacks it.
  */
 export function keyExchangeOptions(postQuantum: 'require' | undefined): { readonly ecdhCurve?: string } {
   if (postQuantum === undefined || postQuantum === null) return {}
@@ -23,7 +23,7 @@ export function keyExchangeOptions(postQuantum: 'require' | undefined): { readon
   } catch (cause) {
     const { node, openssl } = process.versions
     const text = `Node ${node} with OpenSSL ${openssl} lacks the post-quantum key exchange ${POST_QUANTUM_GROUP}: use a Node with OpenSSL 3.5, such as the latest 22 or 24`
-    throw amstError('ERR_AMST_POST_QUANTUM', text, { cause })
+    throw amstError('ERR_AMST_TLS', text, { cause })
   }
   isAvailable = true
   return options

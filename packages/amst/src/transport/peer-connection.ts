@@ -279,8 +279,7 @@ export class PeerConnection {
         'could not connect to a peer',
       )
       if (code === 'ERR_AMST_IDENTITY') this.#warnOnce(asError(error), 'could not connect to a peer: the names of the nodes are wrong')
-      if (code === 'ERR_AMST_POST_QUANTUM')
-        this.#warnOnce(asError(error), 'could not connect to a peer: it lacks the post-quantum key exchange')
+      if (code === 'ERR_AMST_SECURITY_MISMATCH') this.#warnOnce(asError(error), 'could not connect to a peer: it is secured in another way')
       // These messages contain the time, so the code decides whether one is new.
       if ((code === 'ERR_AMST_TLS' || code === 'ERR_AMST_UNTRUSTED') && code !== this.#refusedAs) {
         this.#refusedAs = code

@@ -59,7 +59,7 @@ const spread: Case = {
     { name: 'time', unit: 'ms', better: 'lower', exact: false },
     { name: 'slow runs', unit: 'ms', better: 'lower', exact: false, quantile: 0.95 },
   ],
-  runs: 60,
+  runs: 50,
   warmups: 5,
   open(context) {
     context.note(

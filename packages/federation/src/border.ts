@@ -7,7 +7,9 @@ import type { Parts } from './parts.js'
 import { CardTrust } from './peer-trust.js'
 
 /** A link that is cut is given up and dialled again soon, since TCP itself waits ever longer between its attempts. */
-const LIMITS = { keepAliveMs: 1000, idleTimeoutMs: 8000, handshakeTimeoutMs: 3000 }
+const TIMEOUTS = { keepAliveMs: 1000, idleTimeoutMs: 8000, handshakeTimeoutMs: 3000 }
+/** The names of 10,000 exported workloads fit twice. */
+const ENTRY_BYTES_MAX = 4 << 20
 const DISTRUST = 'has each side applied the present card of the other? '
 
 /** The port of a border node, and its links to those of other clusters. Nothing of the fleet is served on it. */
@@ -50,7 +52,8 @@ export async function openBorder(parts: Parts, listen: Address, postQuantum: 're
     trust,
     datagrams: false,
     dialTimeoutMs: 1000,
-    limits: LIMITS,
+    limits: { ...TIMEOUTS, messageBytes: ENTRY_BYTES_MAX },
+    waitingMessages: 1,
     clock,
     logger: { debug, info: logger.info.bind(logger), warn: logger.warn.bind(logger), error: logger.error.bind(logger) },
     ...withoutUndefined({ postQuantum }),

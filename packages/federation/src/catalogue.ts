@@ -1,17 +1,21 @@
-import { messageOf, Notifier, readStreamLimited, sleepUntilAborted, unlessAborted, untilAborted } from '@dwcp/base'
-import type { BorderNote, PeerSpec } from '@dwcp/control'
-import type { ClusterId, IncomingObject, NodeId } from '@dwcp/interface'
+import { Notifier, sleepUntilAborted, unlessAborted, untilAborted } from '@dwcp/base'
+import type { BorderNote, BorderRecord, PeerSpec } from '@dwcp/control'
+import type { ClusterId, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { type Border, nodesOf } from './border.js'
-import { describeCluster, ENTRY_BYTES_MAX, type Entry, EntrySchema, type EntryWriter } from './entry.js'
+import { describeCluster, type Entry, EntrySchema, type EntryWriter } from './entry.js'
 import type { Parts } from './parts.js'
 import { STATEMENTS_MAX, statementsAbout } from './peer-trust.js'
 
+/** An entry is a message, since an object would take further round trips. An empty message confirms it. */
 const CHANNEL = 'catalogue'
+const RECEIPT = new Uint8Array(0)
 /** Changes come in bursts, for which one entry is made. */
 const COLLECT_MS = 10
-/** The pause after a failure, and after each write to the store, which a peer must not be able to keep busy. */
+/** The pause after each write to the store, which a peer must not be able to keep busy. */
 const PAUSE_MS = 250
+/** Failures to dial or to send cause no event, so a round is made at least this often. */
+const TICK_MS = 500
 
 interface Heard extends Entry {
   /** When it arrived, or when its link was lost. */
@@ -30,7 +34,9 @@ export class Catalogue {
   readonly #heard = new Map<NodeId, Heard>()
   /** The entry that each node was sent in its present session, as JSON. */
   readonly #sent = new Map<NodeId, string>()
-  readonly #busy = new Set<string>()
+  /** The nodes that have not confirmed their last entry. On a slow link, the entries in between are so left out. */
+  readonly #unconfirmed = new Set<NodeId>()
+  #isStoring = false
   /** Undefined when this cluster may have changed. */
   #write: EntryWriter | undefined
 
@@ -38,7 +44,7 @@ export class Catalogue {
     this.#parts = parts
     this.#border = border
     this.#address = address
-    border.transport.receiveObject(CHANNEL, ({ nodeId }, object) => this.#receive(nodeId, object))
+    border.transport.receive(CHANNEL, ({ nodeId }, message) => this.#receive(nodeId, message))
   }
 
   /** The entry of the highest revision among a cluster's linked nodes, or else the one that was heard last. */
@@ -66,6 +72,7 @@ export class Catalogue {
     ])
     while (!signal.aborted) {
       const [changed, startMs] = [this.#changed.wait(), clock.monotonicMs()]
+      using _tick = clock.after(TICK_MS, () => this.#changed.notify())
       try {
         // Until the store is read, the revocations in it are not known.
         if (control.borders.revision >= 0) this.#round()
@@ -99,42 +106,33 @@ export class Catalogue {
       ),
     )
     const record = { address: this.#address, peers }
-    if (JSON.stringify(record) !== JSON.stringify(stored))
-      this.#once('the store', () => control.borders.put(node.id, record).then(() => this.#pause()))
+    if (!this.#isStoring && JSON.stringify(record) !== JSON.stringify(stored)) void this.#store(record)
   }
 
   #tell(spec: PeerSpec, write: EntryWriter): void {
-    const { closing: signal, control } = this.#parts
+    const { control } = this.#parts
+    const { transport } = this.#border
+    const linked = this.#border.linked(spec.name)
     // A new revision alone is no news.
     const text = write(spec, 0)
-    for (const to of nodesOf(spec).filter((one) => this.#sent.get(one) !== text)) {
-      this.#once(to, async () => {
-        const bytes = Buffer.from(write(spec, control.borders.revision))
+    for (const to of nodesOf(spec)) {
+      // The transport dials only while it has something to send, and a spare receipt does no harm.
+      if (!linked.includes(to)) transport.send(to, CHANNEL, RECEIPT)
+      else if (this.#sent.get(to) === text || this.#unconfirmed.has(to)) continue
+      else if (transport.send(to, CHANNEL, Buffer.from(write(spec, control.borders.revision)))) {
         this.#sent.set(to, text)
-        await this.#border.transport.sendObject(to, CHANNEL, bytes, { class: 'sync', signal })
-      })
+        this.#unconfirmed.add(to)
+      }
     }
   }
 
-  /** Starts the work unless the last of its kind is under way. The next round sees what is left to do. */
-  #once(key: string, work: () => Promise<void>): void {
-    if (this.#busy.has(key)) return
-    this.#busy.add(key)
-    const failed = (error: unknown): Promise<void> => {
-      this.#sent.delete(key)
-      this.#parts.logger.debug({ to: key, error: messageOf(error) }, 'the catalogue was not passed on; trying again')
-      return this.#pause()
-    }
-    void work()
-      .catch(failed)
-      .then(() => {
-        this.#busy.delete(key)
-        this.#changed.notify()
-      })
-  }
-
-  #pause(): Promise<void> {
-    return sleepUntilAborted(this.#parts.clock, PAUSE_MS, this.#parts.closing)
+  async #store(record: BorderRecord): Promise<void> {
+    const { clock, closing, control, logger, node } = this.#parts
+    this.#isStoring = true
+    await control.borders.put(node.id, record).catch((error: unknown) => logger.debug({ error }, 'the catalogue was not stored'))
+    await sleepUntilAborted(clock, PAUSE_MS, closing)
+    this.#isStoring = false
+    this.#changed.notify()
   }
 
   #note(spec: PeerSpec, stored: BorderNote | undefined): BorderNote {
@@ -151,12 +149,16 @@ export class Catalogue {
     this.#border.refusals.delete(peer)
     if (kind === 'up') return
     this.#sent.delete(peer)
+    this.#unconfirmed.delete(peer)
     if (heard !== undefined) this.#heard.set(peer, { ...heard, heardMs: this.#parts.clock.nowMs() })
   }
 
-  async #receive(from: NodeId, { stream }: IncomingObject): Promise<void> {
-    const bytes = await readStreamLimited(stream, 'an entry of the catalogue', { maxBytes: ENTRY_BYTES_MAX })
-    this.#heard.set(from, { ...v.parse(EntrySchema, JSON.parse(bytes.toString())), heardMs: this.#parts.clock.nowMs() })
+  /** @throws if the message is no entry. The transport logs that. */
+  #receive(from: NodeId, message: Uint8Array): void {
     this.#changed.notify()
+    if (message.length === 0) return void this.#unconfirmed.delete(from)
+    this.#border.transport.send(from, CHANNEL, RECEIPT)
+    const entry = v.parse(EntrySchema, JSON.parse(new TextDecoder().decode(message)))
+    this.#heard.set(from, { ...entry, heardMs: this.#parts.clock.nowMs() })
   }
 }

@@ -17,7 +17,6 @@ export interface Entry {
   readonly statements: readonly string[]
 }
 
-export const ENTRY_BYTES_MAX: number = 4 << 20
 const BORDERS_MAX = 16
 
 export const EntrySchema: v.GenericSchema<unknown, Entry> = v.object({

@@ -6,7 +6,9 @@ import { connectClient } from '@dwcp/core'
 import { foundCluster, openIdentity, revokeMember, rotateAuthority } from '@dwcp/core/security'
 import { connect } from '@dwcp/core/transfer'
 import type { TlsCredentials } from '@dwcp/interface'
+import * as v from 'valibot'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { EntrySchema } from '../src/entry.ts'
 import { type PeerStatus, startFederation } from '../src/index.ts'
 import { type Cluster, Clusters, eventually } from './clusters.ts'
 
@@ -77,14 +79,12 @@ test('the catalogue has room, prices, quotas and exported workloads, and agrees 
   ])
 })
 
-test('a foreign node reaches nothing but the catalogue', async () => {
+test('a foreign node reaches nothing of the fleet', async () => {
   const { transport } = paris.first.federation.border ?? expect.unreachable()
   const send = (channel: string, text: string): Promise<unknown> =>
     transport.sendObject('lab.a', channel, Buffer.from(text), { class: 'sync' })
   for (const channel of ['acp', 'ass.sync', 'fleet-calls', 'images', 'trust-statements', 'certificate-request', 'migration/state'])
     await expect(send(channel, '{}')).rejects.toThrow('nobody receives')
-  await expect(send('catalogue', '{"offer":{}}')).rejects.toMatchObject({ code: 'ERR_AMST_REJECTED' })
-  await expect(send('catalogue', ' '.repeat(5 << 20))).rejects.toThrow('stopped reading')
 
   // Its certificate has the name of a member of lab.
   const tls = await credentialsOf(1)
@@ -93,6 +93,15 @@ test('a foreign node reaches nothing but the catalogue', async () => {
   await expect(client.request('cart', Buffer.from('x'))).rejects.toMatchObject({ code: 'ERR_AMST_TLS' })
   expect(lab.first.node.fleet.nodes().map(({ id }) => id)).toEqual(['a', 'b'])
   expect(lab.first.node.fleet.workloads()).toEqual([])
+})
+
+test('an entry has no text that could steer a terminal, and no list without a bound that the store would get', () => {
+  const offer = { revision: 1, room: [], admits: [], exported: 0 }
+  const isEntry = (changes: object): boolean => v.is(EntrySchema, { offer, workloads: [], statements: [], ...changes })
+  expect(isEntry({})).toBe(true)
+  expect(isEntry({ workloads: [{ name: '\u001b[2J', isRunning: true }] })).toBe(false)
+  expect(isEntry({ offer: { ...offer, room: Array(17).fill({ cpuMilli: 1, memoryBytes: 1 }) } })).toBe(false)
+  expect(isEntry({ statements: Array(65).fill('') })).toBe(false)
 })
 
 test('the authority of one peer cannot speak for another, nor for a node that its card does not name', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JsonSchema } from '@valibot/to-json-schema'
 import { beforeAll, expect, test } from 'vitest'
+import { startCloud } from '../packages/cloud/src/index.ts'
 import { startControl } from '../packages/control/src/index.ts'
 import { type DwcpNode, foundCluster, ROLES, type Role, startNode } from '../packages/dwcp/src/index.ts'
 import { startFederation } from '../packages/federation/src/index.ts'
@@ -39,9 +40,10 @@ beforeAll(async () => {
   const directory = join(dataDirectory, 'identity')
   await foundCluster(directory, { cluster: 'lab', nodeId: 'a' })
   const federation = await startFederation(node, control, { directory })
+  const cloud = startCloud(node, control)
   api = await serveApi(node)
   return async () => {
-    for (const part of [api, federation, control, node]) await part[Symbol.asyncDispose]()
+    for (const part of [api, cloud, federation, control, node]) await part[Symbol.asyncDispose]()
     rmSync(dataDirectory, { recursive: true, force: true })
   }
 }, 60_000)

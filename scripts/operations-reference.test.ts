@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema'
 import { expect, onTestFinished, test } from 'vitest'
+import { startCloud } from '../packages/cloud/src/index.ts'
 import { startControl } from '../packages/control/src/index.ts'
 import { foundCluster, type OperationDescription, startNode } from '../packages/dwcp/src/index.ts'
 import { startFederation } from '../packages/federation/src/index.ts'
@@ -50,6 +51,9 @@ test('each operation converts to JSON Schema, and the reference lists it as it i
   await foundCluster(directory, { cluster: 'lab', nodeId: 'a' })
   await using _federation = await startFederation(node, control, { directory })
   const peers = `## Federation\nA node has these while [@dwcp/federation](../../packages/federation/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(before))}`
+  const known = node.operations.list().length
+  await using _cloud = startCloud(node, control)
+  const pools = `## Pools\nA node has this while [@dwcp/cloud](../../packages/cloud/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(known))}`
   const [introduction] = readFileSync(PAGE, 'utf8').split(MARK)
-  await expect(`${introduction}${MARK}\n${tableOf(own)}\n${added}\n${peers}`).toMatchFileSnapshot(PAGE)
+  await expect(`${introduction}${MARK}\n${tableOf(own)}\n${added}\n${peers}\n${pools}`).toMatchFileSnapshot(PAGE)
 })

@@ -59,9 +59,9 @@ export const suite: Suite = {
   name: 'cloud',
   purpose: 'Renting machines: how soon a local one works, and what the planner would pay on a recorded cluster.',
   tools: [],
-  async cases({ note }) {
+  async cases(context) {
     if (await hasCluster()) return [orderCase, billCase]
-    note(NO_CLUSTER)
+    context.note(NO_CLUSTER)
     return [orderCase]
   },
 }

@@ -77,6 +77,12 @@ test('demo tells a person the same, without colours where no terminal is', { tim
   expect(stdout).not.toContain('\u001B')
 })
 
+test('demo --burst rents a process for a workload, and gives it back', { timeout: 120_000 }, async () => {
+  const { status, stdout } = await run('demo', '--burst')
+  expect(stdout).toMatch(/order burst-\w+: shop\/report finds no room, and small .* shop +0\.0500 .*give back.*and no machine is left/s)
+  expect([status, await readdir(tmpdir())]).toEqual([0, []])
+})
+
 test('an abort in the middle of a migration leaves no process and no folder behind', { timeout: 60_000 }, async () => {
   const abort = new AbortController()
   const steps: DemoStep[] = []

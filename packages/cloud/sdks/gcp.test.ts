@@ -49,7 +49,7 @@ async function standIn() {
   })
   const clientWith = (auth: string) => compute({ version: 'v1', rootUrl: `http://127.0.0.1:${port}/`, auth })
   // The client's own fields are frozen, so a proxy cannot stand for them.
-  const open = (cluster: string) => gcpProvider(calls.of({ ...clientWith('made-up') }), { ...site, cluster })
+  const open = (cluster: string) => gcpProvider(calls.of(Object.assign({}, clientWith('made-up'))), { ...site, cluster })
   return { open, clientWith, instances, order, close: async () => void server.close() }
 }
 

@@ -48,7 +48,7 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
       membership,
       mode: 'datacenter',
       ...options,
-    } as NodeOptions)
+    })
     const control = startControl(node, { clock })
     const member: Member = {
       node,

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type ProviderLab, providerCompliance } from '@dwcp/compliance'
 import type { MachineOrder, MachineProvider } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { awsProvider, azureProvider, gcpProvider, localProvider } from '../src/index.ts'
+import { awsProvider, azureProvider, gcpProvider, localProvider, planPools, startCloud } from '../src/index.ts'
 import { writeUserData } from '../src/providers/cloud-init.ts'
 
 const { signal } = new AbortController()
@@ -117,4 +117,12 @@ test('a local machine joins with the token on its input, runs its node with the 
   expect(runs).toMatch(/^node --labels it's=\$HOME --identity identity .* --listen 127.0.0.1:0$/)
   await provider.destroy('m-1', signal)
   expect(() => process.kill(Number(pid?.split(' ')[1]), 0)).toThrow('ESRCH')
+})
+
+test('wrong arguments are refused at once', () => {
+  const wrong = {} as never
+  for (const open of [awsProvider, azureProvider, gcpProvider]) expect(() => open(wrong, { cluster: 'lab' })).toThrow(TypeError)
+  expect(() => localProvider(wrong)).toThrow('cluster')
+  expect(() => planPools(wrong, 0)).toThrow('view')
+  expect(() => startCloud(wrong, wrong)).toThrow('node')
 })

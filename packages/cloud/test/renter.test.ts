@@ -25,8 +25,8 @@ const workload = (name: string, cpu: number, more: object = {}): Spec<string> =>
   demand: { cpu },
   ...more,
 })
-const types = (world: World): readonly unknown[] => world.running.map(({ order }) => order?.machine.type)
-const stateOf = (world: World): string => Object.values(world.note<object>('pools/burst') ?? {}).join(': ')
+const types = (world: World): readonly string[] => world.running.map(({ order }) => order?.machine.type ?? '')
+const stateOf = (world: World): string => Object.values({ ...world.note('pools/burst', {}) }).join(': ')
 
 async function worldWith(minutes: number, ...specs: readonly Spec<string>[]): Promise<World> {
   const world = new World()
@@ -67,7 +67,7 @@ test('it rents only from a pool whose labels and jurisdiction suit the workload'
   const dear = { machines: pool().machines.slice(0, 1) }
   const pools = [pool(), pool({ ...dear, name: 'ssd', labels: { disk: 'ssd' } }), pool({ ...dear, name: 'eu', jurisdiction: 'eu' })]
   const world = await worldWith(3, ...pools, workload('x', 1, { nodeLabels: { disk: 'ssd' } }), workload('y', 1, { jurisdictions: ['eu'] }))
-  expect(world.running.map(({ order }) => order?.pool).sort()).toEqual(['eu', 'ssd'])
+  expect(world.running.map(({ order }) => order?.pool ?? '').sort()).toEqual(['eu', 'ssd'])
 })
 
 test('it rents for the workloads of a node that is drained or too full', async () => {

@@ -76,8 +76,8 @@ export class World {
     if (kind === 'workload') this.workloads.delete(name)
   }
 
-  note<Note>(key: string): Note | undefined {
-    return this.#store.get(key)?.value as Note | undefined
+  note<Note>(key: string, absent?: Note): Note | undefined {
+    return (this.#store.get(key)?.value as Note | undefined) ?? absent
   }
 
   addStranger(name: string): void {

@@ -60,6 +60,7 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
   await a.node.request('ledger', kv.put('blob', BLOB))
   await (await b.node.kv).put('colour', 'red')
   await fillState(c.node)
+  await eventually(async () => expect(await a.control.state().write([], { 'machines/rented': {} })).toBe(true))
   expect(await count(a, 'cart')).toBe(1)
 
   const first = await call(a, 'run', { to })
@@ -102,6 +103,8 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
   expect(Buffer.compare(kv.decode((await x.node.request('ledger', kv.get('blob'))).payload).value, BLOB)).toBe(0)
   expect(x.node.ownership.known('ledger')).toMatchObject({ owner: 'y', epoch: 1, keepers: expect.any(Array) })
   expect(String(Buffer.from((await (await y.node.kv).get('colour'))?.value ?? []))).toBe('red')
+  // With their orders, the new cluster would destroy the machines of the old one.
+  expect([a, x].map(({ control }) => control.state().notes('machines/').size)).toEqual([1, 0])
   const { state } = y.node
   expect(await state.map('prices').get('apple', { consistency: 'strong' })).toBe(3)
   expect(state.map('prices').consistency).toBe('strong')

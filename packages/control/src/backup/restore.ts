@@ -26,8 +26,8 @@ interface Ready extends Pick<CheckpointReport, 'options'> {
   readonly nodes: readonly string[]
 }
 
-/** What is true only of the old cluster: how far its workloads had come, who led it, and what its loop had noted. */
-const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}memos/`, `${LIVE}usage/`]
+/** What is true only of the old cluster: how far its workloads had come, who led it, what its loop had noted, and what it had rented. */
+const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}memos/`, `${LIVE}usage/`, `${LIVE}machines/`]
 const SPECS = `${LIVE}specs/`
 const NODE_SPECS = `${SPECS}node/`
 

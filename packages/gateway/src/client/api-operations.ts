@@ -118,4 +118,6 @@ export interface ApiOperations {
   'peer.list': { args: Record<string, unknown>; result: { peers: ReadonlyArray<{ name: string; isLinked: boolean; why: string; ageMs?: number; offer?: { revision: number; room: ReadonlyArray<{ cpuMilli: number; memoryBytes: number; jurisdiction?: string }>; prices?: { usdPerCoreHour?: number; usdPerGibHour?: number }; admits: ReadonlyArray<{ tenant?: string; quota: { workloads?: number; cpu?: number; memory?: string } }>; exported: number }; workloads?: ReadonlyArray<{ name: string; isRunning: boolean }> }> } }
   /** Lets a workload go on that was offered to a cluster which is lost for good. If that cluster runs it after all, both do. */
   'peer.reclaim': { args: { workload: string }; result: { cluster: string } }
+  /** Estimates what the rented machines cost now and have cost so far, by pool and tenant. */
+  'cost': { args: Record<string, unknown>; result: { estimated: true; pools: ReadonlyArray<{ name: string; since: string; usdPerHour: number; usd: number; tenants: ReadonlyArray<{ tenant: string; usdPerHour: number; usd: number }> }>; machines: ReadonlyArray<{ name: string; pool: string; type: string; state: string; usdPerHour: number }> } }
 }

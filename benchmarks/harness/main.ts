@@ -39,6 +39,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   federation: () => import('../suites/federation.js'),
   soak: () => import('../suites/soak.js'),
   control: () => import('../suites/control.js'),
+  tenants: () => import('../suites/tenants.js'),
   membership: () => import('../suites/membership.js'),
 }
 

@@ -22,14 +22,14 @@ export class Group implements AsyncDisposable {
   #client: DwcpClient | undefined
   #asked = ''
 
-  static async open(names: readonly string[], capacity = 'cpu=64'): Promise<Group> {
+  static async open(names: readonly string[], capacity = 'cpu=64', flags: readonly string[] = []): Promise<Group> {
     const group = new Group()
     const addresses = new Map<string, string>()
     for (const name of names) addresses.set(name, `127.0.0.1:${await quietPort()}`)
     for (const [name, address] of addresses) {
       const peers = [...addresses].flatMap(([peer, at]) => (peer === name ? [] : ['--peer', `${peer}=${at}`]))
       const place = ['--node-id', name, '--dir', join(group.root, name), '--listen', address, '--capacity', capacity]
-      const words = [MAIN, 'node', ...place, '--group', names.join(), ...peers]
+      const words = [MAIN, 'node', ...place, '--group', names.join(), ...peers, ...flags]
       group.#processes.set(name, spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'inherit'] }))
       group.#asked = name
     }

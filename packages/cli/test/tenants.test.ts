@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ControlClient } from '@dwcp/control'
-import { type DwcpNode, defineOperation, ROLES, startNode } from '@dwcp/core'
+import { type DwcpNode, defineOperation, foundCluster, ROLES, startNode } from '@dwcp/core'
 import { serveApi, serveProgram } from '@dwcp/gateway'
 import { type Logger, systemClock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
@@ -49,7 +49,13 @@ beforeAll(async () => {
   const logger: Logger = { debug: note, info: note, warn: note, error: note }
   const group = { members: ['a'] }
   const tell = (_topic: string, _level: string, text: string): void => void (api = /the API is at (\S+)/.exec(text)?.[1] ?? api)
-  const start = await loadServices({ api: { listen: { port: 0 } }, group, security: {} }, { logger, tell, open: () => undefined })
+  // With an identity, the node has all the operations that `dwcp node` can have.
+  const membership = join(home, 'identity')
+  await foundCluster(membership, { cluster: 'lab', nodeId: 'a' })
+  const start = await loadServices(
+    { api: { listen: { port: 0 } }, group, membership, security: {} },
+    { logger, tell, open: () => undefined },
+  )
   const module = await buildProgram(join(import.meta.dirname, 'tenant-program.ts'))
   const effects = { mail: () => 'sent', payOut: () => 'paid' }
   node = await startNode({
@@ -128,6 +134,8 @@ test('no operation, in any role, lets a tenant learn or change anything of anoth
   const handle = vi.fn<() => Promise<object>>(async () => ({}))
   using _added = node.operations.add({ 'new.thing': defineOperation({ summary: '', right: 'view', role: 'viewer', args, result, handle }) })
   const table = node.operations.list()
+  const families = table.map(({ name }) => name.split('.')[0])
+  expect(families).toEqual(expect.arrayContaining(['run', 'kv', 'spec', 'token', 'audit', 'backup', 'peer', 'cost']))
   expect(table.flatMap(({ name, tenants }) => (tenants ? [name] : [])).toSorted()).toEqual(Object.keys(TRIES).toSorted())
   // This gives kv.changes something to answer with.
   await send('shop admin', '/v1/kv.put', { key: 'shop/key' })

@@ -1,4 +1,8 @@
-import { expect, test } from 'vitest'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { hashChain } from '@dwcp/core'
+import { expect, test, vi } from 'vitest'
 import { ControlClient, type Spec, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, GROW } from './counter.ts'
 import { eventually, Members, stateOf, type TestMember } from './members.ts'
@@ -19,7 +23,11 @@ const clientOf = (member: TestMember, tenant: string): ControlClient =>
 const base64 = (bytes: number): string => Buffer.alloc(bytes).toString('base64')
 
 test('names: a tenant is declared only over free names, and deleted only when it has nothing', LONG, async () => {
-  const a = await new Members('a').start('a')
+  const members = new Members('a')
+  const machines = join(members.home, 'machines')
+  mkdirSync(machines)
+  writeFileSync(join(machines, 'db-of-bank.json'), '{}')
+  const a = await members.start('a', { machines })
   const { control, node } = a
   await node.run(counter(1), { id: 'old/cart' })
   await (await node.kv).put('keys/one', '')
@@ -41,7 +49,9 @@ test('names: a tenant is declared only over free names, and deleted only when it
   const machine = (name: string, definition: string): Spec[] => [{ kind: 'workload', name, machine: definition }]
   for (const name of ['db', 'none'])
     await fails(bank.apply(machine('bank/vm', name)), 'ERR_CONTROL_SPEC', `bank has no ${name} in "machines"`)
-  expect((await shop.apply(machine('shop/vm', 'db'), { dryRun: true })).changes).toMatchObject([{ change: 'created' }])
+  await shop.apply(machine('shop/vm', 'db'))
+  await eventually(async () => expect((await shop.records()).at(-1)?.error).toBe('that node has no such definition'))
+  await shop.delete('shop/vm', { wait: true })
   await fails(control.apply([{ kind: 'tenant', name: 'bank', machines: ['db'] }]), 'ERR_CONTROL_SPEC', 'belongs to shop')
 
   await fails(control.delete('shop', { kind: 'tenant' }), 'ERR_CONTROL_SPEC', 'still has the workload shop/cart')
@@ -81,6 +91,14 @@ test('compute: a quota is refused with its figure, and a demand is a limit', LON
     return (await node.workload(id)?.stats())?.memoryBytes
   }
   expect(await Promise.all([name, 'bank/brief', 'plain'].map(memoryAfterGrowth))).toEqual([2 ** 16, 2 ** 16, 49 * 2 ** 16])
+
+  // On a slow host it only runs less. Its savings and one slice may be beyond its share.
+  await bank.apply([workload('bank/loop', { program: 'hash-chain' })], { wait: true })
+  await node.request('bank/loop', hashChain.pace(0))
+  const [startMs, before] = [performance.now(), await node.workload('bank/loop')?.stats()]
+  await sleep(200)
+  const { busyMs = Number.NaN, longestSliceMs = 0 } = (await node.workload('bank/loop')?.stats()) ?? {}
+  expect(busyMs - Number(before?.busyMs) - 2 * longestSliceMs).toBeLessThan(0.1 * (performance.now() - startMs + 200) + 5)
 
   // A lowered quota stops no upgrade, and the limit holds for the new program too.
   await control.apply([{ kind: 'tenant', name: 'shop', quota: { cpu: 0.1 } }])
@@ -171,18 +189,9 @@ test('data and process: owners, keepers and each kind of move stay where the spe
   for (const node of [first, second]) node.fleet.setDraining(false)
 
   // A node that has not heard of the rules is refused by the target.
-  const { rules } = first
-  const [refresh, tenant, limitsOf, withinQuota] = [async () => undefined, () => undefined, () => undefined, rules.withinQuota]
-  let isIgnorant = true
-  first.obey({
-    refresh,
-    tenant,
-    limitsOf,
-    withinQuota,
-    whyNotOn: (...where) => (isIgnorant ? undefined : a.control.rules.whyNotOn(...where)),
-  })
+  const ignorance = vi.spyOn(first.rules, 'whyNotOn').mockReturnValue(undefined)
   await fails(first.migrate('shop/cart', 'c'), 'ERR_MIGRATION_REFUSED', why)
-  isIgnorant = false
+  ignorance.mockRestore()
 
   // When the place of a node changes, what it has moves away: first a copy, then a workload.
   await first.request('shop/cart', COUNT)
@@ -197,22 +206,23 @@ test('data and process: owners, keepers and each kind of move stay where the spe
     { kind: 'node', name: first.id, jurisdiction: 'us', tenant: 'bank' },
     { kind: 'tenant', name: 'bank', dedicated: true },
     workload('bank/vault', { replicas: 0 }),
-    workload('plain', { jurisdictions: ['eu', 'us'], replicas: 2 }),
+    { kind: 'tenant', name: 'mall' },
   ])
+  await clientOf(a, 'mall').apply([workload('mall/w', { jurisdictions: ['eu', 'us'], replicas: 2 })])
   await a.control.wait([{ kind: 'workload', name: 'bank/vault' }])
-  await eventually(() => expect([holders('bank/vault'), holders('plain')]).toEqual([[first.id], [second.id, 'c']]))
+  await eventually(() => expect([holders('bank/vault'), holders('mall/w')]).toEqual([[first.id], [second.id, 'c']]))
   await fails(first.migrate('bank/vault', 'c'), 'ERR_CORE_NO_ROOM', 'it is not reserved for bank, which is dedicated')
-  await fails(ownerOf('plain').node.migrate('plain', first.id), 'ERR_CORE_NO_ROOM', 'it is reserved for other workloads')
+  await fails(ownerOf('mall/w').node.migrate('mall/w', first.id), 'ERR_CORE_NO_ROOM', 'it is reserved for other workloads')
   expect(JSON.stringify(await clientOf(a, 'shop').explain('shop/cart'))).not.toMatch(/bank|cores|MiB/)
 
   // A rule that forbids all nodes costs no copy. And a forbidden keeper takes nothing over, while one that is allowed does.
   const [owner, witness] = [ownerOf('shop/cart'), first === a.node ? a : b]
-  if (ownerOf('plain') !== owner) await ownerOf('plain').node.migrate('plain', owner.node.id)
+  if (ownerOf('mall/w') !== owner) await ownerOf('mall/w').node.migrate('mall/w', owner.node.id)
   await a.control.apply([{ kind: 'tenant', name: 'shop', jurisdictions: ['ch'] }])
   await eventually(() => expect(all.map(({ control }) => control.rules.jurisdictionsOf('shop/cart'))).toEqual(all.map(() => ['ch'])))
-  await eventually(() => expect([holders('plain'), ownerOf('plain')]).toEqual([[second.id, 'c'], owner]))
+  await eventually(() => expect([holders('mall/w'), ownerOf('mall/w')]).toEqual([[second.id, 'c'], owner]))
   await owner.node.close()
-  await first.request('plain', COUNT)
+  await first.request('mall/w', COUNT)
   expect(await first.ownership.current('shop/cart')).toMatchObject({
     owner: owner.node.id,
     keepers: expect.arrayContaining([second.id, 'c']),

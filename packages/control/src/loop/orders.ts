@@ -34,9 +34,11 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   await node.ownership.current(name)
 }
 
-/** A tenant reads why an order has failed. These two errors tell how full a node is, and which workloads it runs. */
+/** A tenant reads why an order has failed. These errors tell which workloads and machines a node has, and how full it is. */
 export function throwForTenant(error: unknown): never {
   if (isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD')) throw new DwcpError(error.code, 'it is no longer on that node')
+  if (isDwcpError(error) && error.message.includes('there is no definition '))
+    throw new DwcpError(error.code, 'that node has no such definition')
   if (!isDwcpError(error) || !error.message.includes('there is no place for ')) throw error
   throw new DwcpError(error.code, 'that node has no place for it', { retryable: error.retryable })
 }

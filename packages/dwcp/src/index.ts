@@ -197,6 +197,7 @@ export {
   /** @deprecated Import it from `@dwcp/core/samples`. */
   workloadPath,
 } from '@dwcp/migration'
+export type { LogShipping } from '@dwcp/migration/durable'
 export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type Authority,

@@ -2,6 +2,7 @@ import { sleepUntilAborted } from '@dwcp/base'
 import type { ArrivalOptions } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import type { Parts } from '../loop/parts.js'
+import { checkTenants } from '../operations/check-tenants.js'
 import { WORKLOADS_MAX } from '../specs/check-specs.js'
 import { digestOf, sendParts } from '../specs/modules.js'
 import { specKey } from '../store/contents.js'
@@ -147,6 +148,7 @@ export class HandOvers {
     const isTaken = former === undefined ? this.#parts.contents.spec('workload', spec.name) !== undefined : !isBack
     if (isTaken) throw handOverRefusal(`it has a spec named ${spec.name} already`)
     if (former === undefined && declared.size >= WORKLOADS_MAX) throw handOverRefusal(`it has declared ${WORKLOADS_MAX} workloads already`)
+    await checkTenants(this.#parts, [spec], { signal: this.#parts.store.closing })
     // Each cluster decides by itself whom it offers a workload to.
     return [putLive(specKey(spec), { spec: { ...spec, peers: former?.spec.peers, export: former?.spec.export } })]
   }

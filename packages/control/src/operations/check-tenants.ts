@@ -19,7 +19,11 @@ const Tokens = v.object({ tokens: v.array(v.object({ name: v.string(), tenant: v
  *
  * @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_QUOTA`
  */
-export async function checkTenants(parts: Parts, specs: readonly Spec<string>[], call: OperationCall): Promise<void> {
+export async function checkTenants(
+  parts: Parts,
+  specs: readonly Spec<string>[],
+  call: Pick<OperationCall, 'signal' | 'tenant'>,
+): Promise<void> {
   const { contents } = parts
   const { declared, rules } = contents
   const applied = new Set(specs.map(specKey))
@@ -83,7 +87,12 @@ function mistakeIn({ demand, name, rules, spec, tenant }: Declared): string | un
 }
 
 /** What runs on must stay in the quota. */
-function whyNotShrunk({ node }: Parts, former: Declared, next: Declared | undefined, { tenant }: OperationCall): string | undefined {
+function whyNotShrunk(
+  { node }: Parts,
+  former: Declared,
+  next: Declared | undefined,
+  { tenant }: Pick<OperationCall, 'tenant'>,
+): string | undefined {
   const grant = node.ownership.known(former.name)
   if (tenant === undefined || former.isDeleted || grant?.ended !== undefined) return undefined
   // One that has no grant yet may be starting at this moment.

@@ -130,8 +130,8 @@ export class DurableWorkloads implements AsyncDisposable {
     const { id } = options
     const settings = settingsFor(durable, room.needsOf(id))
     await this.#started
-    if (arrival === undefined && (await this.holds.read(id)) === '')
-      throw new DwcpError('ERR_CORE_HANDED_OVER', `${id} was handed over to another cluster; dwcp delete ${id} frees its name here`)
+    if (arrival === undefined && (await this.holds.read(id)) !== undefined)
+      throw new DwcpError('ERR_CORE_HANDED_OVER', `${id} is handed over between clusters; dwcp delete ${id} frees its name here`)
     await this.#inTurn(id, async () => {
       // The copy of an ended workload must not be taken for the state of this one.
       if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.#store.remove(id)

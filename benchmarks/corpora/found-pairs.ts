@@ -33,12 +33,12 @@ export async function foundPairs(): Promise<readonly Pair[]> {
 }
 
 /** A guest with dumps that a user has put there, and the seconds at which they were taken, the earliest first. */
-export interface FoundGuest {
+interface FoundGuest {
   readonly guest: string
   readonly instants: readonly string[]
 }
 
-export async function foundGuests(): Promise<readonly FoundGuest[]> {
+async function foundGuests(): Promise<readonly FoundGuest[]> {
   const built = builtFiles()
   const instants = new Map<string, string[]>()
   for (const name of (await namesIn('vm')).filter((one) => !built.has(`vm/${one}`))) {
@@ -48,7 +48,7 @@ export async function foundGuests(): Promise<readonly FoundGuest[]> {
   return [...instants].map(([guest, all]) => ({ guest, instants: all.sort((a, b) => Number(a) - Number(b)) }))
 }
 
-export function dumpFile({ guest }: Pick<FoundGuest, 'guest'>, instant: string): string {
+function dumpFile({ guest }: Pick<FoundGuest, 'guest'>, instant: string): string {
   return `vm/${guest}-t${instant}.mem`
 }
 

@@ -270,7 +270,7 @@ function tableOf(headlines: readonly Headline[], results: readonly SuiteResult[]
 }
 
 /** Says by which command each suite was measured, when and on what machine. */
-function runsOf(headlines: readonly Headline[], results: readonly SuiteResult[]): string {
+export function runsOf(headlines: readonly Pick<Headline, 'suite'>[], results: readonly SuiteResult[]): string {
   const suites = new Set(headlines.map(({ suite }) => suite))
   const runs = results.filter(({ suite }) => suites.has(suite))
   return runs
@@ -296,11 +296,13 @@ function lineOf(headline: Headline, result: SuiteResult | undefined): string {
   const others = otherRuns !== undefined && result?.date.startsWith(otherRuns.day) ? otherRuns.ratios : []
   const ratio = quantileOf([isLower ? best.peerValue / own.value : own.value / best.peerValue, ...others], 0.5)
   const note = others.length === 0 ? '' : `, the median of ${others.length + 1} runs of the suite`
-  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratio >= 10 ? Math.round(ratio) : ratio.toPrecision(2)}${note} |`
+  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratioText(ratio)}${note} |`
 }
 
+export const ratioText = (ratio: number): string => (ratio >= 10 ? String(Math.round(ratio)) : ratio.toPrecision(2))
+
 /** A figure that is the same in all runs, such as a number of bytes, stands alone. */
-function withWorst(median: number, worst: number | undefined, runs: number | undefined, unit: string): string {
+export function withWorst(median: number, worst: number | undefined, runs: number | undefined, unit: string): string {
   if (runs === 1 && unit !== 'B' && unit !== 'times') return `${figure(median, unit)} (one run)`
   if (worst === undefined || worst === median) return figure(median, unit)
   return `${figure(median, unit)} (worst of ${runs}: ${short(worst)})`

@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { headlineTables } from './headlines.js'
 import { BENCHMARKS, keptResults, resultFile, resultText } from './results.js'
 import { shownPart } from './shown.js'
+import { upgradeTable } from './upgrade-table.js'
 
 /** The documents that have tables, relative to the repository's root. */
-const DOCUMENTS = ['docs/performance.md', 'README.md']
+const DOCUMENTS = ['docs/performance.md', 'docs/upgrade.md', 'README.md']
 
 /** Writes the tables of the documents from the saved results, and drops the results that no page shows. */
 export async function writeReport(): Promise<readonly string[]> {
@@ -17,7 +18,8 @@ export async function writeReport(): Promise<readonly string[]> {
 /** Returns each document and each saved result as it is and as it should be. */
 export async function reported(): Promise<readonly { readonly path: string; readonly was: string; readonly text: string }[]> {
   const results = await keptResults()
-  const tables = headlineTables(results)
+  const tables = new Map(headlineTables(results))
+  for (const result of results) if (result.suite === 'upgrade') tables.set('upgrade', upgradeTable(result))
   const documents = DOCUMENTS.map(async (name) => {
     const path = join(BENCHMARKS, '..', name)
     const was = await readFile(path, 'utf8')

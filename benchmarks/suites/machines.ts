@@ -34,8 +34,7 @@ export const suite: Suite = {
   purpose: "An emulated Linux guest with Redis moves between two nodes, plaintext, beside QEMU's own migration of the same saved machine.",
   tools: [QEMU],
   async cases(context) {
-    const obstacle = (await isInstalled(QEMU)) ? await buildGuest().then(() => undefined, String) : `${QEMU} is not installed`
-    if (!canGoOn(context, 'machines', obstacle)) return []
+    if (!canGoOn(context, 'machines', await guestObstacle())) return []
     const { short } = context
     const guest = short ? { memoryMiB: 128, records: 5_000 } : { memoryMiB: 512, records: 60_000 }
     const loopback = movesCase({
@@ -77,8 +76,11 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
   return cases
 }
 
+export const guestObstacle = async (): Promise<string | undefined> =>
+  (await isInstalled(QEMU)) ? buildGuest().then(() => undefined, String) : `${QEMU} is not installed`
+
 /** In CI nothing may be skipped: what is missing there makes the case fail. */
-function canGoOn(context: SuiteContext, what: string, obstacle: string | undefined): boolean {
+export function canGoOn(context: SuiteContext, what: string, obstacle: string | undefined): boolean {
   if (obstacle === undefined || process.env['CI'] === 'true') return true
   context.note(`without ${what}: ${obstacle}`)
   return false

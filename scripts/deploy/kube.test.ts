@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { root } from '../workspace.mjs'
+import { readJson, root } from '../workspace.mjs'
 import { buildImage, type Container, type Pod, startContainer, startControlPlane, volumeOf } from './cluster.ts'
 import { openBench, WAIT, words } from './processes.ts'
 
@@ -54,6 +54,7 @@ test('the API server accepts each object of the chart, with all options, and wou
     'scheduler.enabled=true,scheduler.objectives=cost=1,postQuantum=true,api.tlsSecret=web,storage.className=fast,extraArgs={--log,json}'
   await helm(`lint --strict ${CHART} --set ${all} --kube-version 1.34.0`)
   const rendered = await helm(`template dwcp ${CHART} --set ${all}`)
+  expect(rendered).toContain(`image: "dwcp:${readJson(join(root, 'packages/cli/package.json')).version}"`)
   const check = (text: string): Promise<string> => kubectl('apply --dry-run=server --validate=strict -f -', text)
   expect(await check(rendered)).toContain('statefulset.apps/dwcp created')
   await expect(check(rendered.replace('serviceName', 'serviceNam'))).rejects.toThrow('unknown field')

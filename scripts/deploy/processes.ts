@@ -27,7 +27,10 @@ export function openBench() {
   return {
     home,
     /** Runs a program to its end, and returns its output. The error of one that fails has all that it printed. */
-    async run([command = '', ...words]: readonly string[], { input, ...options }: SpawnOptions & { input?: string } = {}): Promise<string> {
+    run: async (
+      [command = '', ...words]: readonly string[],
+      { input, ...options }: SpawnOptions & { input?: string } = {},
+    ): Promise<string> => {
       const running = promisify(execFile)(command, words, { cwd: home, maxBuffer: 1 << 26, ...options, encoding: 'utf8' })
       running.child.stdin?.on('error', () => undefined).end(input)
       return running.then(
@@ -35,7 +38,7 @@ export function openBench() {
         (error) => Promise.reject(new Error(`${error.message}${error.stdout}`)),
       )
     },
-    start([command = '', ...words]: readonly string[], options: SpawnOptions = {}): Started {
+    start: ([command = '', ...words]: readonly string[], options: SpawnOptions = {}): Started => {
       const child = spawn(command, words, { cwd: home, ...options })
       let printed = ''
       for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (printed += text))

@@ -9,7 +9,7 @@ import { disksIn } from './saved-machine.js'
 const NAME = 'guest'
 
 /** Two nodes with their default settings, each in a process of its own. */
-export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers'> = {}): Mover {
+export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers' | 'flags'> = {}): Mover {
   return {
     name,
     ours: true,

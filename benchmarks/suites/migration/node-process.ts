@@ -1,11 +1,10 @@
-import { setTimeout as delay } from 'node:timers/promises'
-import { kv, simulation } from '@dwcp/core/samples'
-import { SIMULATION_CHECK_PAGES, type SimulationOptions } from '@dwcp/migration'
+import { kv } from '@dwcp/core/samples'
 import { randomBytes } from '../../harness/data.js'
 import { answerParent } from '../../harness/process.js'
 import { openCoreNode } from './core-node.js'
 import type { MoveOrder, MoveReport, OnWorkload, OpenedNode, OpenNode, SuiteNode } from './node-messages.js'
 import { openPlainNode } from './plain-node.js'
+import { checkMemory, fillMemory } from './simulated-memory.js'
 
 const STORED = randomBytes(3, 64 * 1024)
 
@@ -20,8 +19,7 @@ answerParent({
   /** Resolves when the memory is full. */
   async run({ workload, options }: OnWorkload) {
     await opened().run(workload, 'simulation')
-    await opened().request(workload, simulation.configure(options))
-    while (simulation.decode(await opened().request(workload, simulation.status())).filled < options.pages) await delay(5)
+    await fillMemory((payload) => opened().request(workload, payload), options)
   },
   /** Runs a store and puts {@link STORED} into it. */
   async runStore({ workload }: { workload: string }) {
@@ -33,22 +31,11 @@ answerParent({
     if (!Buffer.from(value).equals(STORED)) throw new Error(`${workload} holds something else than what it was given`)
   },
   move: (order: MoveOrder): Promise<MoveReport> => opened().move(order),
-  check: ({ workload, options }: OnWorkload) => check(opened(), workload, options),
+  check: ({ workload, options }: OnWorkload) => checkMemory((payload) => opened().request(workload, payload), options),
   end: ({ workload }: { workload: string }) => opened().end(workload),
 })
 
 function opened(): SuiteNode {
   if (node === undefined) throw new TypeError('open first')
   return node
-}
-
-/** Compares every page with what it must hold after as many writes as the program reports. */
-async function check(on: SuiteNode, workload: string, options: SimulationOptions): Promise<void> {
-  for (let first = 0; first < options.pages; first += SIMULATION_CHECK_PAGES) {
-    const count = Math.min(SIMULATION_CHECK_PAGES, options.pages - first)
-    const { written, checksum } = simulation.decode(await on.request(workload, simulation.check(first, count)))
-    const expected = simulation.expectedChecksum(options, first, count, written)
-    if (checksum !== expected)
-      throw new Error(`pages ${first} to ${first + count - 1} hold ${checksum} after ${written} writes, not ${expected}`)
-  }
 }

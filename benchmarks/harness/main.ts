@@ -36,6 +36,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   telemetry: () => import('../suites/telemetry.js'),
   flags: () => import('../suites/flags.js'),
   federation: () => import('../suites/federation.js'),
+  handover: () => import('../suites/handover.js'),
   soak: () => import('../suites/soak.js'),
   upgrade: () => import('../suites/upgrade.js'),
   control: () => import('../suites/control.js'),

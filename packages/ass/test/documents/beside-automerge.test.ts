@@ -54,6 +54,9 @@ class Node {
   }
 }
 
+/** A document's own properties follow patches, which miss a concurrent value that a deletion has uncovered. This reads its operations. */
+const contentOf = (plain: Automerge.Doc<Json>): Json => JSON.parse(JSON.stringify(Automerge.toJS(plain)))
+
 const placesOf = (value: Json, path: Path = []): { path: Path; value: Json }[] => [
   { path, value },
   ...(typeof value === 'object' && value !== null
@@ -68,7 +71,8 @@ function randomCalls(seed: number): (draft: Json) => void {
   return (draft) => {
     const random = seededRandom(seed)
     const below = (count: number): number => Math.floor(random() * count)
-    const scalar = (): Json => [null, true, 0, 1, 0.1, '', 'x', 'one two', '🙂é'][below(9)]
+    // Whether Automerge ignores the assignment of an equal integer depends on how the old one was written, so there are none.
+    const scalar = (): Json => [null, true, 0.5, 1.5, 0.1, '', 'x', 'one two', '🙂é'][below(9)]
     const value = (): Json => [scalar(), scalar(), [scalar(), scalar()], { a: scalar(), b: [scalar()] }, []][below(5)]
     const values = (): Json[] => Array.from({ length: below(3) }, value)
     for (let left = 1 + below(4); left > 0; left--) {
@@ -129,11 +133,11 @@ test.each(Array.from({ length: LIVES }, (_, life) => SEED + life))(
         pair.ours.editText(text.path, () => next)
         pair.plain = Automerge.change(pair.plain, (draft: Json) => Automerge.updateText(draft, [...text.path], next))
       }
-      expect(pair.ours.value, `step ${step}`).toEqual(JSON.parse(JSON.stringify(pair.plain)))
+      expect(pair.ours.value, `step ${step}`).toEqual(contentOf(pair.plain))
     }
     for (const pair of pairs) {
       for (const other of pairs) merge(pair, other)
-      expect(pair.ours.value).toEqual(JSON.parse(JSON.stringify(pair.plain)))
+      expect(pair.ours.value).toEqual(contentOf(pair.plain))
     }
   },
 )

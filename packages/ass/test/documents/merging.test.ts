@@ -13,7 +13,8 @@ import { automergeMemory, type Memory } from './automerge-memory.ts'
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 const WHOLE = process.env['DWCP_WHOLE'] === '1'
-const MUTANTS = Number(process.env['DWCP_MUTATIONS'] ?? 60)
+/** Each of these costs as much as a hundred mutants of a decoder. */
+const MUTANTS = Number(process.env['DWCP_MUTATIONS'] ?? 6000) / 100
 const actorOf = (author: string, session = 0): string => actorPrefix(author) + String(session).padStart(16, '0')
 const ann = (counter: number): string => `${counter}@${actorOf('ann')}`
 const eve = (counter: number): string => `${counter}@${actorOf('eve')}`

@@ -32,6 +32,7 @@ const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ i
 const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, membership' } as const
 const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
 const LARGE_STATE = { suite: 'state', case: '100,000 nodes with 10 fields' } as const
+const CATALOGUE = { suite: 'federation', case: '100 KB to five clusters' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -230,6 +231,11 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Such updates applied, among 10,000 nodes', ...UPDATES, metric: 'updates applied' },
     { what: '100,000 nodes with 10 fields: memory', ...LARGE_STATE, metric: 'memory' },
     { what: '… and the time to load them', ...LARGE_STATE, metric: 'load' },
+  ],
+  federation: [
+    { what: 'An entry of 100 KB reaches five peers', ...CATALOGUE, metric: 'time' },
+    { what: '… in 95 % of the runs within', ...CATALOGUE, metric: 'slow runs p95' },
+    { what: 'All catalogues agree after a partition', suite: 'federation', case: 'after a partition', metric: 'agreement' },
   ],
   placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }

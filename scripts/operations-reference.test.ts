@@ -32,10 +32,10 @@ function cellOf(schema: JsonSchema): string {
 }
 
 function tableOf(operations: readonly OperationDescription[]): string {
-  const rows = operations.map(({ args, isForwarded, name, result, right, role = '', summary }) => {
+  const rows = operations.map(({ args, isForwarded, name, result, right, role = '', summary, tenants }) => {
     const what = `${summary}${isForwarded ? ' It is forwarded to the owner.' : ''}`
     const cells = [args, result].map((schema) => cellOf(toJsonSchema(schema as Parameters<typeof toJsonSchema>[0])))
-    return `| \`${name}\` | ${what} | ${right} | ${role} | ${cells.join(' | ')} |\n`
+    return `| \`${name}\` | ${what} | ${right} | ${role}${tenants ? ', also of a tenant' : ''} | ${cells.join(' | ')} |\n`
   })
   return `| operation | what it does | right | role | arguments | result |\n| --- | --- | --- | --- | --- | --- |\n${rows.join('')}`
 }

@@ -77,6 +77,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     case: name,
     metric: 'answers',
   })),
+  tenants: ['floods', 'loops'].flatMap((what) => {
+    const row = { suite: 'tenants', case: `beside a tenant that ${what}`, metric: 'p99' }
+    return [
+      { ...row, what: `A tenant's p99 beside one that ${what}`, like: /^(beside it|alone)$/ },
+      { ...row, what: '… against a neighbour without limits', like: /^beside/ },
+    ]
+  }),
   programs: [
     { what: 'Puts over HTTP, 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
     { what: 'Puts over HTTP, one client', suite: 'programs', case: 'HTTP, one client', metric: 'answers' },

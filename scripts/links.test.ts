@@ -41,6 +41,11 @@ test('code and text name no page of docs/ that is not there', () => {
   expect(missing).toEqual([])
 })
 
+test('the README leads to each guide', () => {
+  const readme = readFileSync(join(root, 'README.md'), 'utf8')
+  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => !readme.includes(`(docs/guides/${name})`))).toEqual([])
+})
+
 test('no guide takes more than ten minutes to read, at 200 words a minute', () => {
   const wordsOf = (name: string): number => readFileSync(join(root, 'docs', 'guides', name), 'utf8').split(/\s+/).length
   expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => wordsOf(name) > 2000)).toEqual([])

@@ -48,6 +48,13 @@ test('after 30 s without room it rents the cheapest machine that fits, and gives
   expect([world.decisions.slice(2), world.running, world.state().specs.length]).toEqual([['drain', 'give back', 'close'], [], 1])
 })
 
+test('beside a workload that runs, it rents one machine for the next', async () => {
+  const world = await worldWith(1, pool(), workload('x', 1))
+  world.apply(workload('y', 1))
+  await world.run(3 * MINUTE_MS)
+  expect([types(world), world.decisions]).toEqual([['tiny'], ['order', 'join']])
+})
+
 test('for several workloads it rents what costs least for each', async () => {
   const world = await worldWith(3, pool(), ...[1, 2, 3, 4, 5, 6].map((index) => workload(`w${index}`, 1.5)))
   expect([types(world).toSorted(), world.workloads.size]).toEqual([['large', 'small'], 6])

@@ -27,6 +27,8 @@ const BACKOFF_MS = { first: 60_000, max: 3_600_000 }
 const ACTIONS_MAX = 16
 /** Whether a machine is needed takes a plan to find out. In a larger pool the machines take turns, this many each second. */
 const TRIALS_MAX = 8
+/** The name of a machine that is only tried out. No node can have it. */
+const IMAGINED = '(new)'
 
 type Pool = PoolSpec & { readonly revision: number }
 
@@ -195,7 +197,7 @@ class PoolPlanner {
     if (orders.length >= limits.nodes) return refuse('the pool has reached its limit of nodes')
     const offers = affordable.flatMap((machine) => {
       const order = this.#newOrder(pool, machine)
-      const left = new Set(this.#try('', order, nodeSpecOf('', pool, machine)).homeless)
+      const left = new Set(this.#try(IMAGINED, order, nodeSpecOf(IMAGINED, pool, machine)).homeless)
       const workload = due.find((one) => !left.has(one))
       return workload === undefined || left.size >= homeless.length ? [] : [{ pool, order, gain: homeless.length - left.size, workload }]
     })
@@ -214,7 +216,7 @@ class PoolPlanner {
 
   /** How the workloads fare when all that is ordered has come, and all that drains has gone. */
   #expected(): Rehearsal {
-    this.#baseline ??= this.#try('', undefined)
+    this.#baseline ??= this.#try(IMAGINED, undefined)
     return this.#baseline
   }
 

@@ -7,6 +7,7 @@ export type {
   Enroll,
   FileSourceOptions,
   IncomingTransfer,
+  LinkAdvisor,
   NotifyOptions,
   ObjectReceiver,
   RequestOptions,
@@ -50,6 +51,7 @@ export {
   type V1Server,
   type V1Transfer,
 } from '@dwcp/amst'
+export type { PeerDirectory } from '@dwcp/interface'
 export { createEphemeralCredentials, type EphemeralCredentials } from '@dwcp/security'
 export { keepSessionMembership, type SessionMembership } from './membership/session-membership.js'
 export type { MembershipOptions } from './membership/sync-membership.js'

@@ -7,6 +7,7 @@ test('every state of a workload is a sentence', () => {
   expect(of('leaving', { phase: 'copying' })).toBe('w is leaving: copying')
   expect(of('leaving')).toBe('w is leaving: preparing')
   expect(of('settling')).toContain('nothing runs until its target answers')
+  expect(of('settling', { reason: 'it is paused for a hand-over' })).toBe('w: it is paused for a hand-over')
   expect(of('moved', { owner: 'b' })).toBe('w has moved to b (epoch 2)')
   expect(of('ended', { reason: 'enough' })).toBe('w has ended: enough')
   expect(of('waiting')).toBe('w waits: its source may take it back')

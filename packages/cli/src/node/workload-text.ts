@@ -12,6 +12,7 @@ export function workloadText({ id, state, epoch, owner, reason, phase, durable, 
   if (durable && state === 'running') return `${id} runs here (epoch ${epoch}), copies ${copiesText(durable)}`
   if (state === 'running') return `${id} runs here (epoch ${epoch})`
   if (state === 'leaving') return `${id} is leaving: ${phase ?? 'preparing'}`
+  if (state === 'settling' && reason !== undefined) return `${id}: ${reason}`
   if (state === 'settling' && outlivesNode) return `${id} is left as it is, until it is known which node owns it`
   if (state === 'settling') return `${id}: not known yet whether it has moved; nothing runs until its target answers`
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`

@@ -21,17 +21,15 @@ const LINES: readonly (readonly [string, string, string])[] = [
   ['TLS', 'plaintext: time', '128 MiB of random data move over loopback, without TLS'],
   ['TLS', 'TLS: time', '… and with TLS'],
   ['mode', 'both nodes obey', 'Two running nodes are switched to this version'],
-  ['mode', 'the link is reclassified', 'A node changes its mode after the round trip grows from 2 to 100 ms'],
 ]
 
 /** Returns the table of docs/upgrade.md. */
 export function upgradeTable(result: SuiteResult): string {
   const lines = LINES.map(([name, metric, title]) => {
     const row = result.rows.find((one) => one.case === name && one.metric === metric)
-    if (row?.value === undefined) throw new Error(`${title}: there is no such figure in results/`)
+    if (row?.value === undefined || row.peerValue === undefined) throw new Error(`${title}: there is no such figure in results/`)
     const isLower = row.better === 'lower'
     const v3 = withWorst(row.value, isLower ? row.max : row.min, row.runs, row.unit)
-    if (row.peerValue === undefined) return `| ${title} | ${v3} | never | |`
     const v1 = withWorst(row.peerValue, isLower ? row.peerMax : row.peerMin, row.peerRuns, row.unit)
     return `| ${title} | ${v3} | ${v1} | ${ratioText(isLower ? row.peerValue / row.value : row.value / row.peerValue)} |`
   })

@@ -15,8 +15,6 @@ import { flagsFile, VERSIONS } from './upgrade/pair.js'
 
 const MIB = 2 ** 20
 const LINK = { rttMs: 40, rateBitsPerSecond: 500e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
-/** A slower link has the class internet however short it is. */
-const FAST = { ...LINK, rateBitsPerSecond: 2e9 } as const satisfies WanSettings
 const PLACERS: Readonly<Record<string, string>> = { itp: 'v3', 'first fit (v1)': 'v1' }
 
 export const suite: Suite = {
@@ -29,7 +27,7 @@ export const suite: Suite = {
       lossyCase('lossy link', { ...LINK, lossRatio: 0.01 }),
       memoryCase('memory', LINK),
       stateCase('state', LINK),
-      modeCase('mode', { ...FAST, rttMs: 2 }, { ...FAST, rttMs: 100 }),
+      modeCase('mode', LINK),
     ]
     return [...(hasLab ? [...inLab, ...(await diskCases(context))] : []), tlsCase('TLS'), ...(await placementCases(context))]
   },

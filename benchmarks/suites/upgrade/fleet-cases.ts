@@ -51,19 +51,18 @@ export function stateCase(name: string, link: WanSettings): Case {
   }
 }
 
-/** Times the switch of a fleet to each version, and how soon a node of v3 sees that its link has become a long one. v1 has one mode. */
-export function modeCase(name: string, near: WanSettings, far: WanSettings): Case {
+/** Times the switch of a running fleet to each version, until the last echo is back. */
+export function modeCase(name: string, link: WanSettings): Case {
   return {
     name,
-    metrics: [lower('both nodes obey', 'ms'), lower('the link is reclassified', 'ms')],
+    metrics: [lower('both nodes obey', 'ms')],
+    runs: 5,
     warmups: 0,
     open: (context) =>
-      openCase({ kind: 'two nodes, of which one asks a program on the other all the time', bytes: 0 }, async (stack) => {
-        const lab = await openLab(near, context, stack)
-        const { a } = await openPair('v3', stack, { lab })
-        await a('run', { workload: 'small', options: { pages: 16, changingPages: 1, pagesPerSecond: 0, seed: 1 } })
-        await a('move', { workload: 'small', to: 'b' })
-        await a('keepAsking', 'small')
+      openCase({ kind: 'two nodes at rest', bytes: 0 }, async (stack) => {
+        const { a, b } = await openPair('v3', stack, { lab: await openLab(link, context, stack) })
+        await b('set', { ready: 'yes' })
+        await a('untilHeld', { ready: 'yes' })
         await a('call', 'flags.kill')
         const order = async (operation: string): Promise<Measurement> => {
           const answer = a<{ nodes: readonly { state: string }[] }>('call', operation)
@@ -72,20 +71,7 @@ export function modeCase(name: string, near: WanSettings, far: WanSettings): Cas
             throw new Error(`a node does not obey ${operation}`)
           return { 'both nodes obey': tookMs }
         }
-        const toV3 = async (): Promise<Measurement> => {
-          const switched = await order('flags.restore')
-          if (!(await a<boolean>('untilClass', false))) {
-            context.note('this machine was too busy to emulate a gigabit, so the link had the class internet from the start')
-            return switched
-          }
-          await lab.set(far)
-          const noticed = a<boolean>('untilClass', true)
-          const tookMs = await timeOf(noticed)
-          if (!(await noticed)) throw new Error('the node has not noticed that its link is long')
-          await lab.set(near)
-          return { ...switched, 'the link is reclassified': tookMs }
-        }
-        return [contender('v3', toV3), contender('v1', () => order('flags.kill'))]
+        return [contender('v3', () => order('flags.restore')), contender('v1', () => order('flags.kill'))]
       }),
   }
 }

@@ -56,6 +56,7 @@ export function tlsCase(name: string): Case {
   return {
     name,
     metrics: [lower('plaintext: time', 'ms'), lower('TLS: time', 'ms')],
+    warmups: 0,
     open: ({ short }) =>
       openCase({ kind: program.kind, bytes: program.mib * MIB }, async (stack) => {
         const contenders: Contender[] = []

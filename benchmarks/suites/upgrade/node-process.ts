@@ -1,12 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
-import { loadWorkload, simulation } from '@dwcp/core/samples'
+import { loadWorkload } from '@dwcp/core/samples'
 import { answerParent } from '../../harness/process.js'
 import type { OnWorkload } from '../migration/node-messages.js'
 import { checkMemory, fillMemory } from '../migration/simulated-memory.js'
-
-const CLASS_MS = 20_000
-const ASK_MS = 20
 
 let node: DwcpNode
 
@@ -31,13 +28,5 @@ answerParent({
   async untilHeld(entries: Readonly<Record<string, string>>) {
     const map = node.state.map('entries')
     for (const [key, value] of Object.entries(entries)) while (map.get(key) !== value) await delay(2)
-  },
-  async untilClass(isInternet: boolean) {
-    const isSo = (): boolean => (node.links()[0]?.mode === 'internet') === isInternet
-    for (const endMs = performance.now() + CLASS_MS; !isSo() && performance.now() < endMs; ) await delay(5)
-    return isSo()
-  },
-  async keepAsking(workload: string) {
-    setInterval(() => void node.request(workload, simulation.status()), ASK_MS)
   },
 })

@@ -27,7 +27,7 @@ const LINES: readonly (readonly [string, string, string])[] = [
 export function upgradeTable(result: SuiteResult): string {
   const lines = LINES.map(([name, metric, title]) => {
     const row = result.rows.find((one) => one.case === name && one.metric === metric)
-    if (row?.value === undefined || row.peerValue === undefined) throw new Error(`${title}: there is no such figure in results/`)
+    if (row?.value === undefined || row.peerValue === undefined) return `| ${title} | not measured | | |`
     const isLower = row.better === 'lower'
     const v3 = withWorst(row.value, isLower ? row.max : row.min, row.runs, row.unit)
     const v1 = withWorst(row.peerValue, isLower ? row.peerMax : row.peerMin, row.peerRuns, row.unit)

@@ -18,8 +18,9 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
     // The stack of what a class has thrown begins with its name and message, and has the lines of its source.
     const stack = isDwcpError(error, 'ERR_PROGRAM_THREW') ? error.stack : undefined
     outputFor(words.includes('--json')).record({ error: { ...record, stack } })
-    // The messages of system errors already begin with their code.
-    printNotice(`dwcp: ${record.message.startsWith(`${record.code}: `) ? '' : `${record.code}: `}${stack ?? record.message}`)
+    // The message of a system error has its code already, at times behind the name of the call.
+    const message = record.message.replace(/^(?:\w+ )?(\w+): /, (whole, code) => (code === record.code ? '' : whole))
+    printNotice(`dwcp: ${record.code}: ${stack ?? message}`)
     const isExpected = isDwcpError(error) || (error instanceof Error && 'syscall' in error)
     if (!isExpected && error instanceof Error && error.stack !== undefined) printNotice(error.stack)
     return exitCodeOf(error)

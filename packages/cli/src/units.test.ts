@@ -74,7 +74,7 @@ test('the rate of a link is in bits, and above zero', () => {
 
 test('a duration needs its unit', () => {
   expect(['250us', '100ms', '1.5s', '2min'].map((text) => parseDuration(text, '--downtime'))).toEqual([0.25, 100, 1500, 120_000])
-  expect(() => parseDuration('100', '--downtime')).toThrow(/--downtime 100: write a duration such as 100ms/)
+  expect(() => parseDuration('100', '--downtime')).toThrow(/--downtime 100: write a duration such as 100ms.* 7d/)
 })
 
 test('a share is a percentage or a ratio, below all', () => {

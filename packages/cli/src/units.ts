@@ -58,7 +58,7 @@ export function parseBitRate(text: string, name: string): number {
  * @public
  */
 export function parseDuration(text: string, name: string): number {
-  return amount(text, name, TIME_UNITS_MS, undefined, 'a duration such as 100ms or 1.5s')
+  return amount(text, name, TIME_UNITS_MS, undefined, 'a duration such as 100ms, 1.5s, 2min, 12h or 7d')
 }
 
 /**

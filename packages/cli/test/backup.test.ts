@@ -115,6 +115,14 @@ async function backUpAndRestore(home: string, place: string): Promise<void> {
   await a.prints(`backup run --to ${place}`, 'wrong password', 1)
 }
 
+test.runIf(hasRestic)('a repository that cannot be made for lack of a password says so', LONG, async () => {
+  const home = await openHome()
+  for (const name of ['RESTIC_PASSWORD', 'RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND']) vi.stubEnv(name, undefined)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const a = await startMember(home, 'a')
+  await a.prints(`backup run --to restic:${join(home, 'repository')}`, /restic init has failed: .*password/s, 1)
+})
+
 // restic takes half a second for each of its starts.
 test.runIf(hasRestic && IS_WHOLE)('restic keeps backups encrypted, and forgets old ones', LONG, async () => {
   const home = await openHome()
@@ -196,6 +204,9 @@ test.runIf(hasScript)('on a terminal, a restore asks first and takes only yes', 
 test('the commands refuse what is mistyped, and say what is damaged or left out', LONG, async () => {
   const home = await openHome()
   const [a, to] = [await startMember(home, 'a'), join(home, 'backups')]
+  await a.prints('backup run', 'give --to', 1)
+  await a.prints('backup drill', 'with --from', 1)
+  await a.prints(`backup list --from ${to}`, `there is no backup in ${to}`)
   const { id } = (await a.caller.call('backup.run', { to })) as BackupReport
   writeFileSync(join(to, id, 'manifest.json'), '{')
   await a.prints('backup run --to s3:host/bucket', 'write restic: before a repository', 2)

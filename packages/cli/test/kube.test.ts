@@ -89,6 +89,7 @@ test('the extender packs by what the API lists and reports, and counts its own c
 test('the extender names a right that it lacks, and a wrong objective', async () => {
   const { url } = await standIn((_, response) => void response.writeHead(403).end('{"message":"pods is forbidden"}'))
   expect((await run('kube', 'extender', '--kube-api', url)).stderr).toMatch(/ERR_CLI_KUBE: GET \/api\/v1\/pods.*403: pods is forbidden/)
+  expect((await run('kube', 'extender', '--kube-api', url.replace('http://', ''))).stderr).toMatch(/ERR_CLI_USAGE: .*write a URL/)
   expect(await run('kube', 'extender', '--kube-api', url, '--objectives', 'speed=1')).toMatchObject({ status: 2 })
   expect((await run('kube', 'node', '--secret', 'shop/join', '--kube-api', url)).stderr).toContain('a pod needs --node-id')
 })

@@ -109,6 +109,13 @@ test('a workload is moved, asked and ended from another shell', async () => {
   expect(gone.stderr).toMatch(/^dwcp: ERR_CLI_NO_WORKLOAD: /)
 })
 
+test('a target that the node does not know and a port that is taken are each said plainly', async () => {
+  const a = await start('a', 'kv')
+  expect((await run('migrate', 'kv', '--to', 'b')).stderr).toContain('a knows no node "b": give its address')
+  const { stderr } = await run('node', '--node-id', 'b', '--dir', `${a.directory}-b`, '--listen', a.address)
+  expect(stderr).toBe(`dwcp: EADDRINUSE: address already in use ${a.address}\n`)
+})
+
 test('a program is run again on its first node after it moved away and ended there', async () => {
   const a = await start('a', 'kv')
   const b = await start('b')

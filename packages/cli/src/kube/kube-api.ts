@@ -24,6 +24,8 @@ export class KubeApi {
   constructor(proxy: string | undefined, signal: AbortSignal) {
     const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = process.env
     if (proxy === undefined && host === '') throw usageError('this is no pod: give --kube-api with the address of "kubectl proxy"')
+    if (proxy !== undefined && !/^https?:\/\/./.test(proxy))
+      throw usageError(`--kube-api ${proxy}: write a URL, such as http://127.0.0.1:8001`)
     this.#url = proxy ?? `https://${writeAddress({ host, port: Number(port) })}`
     this.#isInPod = proxy === undefined
     this.#signal = signal

@@ -57,7 +57,7 @@ export function addBackupCommand(program: Command): void {
     )
   reading('list')
     .description('Lists the backups, oldest first.')
-    .action((flags: BackupFlags) => callWithPlace('backup.list', flags, printList))
+    .action((flags: BackupFlags) => callWithPlace('backup.list', flags, (answer, output) => printList(answer, output, flags)))
   choosing('drill')
     .description('Restores a backup into a temporary node that joins nobody and runs no program, and compares the digests.')
     .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
@@ -137,15 +137,16 @@ function report(
   })
 }
 
-function printList(answer: unknown, output: Output): void {
+function printList(answer: unknown, output: Output, { from }: BackupFlags): void {
   const { backups } = answerWith<{ readonly backups: readonly Listed[] }>(answer, 'backups')
   const rows = backups.map(({ isDelta, problem = '', storedBytes, time, workloads }) =>
     storedBytes === undefined
       ? [time, '', '', '', problem]
       : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), ''],
   )
-  for (const line of rows.length === 0 ? ['there is no backup'] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows))
-    output.line(line)
+  // The address of a repository may have a password.
+  const none = `there is no backup${from?.startsWith('/') ? ` in ${from}` : ''}`
+  for (const line of rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows)) output.line(line)
   for (const one of backups) output.record(one)
 }
 

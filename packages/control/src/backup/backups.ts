@@ -95,7 +95,7 @@ export class Backups {
         handle: async ({ to, ...order }, call) => {
           if (to !== undefined) return this.#run(to, order, callerOf(call))
           const spec = await this.#onlySpec(order.tenant, call.signal)
-          if (spec === undefined) throw controlError('ERR_CONTROL_BACKUP', 'say where the backup is to go, since no single spec does')
+          if (spec === undefined) throw controlError('ERR_CONTROL_BACKUP', 'no single spec says where the backup is to go: give --to')
           if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
             throw controlError(
               'ERR_CONTROL_BACKUP',
@@ -253,7 +253,7 @@ export class Backups {
   /** The place that was given, or else that of the spec, or else that of the last backup. */
   async #from({ from, tenant }: Order & { readonly from?: string | undefined }, signal: AbortSignal): Promise<string> {
     const place = from ?? (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(this.#parts.store, 'backup', tenant)?.place
-    if (place === undefined) throw controlError('ERR_CONTROL_BACKUP', 'this cluster has taken no backup: say where the backups are')
+    if (place === undefined) throw controlError('ERR_CONTROL_BACKUP', 'this cluster has taken no backup: say where they are with --from')
     return place
   }
 

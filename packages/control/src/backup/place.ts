@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
-import { isSystemError } from '@dwcp/base'
+import { asError, isSystemError } from '@dwcp/base'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import { damaged, idsIn, readManifest, unpack } from './directory.js'
@@ -56,8 +56,12 @@ export class Place {
   /** Like `ids`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
   async prepare(): Promise<readonly string[]> {
     // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.
-    if (this.repository !== undefined && (await idsIn(this.directory)).length === 0) await this.#restic(['init']).catch(() => undefined)
-    return this.ids()
+    if (this.repository === undefined || (await idsIn(this.directory)).length > 0) return this.ids()
+    const refusal = await this.#restic(['init']).catch(asError)
+    return this.ids().catch((error: unknown) => {
+      // Where no repository could be made, as without a password, only `init` has said why.
+      throw refusal instanceof Error && !refusal.message.includes('already') ? refusal : error
+    })
   }
 
   async upload(id: string): Promise<void> {

@@ -103,7 +103,7 @@ export async function restoreWorkload(
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
     if (contents.declared.has(id) || (grant !== undefined && grant.ended === undefined))
-      throw refusal(`the name ${id} is taken: choose another`)
+      throw refusal(`the name ${id} is taken: choose another with --as`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     const spec = { kind: 'workload', name: id, jurisdictions: part.jurisdictions }
     if (spec.jurisdictions) bindings.push(putLive(`bindings/workload/${id}`, { spec, epoch: grant?.epoch ?? 0 }))

@@ -141,7 +141,7 @@ export function unknownSpec({ contents, node }: Parts, kind: string | undefined,
   const other = specs.find(({ spec }) => spec.name === name)?.spec.kind
   const grant = isOwnName(tenant, name) && node.ownership.known(name)
   const hints = [
-    other && `a ${other} spec has that name`,
+    other && `a ${other} spec has that name (--kind ${other})`,
     parent && `it is one of the workloads of the spec ${parent}`,
     grant && grant.ended === undefined && `the workload of that name was started by hand, on ${grant.owner}`,
     names.length > 0 && `did you mean "${nearestWord(name, names)}"?`,

@@ -137,6 +137,10 @@ export class Scheduler {
     const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.nodes().find(({ id }) => id === to) : undefined
     if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
     if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
+    if (typeof to === 'string' && !to.includes(':')) {
+      const remedy = `give its address as host:port, or write cluster:${to} for a linked cluster`
+      throw new DwcpError('ERR_CORE_ADDRESS', `${this.#self} knows no node "${to}": ${remedy}`)
+    }
     return network.resolve(typeof to === 'string' ? parseAddress(to) : to, signal)
   }
 

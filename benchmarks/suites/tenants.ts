@@ -16,8 +16,9 @@ function neighbourCase(what: 'floods' | 'loops'): Case {
     name: `beside a tenant that ${what}`,
     metrics: ['p99', 'p50'].map((name) => ({ name, unit: 'ms', better: 'lower', exact: false })),
     runs: 5,
-    async open({ note, short }) {
-      note('Each run begins a second after the neighbour, when that has used up its burst.')
+    async open(context) {
+      const { short } = context
+      context.note('Each run begins a second after the neighbour, when that has used up its burst.')
       const port = await quietPort()
       const group = await Group.open(['a'], 'cpu=64', ['--api', String(port)])
       const [caller, flooder] = [startPeer(CALLER), startPeer(CALLER)]

@@ -18,8 +18,10 @@ let flood: { isOver: boolean; readonly statuses: Promise<number[][]> } | undefin
 function send({ token, url, workload }: Target, payload: Uint8Array): Promise<{ readonly status: number; readonly body: Buffer }> {
   return new Promise((resolve, reject) => {
     const options = { method: 'POST', agent, headers: { authorization: `Bearer ${token}` } }
-    request(`${url}/v1/workloads/${encodeURIComponent(workload)}/requests`, options, (response) =>
-      buffer(response).then((body) => resolve({ status: response.statusCode ?? 0, body }), reject),
+    request(
+      `${url}/v1/workloads/${encodeURIComponent(workload)}/requests`,
+      options,
+      (response) => void buffer(response).then((body) => resolve({ status: response.statusCode ?? 0, body }), reject),
     )
       .on('error', reject)
       .end(payload)

@@ -33,6 +33,7 @@ const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, memb
 const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
 const LARGE_STATE = { suite: 'state', case: '100,000 nodes with 10 fields' } as const
 const CATALOGUE = { suite: 'federation', case: '100 KB to five clusters' } as const
+const HAND_OVER = { suite: 'handover', case: '64 MiB, 20 ms apart' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -237,6 +238,11 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'An entry of 100 KB reaches five peers', ...CATALOGUE, metric: 'time' },
     { what: '… in 95 % of the runs within', ...CATALOGUE, metric: 'slow runs p95' },
     { what: 'All catalogues agree after a partition', suite: 'federation', case: 'after a partition', metric: 'agreement' },
+  ],
+  handover: [
+    { what: 'A durable program of 64 MiB is handed over: it pauses for', ...HAND_OVER, metric: 'pause' },
+    { what: '… a caller that follows it waits for', ...HAND_OVER, metric: 'longest wait of a caller' },
+    { what: '… and all of it takes', ...HAND_OVER, metric: 'whole time' },
   ],
   placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }

@@ -188,6 +188,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: 'second backup of 128 MiB, 1 % changed',
       metric: 'added',
     },
+    {
+      what: 'A backup of 128 MiB: a client waits at most',
+      suite: 'backup',
+      case: 'a client during a backup of 128 MiB',
+      metric: 'longest wait',
+    },
     { what: 'A restore of 1 GiB: first answer after', suite: 'backup', case: 'restore of 1 GiB', metric: 'time' },
   ],
   durable: [

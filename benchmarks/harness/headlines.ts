@@ -250,6 +250,14 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… a caller that follows it waits for', ...HAND_OVER, metric: 'longest wait of a caller' },
     { what: '… and all of it takes', ...HAND_OVER, metric: 'whole time' },
   ],
+  cloud: [
+    {
+      what: 'From the order until a local machine has joined and its workload answers',
+      suite: 'cloud',
+      case: 'from the order until a local machine runs the workload',
+      metric: 'first answer',
+    },
+  ],
   placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }
 

@@ -5,6 +5,7 @@ import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdenti
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
+import { stepsFor } from '../src/store/hand-over-record.ts'
 import { COUNT, counter, FINISH } from './counter.ts'
 import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
 
@@ -238,6 +239,8 @@ test("residence binds a backup and a restore, and a tenant's backup has nothing 
   await declare(a, { kind: 'tenant', name: 'bank', jurisdictions: ['ch'] })
   const ofShop = new ControlClient((name, args) => a.node.operations.call(name, args, { tenant: 'shop', role: 'deployer' }))
   await ofShop.apply([{ kind: 'workload', name: 'shop/later', program: counter(3) }])
+  await ofShop.apply([{ kind: 'workload', name: 'shop/gone', program: counter(3) }])
+  await (await a.node.kv).txn(stepsFor('shop/gone', { accepted: [], awayAt: 'paris' }, a.node.handOvers.holdKey('shop/gone')))
   const order = { to, tenant: 'shop', jurisdiction: 'eu' }
   await fails(call(a, 'run', { ...order, tenant: 'shoq' }), 'no tenant shoq')
   await fails(call(a, 'run', { ...order, jurisdiction: undefined }), `${to} is in no declared jurisdiction`)
@@ -265,4 +268,5 @@ test("residence binds a backup and a restore, and a tenant's backup has nothing 
   await call(x, 'restore', { from: to })
   await x.control.wait(['shop/cart', 'shop/later'].map((name) => ({ kind: 'workload', name })))
   expect((await (await x.node.kv).get('shop/key'))?.value).toHaveLength(8)
+  expect(await x.node.operations.call('explain', { name: 'shop/gone' })).toMatchObject({ state: 'handed over' })
 })

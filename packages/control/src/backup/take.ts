@@ -136,7 +136,9 @@ class Taking {
     await using lone = await startLoneNode(directory)
     const copy = await lone.store()
     const specs = `${LIVE}specs/workload/${tenant}/`
-    const prefixes = [`${tenant}/`, specs, ...keysOfProgram(`${tenant}/`)]
+    // Without these, a restore would start an empty copy of each workload that another cluster has taken.
+    const handOvers = [`${LIVE}handovers/${tenant}/`, node.handOvers.holdKey(`${tenant}/`)]
+    const prefixes = [`${tenant}/`, specs, ...handOvers, ...keysOfProgram(`${tenant}/`)]
     for (const { value } of (await kv.range({ prefix: specs }, { revision, signal })).entries) {
       const stored = parseJson(value)
       const program = isRecord(stored) && isRecord(stored['spec']) ? stored['spec']['program'] : undefined

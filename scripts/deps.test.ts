@@ -50,7 +50,15 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/delta', '@dwcp/core/samples', '@dwcp/program'],
   '@dwcp/cloud': [INTERFACE, '@dwcp/control', '@dwcp/core'],
   '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
-  '@dwcp/gateway': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/samples', '@dwcp/program', '@dwcp/program/wire'],
+  '@dwcp/gateway': [
+    INTERFACE,
+    '@dwcp/core',
+    '@dwcp/core/consensus',
+    '@dwcp/core/samples',
+    '@dwcp/core/transfer',
+    '@dwcp/program',
+    '@dwcp/program/wire',
+  ],
   '@dwcp/cli': [
     INTERFACE,
     NATIVE,

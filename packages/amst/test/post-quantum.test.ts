@@ -1,6 +1,7 @@
+import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
-import { connect as connectTls, createSecureContext, createServer } from 'node:tls'
+import { connect as connectTls, createServer } from 'node:tls'
 import { Deferred } from '@dwcp/base'
 import { type Address, silentLogger } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -16,11 +17,8 @@ const required = { nodeId: 'a', tls: a, postQuantum: 'require', streams: 1 } as 
 const request = async (): Promise<string> => 'hello'
 
 function hasGroup(): boolean {
-  try {
-    return Boolean(createSecureContext({ ecdhCurve: 'X25519MLKEM768' }))
-  } catch {
-    return false
-  }
+  const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number)
+  return major > 3 || minor >= 5
 }
 
 async function serve(options: Partial<ListenOptions>): Promise<Server> {
@@ -61,6 +59,8 @@ test.runIf(!hasGroup())('a Node without the exchange refuses to listen, connect 
   await expect(serve({ postQuantum: 'require' })).rejects.toMatchObject(refusal)
   await expect(connect(address, required)).rejects.toMatchObject(refusal)
   await expect(requestEnrollment(address, { request, postQuantum: 'require' })).rejects.toMatchObject(refusal)
+  // The refusal has left no error behind in OpenSSL.
+  expect(createPrivateKey(a.key).type).toBe('private')
 })
 
 test('a caller whose handshake is refused is told that the listener may require the exchange', async () => {

@@ -17,7 +17,7 @@ afterAll(() => rm(home, { recursive: true, force: true }))
 const at = (name: string) => ['--identity', join(home, name)] as const
 
 test('a server that invites lets one node join, which then sends it files', { timeout: 60_000 }, async () => {
-  await run('trust', 'init', '--cluster', 'lab', '--node-id', 'op', ...at('op'))
+  expect(await run('trust', 'init', '--cluster', 'lab', '--node-id', 'op', ...at('op'))).toMatchObject({ status: 0, stderr: '' })
   await mkdir(join(home, 'served'))
   await writeFile(join(home, 'one'), 'a file')
   const child = spawn(process.execPath, [main, 'serve', '--dir', join(home, 'served'), '--port', '0', '--invite', '--json', ...at('op')], {

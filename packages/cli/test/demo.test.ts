@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { shareOf } from '@dwcp/sim'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { runDemo } from '../src/demo/demo.ts'
 import type { DemoReport, DemoStep } from '../src/demo/demo-options.ts'
 import { lastObject, run } from './command-line.ts'
@@ -26,10 +26,13 @@ function isAlive(pid: number): boolean {
 }
 
 // Other test files run demos at the same time, so these get a temporary folder of their own.
-beforeEach(async () => void vi.stubEnv('TMPDIR', await mkdtemp(join(tmpdir(), 'dwcp-'))))
-afterEach(async () => {
-  await rm(tmpdir(), { recursive: true })
-  vi.unstubAllEnvs()
+beforeEach(async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'dwcp-'))
+  vi.stubEnv('TMPDIR', folder)
+  return async () => {
+    vi.unstubAllEnvs()
+    await rm(folder, { recursive: true })
+  }
 })
 
 const demoFolders = async (): Promise<readonly string[]> => (await readdir(tmpdir())).filter((name) => name.startsWith('dwcp-demo-'))

@@ -77,6 +77,10 @@ test('a member that comes back after the others have gone on without its entries
   const { group, put, journalOf, old } = await threesome()
   await group.leave('c')
   await put('second')
+  // a can notice the loss only if its own mark covers the entry.
+  const { disk, group: leader } = group.member('a')
+  const marks = () => Buffer.from([...disk].find(([name]) => name.includes('#marks'))?.[1].ballot ?? [])
+  await vi.waitFor(() => expect(marks().readUInt32BE(4 + 19 - 4)).toBe(leader.status().commitIndex), WAIT)
   for (const id of ['a', 'b']) await group.leave(id)
   await group.join('b', old)
   await group.join('c')

@@ -1,6 +1,5 @@
 // Nodes with real QEMU machines whose guest is a firmware of a few instructions, so that it needs no time to boot.
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -91,11 +90,11 @@ export async function openSite(id: string, { definition = {}, node: options }: S
   const directory = machineDirectory(machines, 'vm')
   const monitor = async (execute: string, values?: object): Promise<unknown> => {
     const socket = connect(join(definitions, 'user.sock'))
-    await once(socket, 'connect')
-    socket.write(`{"execute":"qmp_capabilities"}${JSON.stringify({ execute, arguments: values, id: 1 })}`)
     try {
       for await (const line of createInterface({ input: socket })) {
-        const { id: answered, error, return: result } = JSON.parse(line)
+        const { id: answered, error, QMP: greeting, return: result } = JSON.parse(line)
+        // Before its greeting, QEMU may still be closing the connection of the last call.
+        if (greeting) socket.write(`{"execute":"qmp_capabilities"}${JSON.stringify({ execute, arguments: values, id: 1 })}`)
         if (answered === 1) return error ? Promise.reject(new Error(error.desc)) : result
       }
     } finally {

@@ -10,7 +10,10 @@ const LONGEST_PAGE_MS = 110_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
-const guides = readdirSync(join(root, 'docs', 'guides')).map((name) => `docs/guides/${name}`)
+/** Its commands need servers that only `npm run test:kube` has. */
+const UNTYPED = 'kubernetes.md'
+
+const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (name === UNTYPED ? [] : `docs/guides/${name}`))
 const pages = ['README.md', 'docs/start.md', 'docs/operations.md', ...guides]
 const canBeApart = spawnSync('unshare', [...APART, 'ip', 'link', 'set', 'lo', 'up']).status === 0
 

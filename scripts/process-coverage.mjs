@@ -63,7 +63,7 @@ function markLines(file, ran, lines) {
     for (let column = 0; column < text.length; column += 1) {
       if (ran[offset + column] === 0) continue
       const { generatedLine, generatedColumn, originalSource, originalLine } = map.findEntry(line, column)
-      if (generatedLine !== line || generatedColumn !== column) continue
+      if (originalSource === undefined || generatedLine !== line || generatedColumn !== column) continue
       const source = resolve(dirname(file), originalSource)
       const found = lines.get(source) ?? lines.set(source, new Set()).get(source)
       found.add(originalLine + 1)

@@ -10,6 +10,7 @@ const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
   // docs/decisions/011-placement.md
   placement: (row) => row.metric === 'GPUs allocated' || row.case === 'three clouds',
   // docs/performance.md
+  cloud: (row) => row.case.startsWith('simulated bill'),
   durable: (row) => row.case === 'log bytes',
   state: (row) => row.case.startsWith('updates'),
   transport: () => true,

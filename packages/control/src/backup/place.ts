@@ -57,10 +57,10 @@ export class Place {
   async prepare(): Promise<readonly string[]> {
     // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.
     if (this.repository === undefined || (await idsIn(this.directory)).length > 0) return this.ids()
-    const refusal = await this.#restic(['init']).catch(asError)
+    const refusal = await this.#restic(['init']).then(() => undefined, asError)
     return this.ids().catch((error: unknown) => {
       // Where no repository could be made, as without a password, only `init` has said why.
-      throw refusal instanceof Error && !refusal.message.includes('already') ? refusal : error
+      throw refusal === undefined || refusal.message.includes('already') ? error : refusal
     })
   }
 

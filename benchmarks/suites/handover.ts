@@ -27,8 +27,9 @@ const pauseCase: Case = {
   name: '64 MiB, 20 ms apart',
   metrics: [lower('pause', 'ms'), lower('longest wait of a caller', 'ms'), lower('whole time', 'ms')],
   runs: 5,
-  async open({ note, short }: SuiteContext) {
-    note('The pause lasts until the source knows that the target runs the workload. The caller asks there once it is sent on.')
+  async open(context: SuiteContext) {
+    const { short } = context
+    context.note('The pause lasts until the source knows that the target runs the workload. The caller asks there once it is sent on.')
     const [bytes, size] = short ? [MIB, 1] : [64 * MIB, 3]
     const clusters = await Clusters.open({ bytes, size, lab: await openWanLab({ rttMs: 20, rateBitsPerSecond: 1e9, queueMs: 50 }) })
     const counter = new Counter(clusters, 5, false)
@@ -86,7 +87,7 @@ async function spoil(clusters: Clusters, counter: Counter, round: number, usualM
   const isDuring = await Promise.race([Promise.race(traps).then(() => true), over.then(() => false)])
   const target = (await clusters.grant(otherSide(from)))?.owner ?? `${otherSide(from)}1`
   const victims = { source: owner, target, keeper: keepers.find((id) => id !== owner) ?? '' }
-  await Promise.all(fault.map((what) => (what === 'cut' ? clusters.cut() : clusters.kill(victims[what]))))
+  await Promise.all(fault.map(async (what) => (what === 'cut' ? clusters.cut() : clusters.kill(victims[what]))))
   await Promise.allSettled(all.map((id) => clusters.ask(id, 'release')))
   if (clusters.isCut) await sleep(Math.random() * 2000)
   clusters.isCut = false

@@ -221,7 +221,8 @@ export class Counter {
         (error: { readonly code?: string }) => void (error.code === 'ERR_CORE_HANDED_OVER' && (this.side = otherSide(this.side))),
       )
       if (reply === undefined) continue
-      if (reply.status !== 'done') this.#fault ??= new Error(`call ${next} has found "${Buffer.from(reply.value)}" in ${this.side}`)
+      if (reply.status !== 'done')
+        this.#fault ??= new Error(`call ${next} has found "${Buffer.from(reply.value).toString()}" in ${this.side}`)
       this.count = next
       this.longestWaitMs = Math.max(this.longestWaitMs, performance.now() - lastMs)
       lastMs = performance.now()

@@ -100,7 +100,7 @@ test('an entry has no text that could steer a terminal, and no list without a bo
   const isEntry = (changes: object): boolean => v.is(EntrySchema, { offer, workloads: [], statements: [], ...changes })
   expect(isEntry({})).toBe(true)
   expect(isEntry({ workloads: [{ name: '\u001b[2J', isRunning: true }] })).toBe(false)
-  expect(isEntry({ offer: { ...offer, room: Array(17).fill({ cpuMilli: 1, memoryBytes: 1 }) } })).toBe(false)
+  expect(isEntry({ offer: { ...offer, room: Array.from({ length: 17 }, () => ({ cpuMilli: 1, memoryBytes: 1 })) } })).toBe(false)
   expect(isEntry({ statements: Array(65).fill('') })).toBe(false)
 })
 

@@ -4,8 +4,22 @@ import { join } from 'node:path'
 import { sideBySide } from './side-by-side.mjs'
 import { capture, root, show } from './workspace.mjs'
 
-/** Suites of more than half a minute. They come first, so that no core waits for them. */
-const SLOW = ['wan', 'placement', 'choice', 'forecast', 'consensus', 'migration', 'machines', 'soak', 'flags', 'upgrade']
+/** Suites of about half a minute or more. They come first, so that no core waits for them. */
+const SLOW = [
+  'wan',
+  'placement',
+  'choice',
+  'forecast',
+  'consensus',
+  'migration',
+  'machines',
+  'soak',
+  'flags',
+  'upgrade',
+  'control',
+  'backup',
+  'handover',
+]
 
 const benchmarks = join(root, 'benchmarks')
 if (show('pnpm', ['--silent', 'run', 'build'], { cwd: benchmarks }) !== 0) process.exit(1)

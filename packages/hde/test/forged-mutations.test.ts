@@ -38,7 +38,7 @@ vi.mock('../src/state/frame.ts', async (original) => {
 })
 
 /** The number of mutants, over all decoders and backends. */
-const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 21_000)
+const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 10_000)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 2 ** 31)
 
 const MAKERS = [

@@ -1,6 +1,7 @@
 // One Linux guest lives through all of these tests, and so does the TCP connection of its client.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { canRunGuest, DEVICE, startTwoNodes, type TwoNodes } from './two-nodes.ts'
@@ -29,13 +30,13 @@ describe.skipIf(!canRunGuest)('a Linux guest that writes to memory and disk', { 
     await expect.poll(() => existsSync(join(nodes.other.folder, 'disk-0.qcow2')), { timeout: 10_000 }).toBe(false)
   })
 
-  test('runs on if the target lacks one of its devices, and the error names the device', async () => {
+  test.runIf(IS_WHOLE)('runs on if the target lacks one of its devices, and the error names the device', async () => {
     await nodes.define(nodes.other, [])
     await expectItStays(nodes.move(), /only the source has 1 × device virtio-rng-pci/)
     await nodes.define(nodes.other)
   })
 
-  test("runs on if the target cannot load the state of a device, and the error has QEMU's words", async () => {
+  test.runIf(IS_WHOLE)("runs on if the target cannot load the state of a device, and the error has QEMU's words", async () => {
     await nodes.define(nodes.other, [...DEVICE, '-global', 'virtio-net-pci.mrg_rxbuf=off'])
     await expectItStays(nodes.move(), /virtio-net/)
     await nodes.define(nodes.other)

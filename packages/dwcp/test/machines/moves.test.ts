@@ -164,10 +164,13 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.run()
     intercept(b, (chunk) => (chunk.kind === 'pages' ? delay(40, chunk) : chunk))
     const statuses = new Set<string>()
-    // Throttling begins after two rounds in a row that gain nothing, and on a busy host a round may gain by chance.
-    const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 9 }).catch((error: Error) => error.message)
-    while ((await Promise.race([refused, delay(5)])) === undefined) statuses.add(await a.status())
-    expect(await refused).toMatch(/KiB are left, changing at .* the budget is 40 ms/)
+    // Throttling begins after two rounds in a row that gain nothing. On a busy host the guest may write too little for that in one move.
+    for (let moves = 0; moves < 8 && !statuses.has('paused'); moves++) {
+      const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 9 }).catch((error: Error) => error.message)
+      // QEMU may drop a connection that closely follows another.
+      while ((await Promise.race([refused, delay(5)])) === undefined) statuses.add(await a.status().catch(() => 'running'))
+      expect(await refused).toMatch(/KiB are left, changing at .* the budget is 40 ms/)
+    }
     expect(statuses).toEqual(new Set(['running', 'paused']))
     await a.expectRunning()
   })

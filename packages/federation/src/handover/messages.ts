@@ -7,7 +7,7 @@ import * as v from 'valibot'
 import { federationError } from '../errors.js'
 
 export const CHANNEL = 'handover.1'
-/** That is the largest program. */
+/** A body must have room for the largest program. */
 const MAX_BODY_BYTES = 64 << 20
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))

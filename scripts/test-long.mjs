@@ -7,7 +7,6 @@ import { root, show, toolEnv } from './workspace.mjs'
 
 const LONG = {
   DWCP_SEED: String(randomInt(2 ** 24)),
-  DWCP_COVERAGE: '1',
   DWCP_WHOLE: '1',
   DWCP_KILLS: '200',
   DWCP_CLASS_FAULTS: '200',

@@ -1,7 +1,8 @@
 import { getEventListeners } from 'node:events'
 import { systemClock } from '@dwcp/interface'
-import { expect, test } from 'vitest'
-import { LinkedAbort, unlessAborted } from './abort.ts'
+import { expect, test, vi } from 'vitest'
+import { LinkedAbort, SharedAbort, unlessAborted, unlessLate } from './abort.ts'
+import { Notifier } from './notifier.ts'
 
 test('aborts with the reason of the first signal that does', () => {
   const [first, second] = [new AbortController(), new AbortController()]
@@ -49,4 +50,38 @@ test('a promise settles as it would, unless the signal aborts first', async () =
   source.abort(new Error('enough'))
   await expect(waiting).rejects.toThrow('enough')
   await expect(unlessAborted(source.signal, new Promise(() => undefined))).rejects.toThrow('enough')
+})
+
+test('a wait with a limit gives the result, or nothing if the work fails or is late', async () => {
+  expect(await unlessLate(systemClock, 60_000, Promise.resolve(7))).toBe(7)
+  expect(await unlessLate(systemClock, 60_000, Promise.reject(new Error('no')))).toBeUndefined()
+  expect(await unlessLate(systemClock, 1, new Promise(() => undefined))).toBeUndefined()
+})
+
+test('a wait for a condition ends when it holds, when the time is up, or with its signal', async () => {
+  const changed = new Notifier()
+  let tests = 0
+  const waiting = changed.until(() => ++tests === 2, systemClock, 60_000)
+  changed.notify()
+  await waiting
+  await changed.until(() => false, systemClock, 1)
+  await changed.until(() => false, systemClock, 60_000, AbortSignal.abort())
+  expect(tests).toBe(2)
+})
+
+test('only bytes that have not arrived before give a transfer more time', () => {
+  const timers: (() => void)[] = []
+  const after = (_delayMs: number, run: () => void): Disposable => (timers.push(run), { [Symbol.dispose]: () => undefined })
+  using ending = new LinkedAbort()
+  const onProgress = ending.abortIfStalled({ ...systemClock, after }, 1000, () => 'stalled')
+  for (const ackedBytes of [0, 10, 5, 10, 11]) onProgress({ ackedBytes })
+  expect(timers).toHaveLength(3)
+  timers.at(-1)?.()
+  expect(ending.signal.reason).toBe('stalled')
+})
+
+test('a shared signal has no limit of listeners', () => {
+  const [{ signal }, warnings] = [new SharedAbort(), vi.spyOn(process, 'emitWarning')]
+  for (let count = 0; count < 20; count++) signal.addEventListener('abort', () => undefined)
+  expect(warnings).not.toHaveBeenCalled()
 })

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import type { Clock } from '@dwcp/interface'
 
 const NOT_LISTENING: Disposable = { [Symbol.dispose]: () => undefined }
@@ -17,6 +18,20 @@ export function unlessAborted<T>(signal: AbortSignal | undefined, promise: Promi
     const listener = onAbort(signal, () => reject(signal.reason))
     void promise.then(resolve, reject).then(() => listener[Symbol.dispose]())
   })
+}
+
+/** Waits a while for `work`. @returns undefined if it fails, or takes longer than `withinMs`. */
+export async function unlessLate<T>(clock: Clock, withinMs: number, work: Promise<T>): Promise<T | undefined> {
+  using late = new LinkedAbort().abortAfter(clock, withinMs, () => undefined)
+  return await unlessAborted(late.signal, work).catch(() => undefined)
+}
+
+/** A controller for a signal to which any number may listen, such as that of a part which closes. Node warns of more than ten otherwise. */
+export class SharedAbort extends AbortController {
+  constructor() {
+    super()
+    setMaxListeners(0, this.signal)
+  }
 }
 
 /**
@@ -42,6 +57,17 @@ export class LinkedAbort extends AbortController implements Disposable {
     this.#timer?.[Symbol.dispose]()
     this.#timer = clock.after(delayMs, () => this.abort(reason()))
     return this
+  }
+
+  /** As `abortAfter`, for a transfer. @returns its `onProgress`, with which the time begins anew whenever more bytes have arrived. */
+  abortIfStalled(clock: Clock, delayMs: number, reason: () => unknown): (progress: { readonly ackedBytes: number }) => void {
+    let furthestBytes = 0
+    this.abortAfter(clock, delayMs, reason)
+    // Bytes that are sent again do not count. Otherwise a transfer that never gets through would go on for ever.
+    return ({ ackedBytes }) => {
+      if (ackedBytes > furthestBytes) this.abortAfter(clock, delayMs, reason)
+      furthestBytes = Math.max(furthestBytes, ackedBytes)
+    }
   }
 
   [Symbol.dispose](): void {

@@ -1,3 +1,6 @@
+import type { Clock } from '@dwcp/interface'
+import { LinkedAbort, unlessAborted } from './abort.js'
+
 /** Wakes every caller that waits for the next notification. */
 export class Notifier {
   #wake: () => void = () => undefined
@@ -13,6 +16,12 @@ export class Notifier {
       })
     }
     return this.#fired
+  }
+
+  /** Resolves when `condition` holds, which is tested at each notification, or after `withinMs`, or when `signal` aborts. */
+  async until(condition: () => boolean, clock: Clock, withinMs: number, signal?: AbortSignal): Promise<void> {
+    using late = new LinkedAbort(signal).abortAfter(clock, withinMs, () => undefined)
+    while (!condition() && !late.signal.aborted) await unlessAborted(late.signal, this.wait()).catch(() => undefined)
   }
 
   notify(): void {

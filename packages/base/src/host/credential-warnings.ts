@@ -19,12 +19,15 @@ const WARNING_SHARE = 0.25
 const CERTIFICATE_WARNING_MS = 30 * DAY_MS
 const AUTHORITY_WARNING_MS = 90 * DAY_MS
 
+/** The credentials that hold now. An identity has new ones after each renewal. */
+export const credentialsOf = (tls: TlsCredentials | CredentialSource): TlsCredentials => ('credentials' in tls ? tls.credentials() : tls)
+
 /** Says which certificates end soon or are out of date. With a `membership`, the remedies are those of a cluster's own authority. */
 export function credentialWarnings({ tls, membership }: Credentials, nowMs: number): readonly CredentialWarning[] {
   if (tls === undefined) return []
   const renew = membership === undefined ? 'replace it' : 'start a node that holds the authority, which renews it'
   try {
-    const { cert, ca }: TlsCredentials = 'credentials' in tls ? tls.credentials() : tls
+    const { cert, ca } = credentialsOf(tls)
     const own = faultOf(new X509Certificate(cert), nowMs, CERTIFICATE_WARNING_MS)
     const authorities = [
       ...Buffer.from(ca)

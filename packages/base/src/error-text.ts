@@ -17,6 +17,13 @@ export function isSystemError(error: unknown, ...codes: readonly string[]): bool
   return isError(error) && codes.includes(codeOf(error))
 }
 
+/** Returns a handler for `catch` that gives undefined for errors with these codes, and throws the others. */
+export function ignoring(...codes: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!isSystemError(error, ...codes)) throw error
+  }
+}
+
 /** Whether the error, or one of its causes, says that an address is in use. */
 export function isAddressInUse(error: unknown): boolean {
   return isSystemError(error, 'EADDRINUSE') || (isError(error) && isAddressInUse(error.cause))

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 
 /** How much may be read, and how more is refused. */
 export interface ReadLimit {
@@ -20,6 +20,18 @@ export async function readFileLimited(path: string, limit: ReadLimit): Promise<B
   } finally {
     await file.close()
   }
+}
+
+/** Fills `bytes` from the file. @returns how many bytes could be read; fewer than asked for only at the end of the file. */
+export async function readInto(file: FileHandle, position: number, bytes: Uint8Array): Promise<number> {
+  let filled = 0
+  // This ends, because each call reads at least one byte, or none at the end of the file.
+  while (filled < bytes.byteLength) {
+    const { bytesRead } = await file.read(bytes, filled, bytes.byteLength - filled, position + filled)
+    if (bytesRead === 0) break
+    filled += bytesRead
+  }
+  return filled
 }
 
 /** Reads the first `maxBytes` of a short text file, given by its path or descriptor. */

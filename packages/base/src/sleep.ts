@@ -1,5 +1,6 @@
 import type { Clock } from '@dwcp/interface'
 import { onAbort } from './abort.js'
+import { disposable } from './disposable.js'
 
 /** Resolves after `delayMs`, or rejects with the reason of `signal`. */
 export async function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
@@ -19,4 +20,14 @@ export function sleepUntilAborted(clock: Clock, delayMs: number, signal: AbortSi
       resolve()
     })
   })
+}
+
+/** Calls `task` every `intervalMs`, for the first time after one interval, until the result is disposed of. */
+export function every(clock: Clock, intervalMs: number, task: () => void): Disposable {
+  const run = (): void => {
+    timer = clock.after(intervalMs, run)
+    task()
+  }
+  let timer = clock.after(intervalMs, run)
+  return disposable(() => timer[Symbol.dispose]())
 }

@@ -27,6 +27,11 @@ test('after an error the old file is there, and nothing beside it', async () => 
   expect((await readdir(directory)).filter((name) => name.startsWith('.dwcp-'))).toEqual([])
 })
 
+test('a file in a missing folder is refused under its own name', async () => {
+  const path = join(directory, 'missing', 'c')
+  await expect(replaceFile(path, async () => undefined)).rejects.toMatchObject({ code: 'ENOENT', message: expect.stringContaining(path) })
+})
+
 test('a write waits for room with a timer that keeps the process alive, and for nothing else', async () => {
   const full = new Error('cannot write', { cause: Object.assign(new Error('no space left'), { code: 'ENOSPC' }) })
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length

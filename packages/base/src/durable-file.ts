@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { asError, isSystemError } from './error-text.js'
+import { asError, isSystemError, messageOf } from './error-text.js'
 
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
@@ -42,7 +42,10 @@ export async function replaceFile(
   const directory = dirname(path)
   // The temporary name does not contain the file's own, which may already have the maximum length.
   const temporary = join(directory, `.dwcp-${randomUUID()}.part`)
-  const file = await open(temporary, 'wx', mode)
+  const file = await open(temporary, 'wx', mode).catch((thrown: unknown) => {
+    // Whoever has named a folder that is missing or closed to them knows nothing of the temporary file.
+    throw Object.assign(asError(thrown), { message: messageOf(thrown).replace(temporary, () => path) })
+  })
   try {
     try {
       if (mode !== undefined) await file.chmod(mode)

@@ -252,6 +252,7 @@ test('beyond loopback, neither the server nor the client does without TLS', asyn
   const [response] = await once(get(`${secure.url}/healthz`, { ca: pem, agent: false }), 'response')
   expect(response.resume().statusCode).toBe(200)
   await fails(as('viewer', secure).call('status', {}), 'ERR_GATEWAY_UNREACHABLE', 'self-signed')
+  await fails(createApiClient(api.url.replace('http', 'https')).call('status', {}), 'ERR_GATEWAY_UNREACHABLE', 'speaks no TLS')
 })
 
 test('health needs no token, and metrics need one unless the port is private', async () => {

@@ -47,6 +47,8 @@ export interface ApiClient {
 }
 
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/
+/** What OpenSSL makes of an answer in plain HTTP, depending on its version. */
+const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
 const JSON_BODY = { 'content-type': 'application/json' }
 
 /** Creates a client of the API at `url`. @throws RangeError if the token would leave this machine without TLS. */
@@ -63,8 +65,10 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
   function failureOf(cause: unknown, signal: AbortSignal | null | undefined): unknown {
     if (isDwcpError(cause)) return cause
     if (signal?.aborted) return signal.reason
-    const failure: Partial<Error> & { readonly cause?: Partial<Error> } = Object(cause)
-    const why = failure.cause?.message || (failure.message ?? String(cause))
+    const failure: Partial<Error> & { readonly cause?: Partial<NodeJS.ErrnoException> } = Object(cause)
+    const why = NOT_TLS.includes(failure.cause?.code ?? '')
+      ? 'that port speaks no TLS: on loopback write http://, or start its node with --https-cert'
+      : failure.cause?.message || (failure.message ?? String(cause))
     return gatewayError('ERR_GATEWAY_UNREACHABLE', `the API at ${origin} has given no answer: ${why}`, cause)
   }
 

@@ -255,5 +255,5 @@ test('the commands work with the token of a tenant', LONG, async () => {
   expect((await far('call', 'shop/cart', 'use', 'mail')).stdout).toContain('sent')
   await far('kv', 'put', 'shop/colour', 'red')
   expect((await far('kv', 'get', 'shop/colour')).stdout).toContain('red')
-  for (const command of ['fleet', 'ps']) expect((await far(command)).stderr).toContain('is not for tenants')
+  for (const command of ['fleet', 'ps']) expect((await far(command)).stderr).toMatch(/^dwcp: ERR_CORE_DENIED: .*is not for tenants/)
 })

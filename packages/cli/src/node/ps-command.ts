@@ -1,5 +1,5 @@
 import { messageOf, writeAddress } from '@dwcp/base'
-import type { LinkForecast } from '@dwcp/interface'
+import { isDwcpError, type LinkForecast } from '@dwcp/interface'
 import type { Command } from 'commander'
 import { type Output, outputFor } from '../output.js'
 import { checkProblems, failCheck, groupText, printProblems } from '../problems.js'
@@ -31,6 +31,7 @@ export function addPsCommand(program: Command): void {
       for (const [at, { directory }] of nodes.entries()) {
         const answer = answers[at]
         if (answer?.status === 'fulfilled') statuses.push({ directory, ...answer.value })
+        else if (isDwcpError(answer?.reason, 'ERR_CORE_DENIED')) throw answer.reason
         else silent.push({ directory, message: messageOf(answer?.reason) })
       }
       if (nodes.length === 0) output.line('no node of this user runs; start one with: dwcp run simulation')

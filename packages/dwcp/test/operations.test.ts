@@ -62,6 +62,7 @@ test('a workload is revived, upgraded, moved and ended from a node that does not
     { node: 'a', workload: 'w', principal: undefined, ...origin },
   ])
   await fails(a.fleet.end('w'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'no node of the fleet runs w')
+  await fails(c.fleet.end('w'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'runs w any more: enough')
 })
 
 test('an order hits no workload whose name two peers use', async () => {

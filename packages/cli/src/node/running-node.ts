@@ -32,6 +32,7 @@ async function findWorkload(workload: string, directories: readonly string[], as
     throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp run or dwcp node, or say where it is with --dir')
   const known: string[] = []
   let found: ReachedNode | undefined
+  let fate: string | undefined
   const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusOf(node))))
   for (const [at, node] of nodes.entries()) {
     const answer = answers[at]
@@ -43,12 +44,14 @@ async function findWorkload(workload: string, directories: readonly string[], as
     )
     known.push(...present.map((each) => `${each.id} on ${id}`))
     if (found === undefined && present.some((each) => each.id === workload)) found = node
+    fate ??= workloads.find((each) => each.id === workload && each.state === 'ended')?.reason
   }
   for (const node of nodes) if (node !== found) node.caller.close()
   if (found !== undefined) return found
   const failure = answers.find((answer) => answer.status === 'rejected')
   if (failure !== undefined) throw failure.reason
-  throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}; there is ${known.join(', ') || 'none at all'}`)
+  const hint = fate === undefined ? `; there is ${known.join(', ') || 'none at all'}` : ` any more: ${fate}`
+  throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`)
 }
 
 /** A node that can give orders about a workload. `owner` is absent if it is that node. */

@@ -45,7 +45,8 @@ function reportOf({ contents, store }: Parts, { demand, durable, id, migration }
     source !== undefined && source === sourceOf(store, storedAs(store, { name: id, program: declared }))
       ? declared
       : hash && `sha256:${hash}`
-  return { condition, trap: lastTrap ?? reason, program: digest, movingTo: migration?.to, demand }
+  // One that is being ended or handed over has a reason too, which must not halt an upgrade.
+  return { condition, trap: lastTrap ?? (condition === 'failed' ? reason : undefined), program: digest, movingTo: migration?.to, demand }
 }
 
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {

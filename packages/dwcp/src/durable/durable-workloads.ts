@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { Deferred, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, disposable, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
@@ -222,6 +222,8 @@ export class DurableWorkloads implements AsyncDisposable {
       const grant = this.owned(id)
       if (grant === undefined || (only !== undefined && only !== this.loaded.get(id)))
         throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${id} has just moved or ended`, { details: { workload: id } })
+      this.loaded.ending.add(id)
+      using _ending = disposable(() => void this.loaded.ending.delete(id))
       await this.loaded.release(id)
       await this.#untilKnown(() => ownership.end(grant, reason))
       this.loaded.failures.delete(id)

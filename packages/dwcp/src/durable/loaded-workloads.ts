@@ -11,6 +11,8 @@ import { isOldCopy } from './workload-marks.js'
 export class LoadedWorkloads {
   /** The errors that keep workloads from being loaded. A trap is none of them, since a trapped workload stays loaded. */
   readonly failures: Map<WorkloadId, unknown> = new Map()
+  /** The workloads that were released to be ended, until their end is recorded. */
+  readonly ending: Set<WorkloadId> = new Set()
   readonly #parts: DurableParts
   readonly #store: DurableStore
   readonly #isHeld: (id: WorkloadId) => boolean
@@ -93,6 +95,7 @@ export class LoadedWorkloads {
       checkpointAgeMs,
       ...withoutUndefined({ lastTrap: stats?.lastTrap }),
     }
+    if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
     if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
     return {

@@ -53,6 +53,8 @@ async function findOwner(workload: WorkloadId, context: OperationContext): Promi
   const found = await names.find(workload)
   if (found !== undefined) return found.node
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
+  const fate = context.runtime.ownership.known(workload)?.ended
+  if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`)
   if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`)
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
   const why = isOlder ? 'whose older version takes no orders from other nodes' : 'which is gone'

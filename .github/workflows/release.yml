@@ -18,7 +18,7 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init
-    timeout-minutes: 40
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
@@ -27,6 +27,11 @@ jobs:
           persist-credentials: false
       # The container's user does not own the checkout, and npm clones it.
       - run: git config --global --add safe.directory '*'
+      # The addons for musl are compiled by Zig, which the release installs from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: npm run release
       - uses: actions/upload-artifact@v4
         with:
@@ -34,10 +39,31 @@ jobs:
           path: build/release
           if-no-files-found: error
 
+  # The build cannot load the addons for musl. Docker is called by hand, because actions do not run in Alpine's containers on arm64.
+  alpine:
+    needs: build
+    strategy:
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        node: [20, 24]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: build/release
+      - run: >
+          docker run --rm --init --volume "$PWD:/dwcp:ro" --workdir /dwcp node:${{ matrix.node }}-alpine
+          sh -c 'apk add --no-cache zstd-libs lz4-libs xxhash && node scripts/release/try-addon.mjs build/release'
+
   # Only this job may write, and it installs no dependency.
   publish:
     if: github.ref == 'refs/heads/main'
-    needs: [audit, check, build]
+    needs: [audit, check, build, alpine]
     runs-on: ubuntu-latest
     environment: npm
     timeout-minutes: 20

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { build } from 'tsup'
@@ -63,6 +63,19 @@ describe.each(entries)('the entry %s, alone', (entry) => {
     const script = `const m = await import(F + '/${entry}.js'); console.log(JSON.stringify(${USE[entry]}))`
     expect(await run(script, { DWCP_NATIVE: 'off' })).toBe(twin)
   })
+})
+
+test.runIf(process.platform === 'linux')('a Node for musl opens the addon for musl on any distribution, never that for glibc', async () => {
+  const prebuilds = join(folder, 'prebuilds', `linux-${process.arch}`)
+  mkdirSync(prebuilds, { recursive: true })
+  for (const libc of ['glibc', 'musl']) writeFileSync(join(prebuilds, `node.napi.${libc}.node`), '')
+  const script = (flags: object): string => `
+    createRequire(F + '/')('node:os').constants.dlopen = ${JSON.stringify(flags)}
+    console.log(JSON.stringify((await import(F + '/socket.js')).socketBackend().reason))`
+  // These variables of node-gyp-build name the folder, and say what it finds on all systems but Alpine.
+  const env = { '@DWCP/NATIVE_RDMA_PREBUILD': folder, LIBC: 'glibc' }
+  expect(await run(script({ RTLD_NOW: 2 }), env)).toContain('node.napi.musl.node')
+  expect(await run(script({ RTLD_NOW: 2, RTLD_DEEPBIND: 8 }), env)).toContain('node.napi.glibc.node')
 })
 
 test("the README's quick start runs", async () => {

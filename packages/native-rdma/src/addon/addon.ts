@@ -252,15 +252,20 @@ function open(): Loaded {
   try {
     const root = packageFolder(import.meta.url, PACKAGE_NAME)
     if (root === undefined) return { problem: `${PACKAGE_NAME} was bundled away from its folder; keep it external to the bundle` }
-    const locator = createRequire(import.meta.url)('node-gyp-build') as { path(directory: string): string }
     const module = { exports: {} }
-    process.dlopen(module, locator.path(root), dlopenFlags())
+    process.dlopen(module, locate(root), dlopenFlags())
     const addon = module.exports as Addon
     if (addon.version !== BINDING_VERSION) return { problem: `it was built from other sources (binding ${addon.version}); build again` }
     return { addon }
   } catch (error) {
     return { problem: messageOf(error).split('\n', 1)[0] ?? '' }
   }
+}
+
+/** node-gyp-build knows musl only on Alpine. A Node that was built for musl lacks DEEPBIND on every distribution. */
+function locate(root: string): string {
+  const path = (createRequire(import.meta.url)('node-gyp-build') as { path(directory: string): string }).path(root)
+  return 'RTLD_DEEPBIND' in constants.dlopen ? path : path.replace(/\.glibc\.node$/, '.musl.node')
 }
 
 /** DEEPBIND keeps the libraries that the addon opens from binding to symbols of node itself, since Node 24 exports its own ZSTD_*. */

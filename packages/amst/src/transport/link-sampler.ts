@@ -22,6 +22,7 @@ export class LinkSampler {
   #lastHeldMs = 0
   #lastStarvedMs = 0
   #lastDirectBytes = 0
+  #lastObjectsSent = 0
 
   constructor(link: NodeId, session: TcpSession, clock: Clock, advisor: Pick<RateAdvisor, 'observe'>) {
     this.#link = link
@@ -40,15 +41,20 @@ export class LinkSampler {
     const before = this.#last
     this.#last = now
     this.#lastMs = timeMs
-    const { directBytes = 0, rateHeldMs, streams } = this.#session.stats()
+    const { directBytes = 0, objectsSent, rateHeldMs, streams } = this.#session.stats()
     const heldMs = rateHeldMs - this.#lastHeldMs
     this.#lastHeldMs = rateHeldMs
     const starvedMs = this.#session.starvedMs - this.#lastStarvedMs
     this.#lastStarvedMs += starvedMs
     const direct = directBytes - this.#lastDirectBytes
     this.#lastDirectBytes = directBytes
+    const hadBacklog =
+      objectsSent > this.#lastObjectsSent ||
+      [...this.#session.backlogBytes.values()].some((bytes) => bytes > 0) ||
+      [...now.values()].some(({ notSentBytes }) => notSentBytes > 0)
+    this.#lastObjectsSent = objectsSent
     if (now.size === 0) return
-    let [acked, sent, resent, cwndBytes, rttMs, minRttMs] = [direct, 0, 0, 0, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
+    let [acked, sent, resent, cwndBytes, minRttMs] = [direct, 0, 0, 0, Number.POSITIVE_INFINITY]
     const limits = { busyMs: 0, receiverMs: 0, senderMs: 0 }
     for (const [stream, info] of now) {
       const past = before.get(stream)
@@ -56,7 +62,6 @@ export class LinkSampler {
       sent += info.bytesSent - (past?.bytesSent ?? 0)
       resent += info.bytesRetransmitted - (past?.bytesRetransmitted ?? 0)
       cwndBytes += info.cwndBytes
-      rttMs = Math.min(rttMs, info.rttMs)
       minRttMs = Math.min(minRttMs, info.minRttMs)
       // The busiest stream shows what limits the session. Others may be idle only because it takes the chunks.
       const busyMs = info.busyMs - (past?.busyMs ?? 0)
@@ -65,9 +70,13 @@ export class LinkSampler {
       limits.receiverMs = info.rwndLimitedMs - (past?.rwndLimitedMs ?? 0)
       limits.senderMs = info.sndbufLimitedMs - (past?.sndbufLimitedMs ?? 0)
     }
-    // The kernel also counts the wait for acknowledgements as busy. On a long path, that hides the pauses of a slow source.
-    limits.busyMs = Math.min(limits.busyMs, spanMs - starvedMs)
+    // The kernel also counts the wait for acknowledgements as busy. On a long path, that hides the pauses of a slow source, and one small
+    // request after the other looks like a full link.
+    limits.busyMs = hadBacklog ? Math.min(limits.busyMs, spanMs - starvedMs) : 0
     const limitedBy = heldMs > spanMs / 2 ? 'pacing' : limitOf(spanMs, limits)
+    // A stream that carried nothing still has the round trip of the path as it was.
+    const active = [...now].filter(([stream, { bytesAcked }]) => bytesAcked !== before.get(stream)?.bytesAcked)
+    const rttMs = Math.min(...(active.length > 0 ? active : [...now]).map(([, info]) => info.rttMs))
     const isLocal = streams.every(({ remoteHost }) => LOOPBACK.test(remoteHost))
     this.#advisor.observe({
       link: this.#link,

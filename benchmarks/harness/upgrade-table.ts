@@ -21,15 +21,17 @@ const LINES: readonly (readonly [string, string, string])[] = [
   ['TLS', 'plaintext: time', '128 MiB of random data move over loopback, without TLS'],
   ['TLS', 'TLS: time', '… and with TLS'],
   ['mode', 'both nodes obey', 'Two running nodes are switched to this version'],
+  ['class', 'the class changes', 'A link whose round trip grows from 20 to 100 ms is named `internet`'],
 ]
 
 /** Returns the table of docs/upgrade.md. */
 export function upgradeTable(result: SuiteResult): string {
   const lines = LINES.map(([name, metric, title]) => {
     const row = result.rows.find((one) => one.case === name && one.metric === metric)
-    if (row?.value === undefined || row.peerValue === undefined) return `| ${title} | not measured | | |`
+    if (row?.value === undefined) return `| ${title} | not measured | | |`
     const isLower = row.better === 'lower'
     const v3 = withWorst(row.value, isLower ? row.max : row.min, row.runs, row.unit)
+    if (row.peerValue === undefined) return `| ${title} | ${v3} | does not apply | |`
     const v1 = withWorst(row.peerValue, isLower ? row.peerMax : row.peerMin, row.peerRuns, row.unit)
     return `| ${title} | ${v3} | ${v1} | ${ratioText(isLower ? row.peerValue / row.value : row.value / row.peerValue)} |`
   })

@@ -12,6 +12,8 @@ const VALUE_BYTES = 100
 /** v1 pushes its state twice in this time, so a run sees writes at all distances from a push. */
 const SPAN_MS = 10_000
 const WRITES = 20
+/** A class follows from the last ten samples, a second apart, and all of them should be of the near path. */
+const SETTLE_MS = 11_000
 
 const textOf = (seed: number): string => Buffer.from(randomBytes(seed, VALUE_BYTES / 2)).toString('hex')
 const timeOf = async (work: Promise<unknown>, startMs = performance.now()): Promise<number> => work.then(() => performance.now() - startMs)
@@ -48,6 +50,35 @@ export function stateCase(name: string, link: WanSettings): Case {
           }),
         ),
       ),
+  }
+}
+
+/** Times how long a node that sends requests takes to notice that the path has become long. v1 has no classes. */
+export function classCase(name: string, near: WanSettings, far: WanSettings): Case {
+  return {
+    name,
+    metrics: [lower('the class changes', 'ms')],
+    warmups: 0,
+    open: (context) =>
+      openCase({ kind: 'one request after the other', bytes: 0 }, async (stack) => {
+        const lab = await openLab(near, context, stack)
+        const run = async (seed: number): Promise<Measurement> => {
+          await lab.set(near)
+          const { a } = await openPair('v3', stack, { lab })
+          const workload = 'asked'
+          await a('run', { workload, options: { pages: 1, seed, changingPages: 1, pagesPerSecond: 0, randomWords: 16 } })
+          await a('move', { workload, to: 'b' })
+          const askWhile = async (holds: () => boolean | Promise<boolean>): Promise<void> => {
+            while (await holds()) await a('ask', workload)
+          }
+          const startMs = performance.now()
+          await askWhile(() => !context.short && performance.now() - startMs < SETTLE_MS)
+          if ((await a<string>('classOf', 'b')) === 'internet') throw new Error('the near path is taken for the internet')
+          await lab.set(far)
+          return { 'the class changes': await timeOf(askWhile(async () => (await a<string>('classOf', 'b')) !== 'internet')) }
+        }
+        return [contender('v3', run)]
+      }),
   }
 }
 

@@ -46,9 +46,10 @@ test('the README leads to each guide', () => {
   expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => !readme.includes(`(docs/guides/${name})`))).toEqual([])
 })
 
-test('no guide takes more than ten minutes to read, at 200 words a minute', () => {
-  const wordsOf = (name: string): number => readFileSync(join(root, 'docs', 'guides', name), 'utf8').split(/\s+/).length
-  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => wordsOf(name) > 2000)).toEqual([])
+test('no guide takes more than ten minutes to read, at 150 words a minute', () => {
+  const shown = (name: string): string => readFileSync(join(root, 'docs', 'guides', name), 'utf8').replaceAll(/<!--[^]*?-->/g, '')
+  const wordsOf = (name: string): number => shown(name).match(/\S*\w\S*/g)?.length ?? 0
+  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => wordsOf(name) > 1500)).toEqual([])
 })
 
 function withoutCode(page: string): string {

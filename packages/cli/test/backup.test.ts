@@ -73,6 +73,8 @@ test(`no backup restores wrongly after ${KILLS} kills while they are written (DW
       while (errors.length === 0) await work().catch((error: unknown) => errors.push(error))
     }
     const loops = Promise.all([repeat(() => write().then(() => sleep(20))), repeat(backUp)])
+    // A node that has just started is slower. Unless a backup ends and measures it anew, the span grows, so that kills reach the late steps.
+    tookMs *= 1.5
     await sleep(random() * 2 * tookMs)
     expect(errors).toEqual([])
     await a.stop('SIGKILL')

@@ -10,8 +10,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const output = join(root, 'dist', 'wasm-worker.js')
 
-export async function buildWorker() {
-  if (upToDate([join(root, 'src/wasm'), join(root, '../base/src')], [output])) return
+if (!upToDate([join(root, 'src/wasm'), join(root, '../base/src')], [output])) {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-worker-'))
   await build({
     config: false,
@@ -36,5 +35,3 @@ export async function buildWorker() {
   renameSync(`${output}.${process.pid}`, output)
   rmSync(folder, { recursive: true })
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildWorker()

@@ -6,7 +6,7 @@ import { isOpaquePart, PartJoiner } from '../wasm/state-parts.js'
 import { ArrivingCopy } from './arriving-copy.js'
 import { type Profile, profileOf } from './durable-settings.js'
 import type { DurableTarget, DurableWorkload } from './durable-types.js'
-import { Instance, newThread, type Runtime } from './instance.js'
+import { Instance, type Runtime } from './instance.js'
 import type { LocalDisk, LogEnd } from './local-disk.js'
 import { decodeLogPart, type LogEndState, type LogPart } from './log-parts.js'
 import { BATCH_BYTES } from './log-records.js'
@@ -56,20 +56,17 @@ export class DiskTarget implements DurableTarget {
 
   async prepare(manifest: WorkloadManifest): Promise<void> {
     if (this.#prepared !== undefined || this.#thread !== undefined) throw wasmError('ERR_WORKLOAD_STATE', 'this target was used already')
-    const { limits, hash, logger, record, dirtyTracking } = this.#runtime
+    const { limits, hash } = this.#runtime
     const profile = profileOf(manifest)
     for (const name of ['maxClients', 'maxRequestBytes', 'maxReplyBytes', 'maxMailboxBytes'] as const) {
       if (profile.limits[name] > limits[name])
         throw unsupported(`its ${name} is ${profile.limits[name]}, and ${limits[name]} is allowed here`)
     }
     const target = new WasmTarget({
+      ...this.#runtime,
       limits: { ...limits, ...profile.limits },
       hash: async () => hash,
-      logger,
-      recording: record !== undefined,
-      dirtyTracking,
-      newThread: (id) => (this.#thread = newThread(this.#runtime, id)),
-      parking: undefined,
+      onThread: (thread) => (this.#thread = thread),
     })
     const { durable: _durable, note: _note, ...requires } = manifest.requires
     await target.prepare({ ...manifest, requires })

@@ -3,8 +3,7 @@ import { join } from 'node:path'
 import { writeAll } from '@dwcp/base'
 import { frameHeader } from '../live/state-framing.js'
 import { invalidState } from '../wasm/errors.js'
-import { pageRange } from '../wasm/page-lists.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
+import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../wasm/page-lists.js'
 import { type CheckpointPart, type CheckpointState, decodePart, encodePart, type ImageLayout } from './checkpoint-format.js'
 
 /** An image is synced after so many bytes. Otherwise the log, which uses the same disk, could have to wait for a gigabyte. */

@@ -1,25 +1,20 @@
 import { isArrayBuffer } from 'node:util/types'
-import type { Logger } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
+import type { WasmRuntime } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
-import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
+import { type ProgramSetup, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { wasmError } from '../wasm/errors.js'
 import { moduleTraits } from '../wasm/module/class-module.js'
+import { BATCH_PAGES, batchesOf, PAGE_BYTES } from '../wasm/page-lists.js'
 import type { CheckpointBatch } from '../wasm/worker/recorder.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import { Suspect } from '../wasm/worker/suspect.js'
-import type { WasmLimits } from '../wasm/worker/worker-limits.js'
-import type { WorkerSetup } from '../wasm/worker/worker-protocol.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import { MemoryDigest } from './memory-digest.js'
 
 /** What all durable workloads of a node share. */
-export interface Runtime extends Pick<WasmDriverOptions, 'record' | 'limitsOf' | 'workerFile' | 'dirtyTracking'> {
+export interface Runtime extends WasmRuntime {
   readonly hash: Hash
-  readonly limits: WasmLimits
-  readonly logger: Logger
 }
 
 interface InstanceOptions {
@@ -40,14 +35,6 @@ export interface CheckpointCost {
 
 /** The worker is asked this often within `stopTimeoutMs` whether it still responds. */
 const WATCH_TICKS = 10
-
-export function newThread(
-  { workerFile, logger, limitsOf, record }: Runtime,
-  workload: string,
-  stackSizeMb: number = STACK_MB,
-): WorkerThread {
-  return new WorkerThread({ workload, file: workerFile, logger, limitsOf, stackSizeMb, onInput: (input) => record?.(workload, input) })
-}
 
 /** One worker with the program of a durable workload. A trap or an upgrade replaces it. */
 export class Instance {
@@ -78,8 +65,8 @@ export class Instance {
   hasBase = true
 
   constructor(runtime: Runtime, options: InstanceOptions) {
-    const { hash, logger, limits } = runtime
-    const { id, module, maxMemoryBytes, thread = newThread(runtime, id) } = options
+    const { hash } = runtime
+    const { id, module, maxMemoryBytes, thread = new WorkerThread(runtime, id) } = options
     this.#runtime = runtime
     this.#options = options
     this.#digest = options.digest ?? new MemoryDigest(hash)
@@ -87,30 +74,13 @@ export class Instance {
     this.module = module
     this.program = programDigest(module)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
-    this.workload = new WorkerWasmWorkload({
-      id,
-      thread,
-      module,
-      hash,
-      maxMemoryBytes,
-      stopTimeoutMs: limits.stopTimeoutMs,
-      logger,
-      parking: undefined,
-    })
+    this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })
   }
 
-  load(setup: Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes'>): Promise<void> {
-    const { record, dirtyTracking } = this.#runtime
+  load(setup: ProgramSetup): Promise<void> {
     const { profile, maxMemoryBytes } = this.#options
     const limits = { ...this.#runtime.limits, ...profile.limits, maxMemoryBytes }
-    return this.thread.call('load', {
-      ...setup,
-      module: new Uint8Array(this.module),
-      limits,
-      recording: record !== undefined,
-      suspect: this.suspect?.buffer,
-      dirtyTracking,
-    })
+    return this.thread.load(this.module, limits, { ...setup, suspect: this.suspect?.buffer })
   }
 
   /**
@@ -145,9 +115,7 @@ export class Instance {
       batch = await this.thread.call('nextBatch', spare, { transfer: [spare] })
       if (isArrayBuffer(batch.bytes.buffer)) spare = batch.bytes.buffer
       if (changes !== undefined) addCost(changes.cost, batch)
-      for (let first = 0; first < batch.pages.length; first += BATCH_PAGES) {
-        const pages = batch.pages.subarray(first, first + BATCH_PAGES)
-        const bytes = batch.bytes.subarray(first * PAGE_BYTES, (first + pages.length) * PAGE_BYTES)
+      for (const { pages, bytes } of batchesOf(batch.pages, batch.bytes)) {
         this.#digest.update(pages, bytes)
         yield { kind: 'pages', pages, bytes }
       }

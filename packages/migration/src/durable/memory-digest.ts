@@ -1,7 +1,7 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState } from '../wasm/errors.js'
+import { PAGE_BYTES } from '../wasm/page-lists.js'
 import { createPageTree, type PageTree } from '../wasm/page-tree.js'
-import { PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import { type CheckpointPart, MAX_MEMORY_BYTES, programDigest } from './checkpoint-format.js'
 
 const HASH_BYTES = 16

@@ -1,13 +1,13 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import { BufferPool } from '../wasm/buffer-pool.js'
-import { STACK_MB, type WorkerThread } from '../wasm/driver/worker-thread.js'
+import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../wasm/worker/state-digest.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
 import { damaged, isDamage } from './disk-health.js'
-import { Instance, newThread, type Runtime } from './instance.js'
+import { Instance, type Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
@@ -33,7 +33,7 @@ export async function recover(
   { stackSizeMb = STACK_MB, runsUnconfirmed = true }: Attempt = {},
 ): Promise<Instance> {
   const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
-  const thread = newThread(runtime, disk.id, stackSizeMb)
+  const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
   const digest = new MemoryDigest(runtime.hash)
   const parts = digest.verify(disk.read(true))
   try {

@@ -1,3 +1,8 @@
+/** The page size of dirty tracking, copying and the digest. */
+export const PAGE_BYTES: number = 4096
+/** How many pages are copied and hashed at a time, which makes 1 MiB. */
+export const BATCH_PAGES: number = 256
+
 /** The numbers of `count` pages from `first` on. */
 export function pageRange(first: number, count: number): Uint32Array {
   return new Uint32Array(count).map((_, offset) => first + offset)
@@ -15,4 +20,12 @@ export function union(first: Uint32Array, second: Uint32Array): Uint32Array {
     merged[length++] = page
   }
   return merged.slice(0, length)
+}
+
+/** Cuts pages and their content into batches. The page numbers are copies, and the bytes are views. */
+export function* batchesOf(pages: Uint32Array, bytes: Uint8Array): Generator<{ readonly pages: Uint32Array; readonly bytes: Uint8Array }> {
+  for (let first = 0; first < pages.length; first += BATCH_PAGES) {
+    const end = Math.min(first + BATCH_PAGES, pages.length)
+    yield { pages: pages.slice(first, end), bytes: bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES) }
+  }
 }

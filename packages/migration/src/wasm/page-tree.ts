@@ -1,4 +1,4 @@
-import { checkArray, checkInteger, checkObject } from '@dwcp/base'
+import { ByteWriter, checkArray, checkInteger, checkObject } from '@dwcp/base'
 import type { Digest, Region } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 
@@ -152,7 +152,5 @@ export function createPageTree(hash: Hash, regions: readonly Region[]): PageTree
 }
 
 function lengthPrefix(length: number): Uint8Array {
-  const bytes = new Uint8Array(8)
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(length))
-  return bytes
+  return new ByteWriter().u64(length).finish()
 }

@@ -1,3 +1,4 @@
+import { ByteWriter } from '@dwcp/base'
 import { invalidState } from './errors.js'
 
 /** The kinds of state that the driver sends besides pages. */
@@ -16,13 +17,7 @@ export function* opaqueParts(kind: OpaqueKind, bytes: Uint8Array): Iterable<Uint
   let offset = 0
   do {
     const part = bytes.subarray(offset, offset + PART_BYTES)
-    const framed = new Uint8Array(HEADER_BYTES + part.length)
-    const view = new DataView(framed.buffer)
-    view.setUint8(0, TYPES[kind])
-    view.setUint32(1, bytes.length)
-    view.setUint32(5, offset)
-    framed.set(part, HEADER_BYTES)
-    yield framed
+    yield joinBytes([new ByteWriter().u8(TYPES[kind]).u32(bytes.length).u32(offset).finish(), part])
     offset += part.length
   } while (offset < bytes.length)
 }
@@ -57,13 +52,18 @@ export class PartJoiner {
     this.#parts.push(part.slice())
     this.#received += part.length
     if (this.#received < total) return undefined
-    const whole = new Uint8Array(total)
-    let offset = 0
     this.#received = 0
-    for (const piece of this.#parts.splice(0)) {
-      whole.set(piece, offset)
-      offset += piece.length
-    }
-    return whole
+    return joinBytes(this.#parts.splice(0))
   }
+}
+
+/** Unlike that of `Buffer.concat`, the result has its memory to itself, and its `slice` makes a copy. */
+export function joinBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let offset = 0
+  for (const part of parts) {
+    whole.set(part, offset)
+    offset += part.length
+  }
+  return whole
 }

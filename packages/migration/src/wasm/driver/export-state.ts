@@ -2,11 +2,10 @@ import { LinkedAbort, sleepUntilAborted } from '@dwcp/base'
 import { type ExportControl, type StateChunk, systemClock } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { changedPages } from '@dwcp/native-rdma/memory'
-import { union } from '../page-lists.js'
+import { batchesOf, PAGE_BYTES, pageRange, union } from '../page-lists.js'
 import { createPageTree } from '../page-tree.js'
 import { opaqueParts } from '../state-parts.js'
 import type { CheckpointEnd } from '../worker/recorder.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import { chunksByJobs, chunksByWorker } from './page-chunks.js'
 import { type ParkedWorkload } from './parking.js'
 import type { WorkerThread } from './worker-thread.js'
@@ -41,10 +40,11 @@ const IDLE_ROUND_MS = 20
 /**
  * Exports a running workload by pre-copy. Each page is sent with the content that it has when it is copied. If the program writes to it
  * later, the page is in a later dirty set, since tracking begins before the first copy and never pauses.
+ *
+ * @param signal - Ends the export, in the place of `control.signal`.
  */
-export async function* exportState(source: ExportSource, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+export async function* exportState(source: ExportSource, control: ExportControl, signal: AbortSignal): AsyncGenerator<StateChunk> {
   const { thread } = source
-  const { signal } = control
   signal.throwIfAborted()
   const { pages, needsRecheck } = await thread.call('track', undefined, { signal })
   const lengthBytes = pages * PAGE_BYTES
@@ -58,11 +58,9 @@ export async function* exportState(source: ExportSource, control: ExportControl)
   let { onCheckpoint } = source
   async function* checkpoint(unsent: Uint32Array, then: OnCheckpoint): AsyncGenerator<StateChunk> {
     const rest = await thread.call('copyRest', { pages: unsent, hashes: needsRecheck ? tree.hashes(0) : undefined }, { signal })
-    for (let first = 0; first < rest.pages.length; first += BATCH_PAGES) {
-      const batch = rest.pages.slice(first, first + BATCH_PAGES)
-      const bytes = rest.bytes.subarray(first * PAGE_BYTES, (first + batch.length) * PAGE_BYTES)
-      tree.update(0, batch, bytes)
-      yield { kind: 'pages', region: 0, pages: batch, bytes }
+    for (const batch of batchesOf(rest.pages, rest.bytes)) {
+      tree.update(0, batch.pages, batch.bytes)
+      yield { kind: 'pages', region: 0, ...batch }
     }
     yield* then(rest.end, tree.hashes(0))
   }
@@ -75,7 +73,7 @@ export async function* exportState(source: ExportSource, control: ExportControl)
     if (since !== undefined) tree.begin(0, since.hashes)
     let unsent: Uint32Array =
       lent === undefined || since === undefined
-        ? Uint32Array.from({ length: pages }, (_, page) => page)
+        ? pageRange(0, pages)
         : await changedPages(lent, since.hashes, { pageBytes: PAGE_BYTES, count: pages, signal })
     let collectedAtMs = performance.now()
     while (!control.stop.aborted) {

@@ -1,8 +1,8 @@
 import type { LentMemory, StateChunk } from '@dwcp/interface'
 import { copyPages } from '@dwcp/native-rdma/memory'
 import { BufferPool } from '../buffer-pool.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../page-lists.js'
 import type { PageTree } from '../page-tree.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import type { WorkerThread } from './worker-thread.js'
 
 type PagesChunk = Extract<StateChunk, { kind: 'pages' }>

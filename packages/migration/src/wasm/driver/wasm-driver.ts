@@ -5,9 +5,9 @@ import { type Logger, silentLogger, type WorkloadDriver } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { unsupported } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { type WasmLimits, wasmLimits } from '../worker/worker-limits.js'
+import { wasmLimits } from '../worker/worker-limits.js'
 import { Parking } from './parking.js'
-import type { WasmDriverOptions } from './wasm-options.js'
+import type { WasmDriverOptions, WasmRuntime } from './wasm-options.js'
 import { WasmTarget } from './wasm-target.js'
 import { type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
 import { WorkerThread } from './worker-thread.js'
@@ -60,7 +60,7 @@ export interface WasmDriver extends WorkloadDriver, AsyncDisposable {
 export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
   checkObject('options', options)
   const limits = wasmLimits(options)
-  const { logger = silentLogger, record, dirtyTracking, limitsOf, workerFile: file } = options
+  const { logger = silentLogger, record, dirtyTracking, limitsOf, workerFile } = options
   if (record !== undefined) checkFunction('record', record)
   if (limitsOf !== undefined) checkFunction('limitsOf', limitsOf)
   if (dirtyTracking !== undefined) checkOneOf('dirtyTracking', dirtyTracking, ['userfaultfd', 'compare'])
@@ -71,50 +71,24 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     hash ??= loadHash()
     return hash
   }
-  const newThread = (workload: string): WorkerThread =>
-    new WorkerThread({
-      workload,
-      file,
-      logger,
-      limitsOf,
-      stopTimeoutMs: limits.stopTimeoutMs,
-      onInput: (input) => record?.(workload, input),
-    })
+  const runtime = { limits, logger, record, limitsOf, workerFile, dirtyTracking, parking, maxSilentMs: limits.stopTimeoutMs }
   return {
     kind: 'wasm',
     async run(run) {
       checkObject('options', run)
       const { id } = run
       checkString('id', id)
-      const { module: own, seed, maxMemoryBytes } = checkRun(run, { limits, limitsOf })
-      const thread = newThread(id)
+      const { module, seed, maxMemoryBytes } = checkRun(run, runtime)
+      const thread = new WorkerThread(runtime, id)
       try {
-        const setup = {
-          module: own.slice(),
-          limits: { ...limits, maxMemoryBytes },
-          seed,
-          restoring: false,
-          memoryBytes: 0,
-          recording: record !== undefined,
-          dirtyTracking,
-        }
-        await thread.call('load', setup)
-        return new WorkerWasmWorkload({
-          id,
-          thread,
-          module: own,
-          hash: await sharedHash(),
-          maxMemoryBytes,
-          stopTimeoutMs: limits.stopTimeoutMs,
-          logger,
-          parking,
-        })
+        await thread.load(module, { ...limits, maxMemoryBytes }, { seed, restoring: false, memoryBytes: 0 })
+        return new WorkerWasmWorkload(runtime, { id, thread, module, hash: await sharedHash(), maxMemoryBytes })
       } catch (error) {
         await thread.terminate({ kind: 'closed' })
         throw error
       }
     },
-    target: () => new WasmTarget({ limits, hash: sharedHash, logger, recording: record !== undefined, dirtyTracking, newThread, parking }),
+    target: () => new WasmTarget({ ...runtime, hash: sharedHash }),
     close,
     [Symbol.asyncDispose]: close,
   }
@@ -123,7 +97,7 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
 /** Checks a program that is about to run, and copies its module. */
 export function checkRun(
   { id, module, seed = randomBytes(6).readUIntBE(0, 6) }: WasmRunOptions,
-  { limits, limitsOf }: { readonly limits: WasmLimits; readonly limitsOf?: WasmDriverOptions['limitsOf'] },
+  { limits, limitsOf }: WasmRuntime,
 ): { readonly module: Uint8Array; readonly seed: number; readonly maxMemoryBytes: number } {
   if (!types.isUint8Array(module) && !types.isAnyArrayBuffer(module)) throw wrongType('module', 'a Uint8Array', module)
   if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)

@@ -1,5 +1,7 @@
 import type { Logger } from '@dwcp/interface'
 import type { SliceInput } from '../worker/slice-input.js'
+import type { WasmLimits } from '../worker/worker-limits.js'
+import type { Parking } from './parking.js'
 
 /**
  * Limits and settings of the WebAssembly driver.
@@ -53,4 +55,17 @@ export interface WasmDriverOptions {
   /** The place of `dist/wasm-worker.js`, for applications that bundle this package. @defaultValue beside this package */
   readonly workerFile?: string | URL
   readonly logger?: Logger
+}
+
+/** What all workloads of a driver, or of a durable store, share. */
+export interface WasmRuntime {
+  readonly limits: WasmLimits
+  readonly logger: Logger
+  readonly record?: WasmDriverOptions['record']
+  readonly limitsOf?: WasmDriverOptions['limitsOf']
+  readonly workerFile?: WasmDriverOptions['workerFile']
+  readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
+  readonly parking?: Parking | undefined
+  /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
+  readonly maxSilentMs?: number
 }

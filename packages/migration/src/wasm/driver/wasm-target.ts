@@ -1,26 +1,23 @@
-import type { Digest, Grant, LentMemory, Logger, Region, StateChunk, WorkloadManifest, WorkloadTarget } from '@dwcp/interface'
+import type { Digest, Grant, LentMemory, Region, StateChunk, WorkloadManifest, WorkloadTarget } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { BufferPool } from '../buffer-pool.js'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { BATCH_PAGES, batchesOf, PAGE_BYTES } from '../page-lists.js'
 import { createPageTree, type PageTree } from '../page-tree.js'
 import { isOpaquePart, PartJoiner } from '../state-parts.js'
 import { decodeHostState } from '../worker/host-state.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { KnownState } from './export-state.js'
-import type { ParkedWorkload, Parking } from './parking.js'
+import type { ParkedWorkload } from './parking.js'
+import type { WasmRuntime } from './wasm-options.js'
 import { ABI_VERSIONS, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
-import type { WorkerThread } from './worker-thread.js'
+import { WorkerThread } from './worker-thread.js'
 
-export interface WasmTargetOptions {
-  readonly limits: WasmLimits
+export interface WasmTargetOptions extends WasmRuntime {
   readonly hash: () => Promise<Hash>
-  readonly logger: Logger
-  readonly recording: boolean
-  readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
-  readonly newThread: (workload: string) => WorkerThread
-  readonly parking: Parking | undefined
+  /** Called with the worker that is started for the arriving module. */
+  readonly onThread?: (thread: WorkerThread) => void
 }
 
 /** How many batches may be on their way to the worker, and so in memory, at the same time. */
@@ -137,23 +134,14 @@ export class WasmTarget implements WorkloadTarget {
     if (received?.complete !== true || received.thread === undefined || received.module === undefined) {
       throw wasmError('ERR_WORKLOAD_STATE', 'start needs a target that has received the whole state')
     }
-    const { limits, logger, parking } = this.#options
+    const { thread, module, maxMemoryBytes, known: arrived } = received
     if (grant.workload !== received.manifest.workload) {
       throw wasmError('ERR_WORKLOAD_STATE', `the grant is for "${grant.workload}", and "${received.manifest.workload}" is here`)
     }
     this.#started = true
     this.#received = undefined
-    const workload = new WorkerWasmWorkload({
-      id: received.manifest.workload,
-      thread: received.thread,
-      module: received.module,
-      hash: await this.#options.hash(),
-      maxMemoryBytes: received.maxMemoryBytes,
-      stopTimeoutMs: limits.stopTimeoutMs,
-      logger,
-      parking,
-      arrived: received.known,
-    })
+    const hash = await this.#options.hash()
+    const workload = new WorkerWasmWorkload(this.#options, { id: grant.workload, thread, module, hash, maxMemoryBytes, arrived })
     await workload.start()
     return workload
   }
@@ -269,13 +257,11 @@ class StateReader {
     const { parked } = this.#received
     this.#received.parked = undefined
     await parked?.thread.terminate({ kind: 'moved' })
-    const thread = this.#options.newThread(manifest.workload)
+    const thread = new WorkerThread(this.#options, manifest.workload)
     this.#received.thread = thread
-    const { limits, recording, dirtyTracking } = this.#options
+    this.#options.onThread?.(thread)
     const memoryBytes = manifest.regions[0]?.lengthBytes ?? 0
-    const ours = { limits: { ...limits, maxMemoryBytes }, recording, dirtyTracking }
-    const setup = { ...ours, module: whole.slice(), seed: 0, restoring: true, memoryBytes }
-    await thread.call('load', setup)
+    await thread.load(whole, { ...this.#options.limits, maxMemoryBytes }, { seed: 0, restoring: true, memoryBytes })
   }
 
   async #takePages(region: number, pages: Uint32Array, bytes: Uint8Array): Promise<void> {
@@ -290,10 +276,7 @@ class StateReader {
     }
     if (pages.length === 0) return
     this.#tree.update(0, pages, bytes)
-    for (let first = 0; first < pages.length; first += BATCH_PAGES) {
-      const batch = pages.slice(first, first + BATCH_PAGES)
-      await this.#write(thread, batch, bytes.subarray(first * PAGE_BYTES, (first + batch.length) * PAGE_BYTES))
-    }
+    for (const batch of batchesOf(pages, bytes)) await this.#write(thread, batch.pages, batch.bytes)
   }
 
   #mayTakePages(region: number): WorkerThread {

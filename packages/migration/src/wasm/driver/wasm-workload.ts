@@ -1,16 +1,15 @@
 import { isUint8Array } from 'node:util/types'
 import { checkInteger } from '@dwcp/base'
-import type { Digest, DwcpError, ExportControl, Grant, Logger, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, DwcpError, ExportControl, Grant, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
 import { moduleTraits } from '../module/class-module.js'
+import { PAGE_BYTES } from '../page-lists.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
-import { PAGE_BYTES } from '../worker/state-digest.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
-import type { ExportedState, KnownState } from './export-state.js'
-import { exportState, type OnCheckpoint } from './export-state.js'
-import type { Parking } from './parking.js'
+import { type ExportedState, exportState, type KnownState, type OnCheckpoint } from './export-state.js'
+import type { WasmRuntime } from './wasm-options.js'
 import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thread.js'
 
 /** The version of the state format: module, pages of 4 KiB, host state. */
@@ -56,9 +55,6 @@ export interface WasmWorkloadOptions {
   readonly module: Uint8Array
   readonly hash: Hash
   readonly maxMemoryBytes: number
-  readonly stopTimeoutMs: number
-  readonly logger: Logger
-  readonly parking: Parking | undefined
   /** The state in which it arrived, if an export can send only what has changed since. */
   readonly arrived?: KnownState | undefined
 }
@@ -68,6 +64,7 @@ type Phase = 'new' | 'running' | 'stopping' | 'stopped' | 'moved' | 'closed' | '
 export class WorkerWasmWorkload implements WasmWorkload {
   readonly id: string
   readonly finished: Promise<WorkloadEnd>
+  readonly #runtime: WasmRuntime
   readonly #options: WasmWorkloadOptions
   readonly #thread: WorkerThread
   #phase: Phase = 'new'
@@ -80,8 +77,9 @@ export class WorkerWasmWorkload implements WasmWorkload {
   /** Why this node does not answer requests now. */
   #refusal: Error | undefined
 
-  constructor(options: WasmWorkloadOptions) {
+  constructor(runtime: WasmRuntime, options: WasmWorkloadOptions) {
     this.id = options.id
+    this.#runtime = runtime
     this.#options = options
     this.#thread = options.thread
     this.finished = options.thread.ended
@@ -89,7 +87,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
       if (end.kind !== 'failed') return
       this.#failure ??= end.error
       if (this.#phase !== 'closed' && this.#phase !== 'moved') this.#leave('failed', end.error)
-      options.logger.error({ workload: this.id, code: end.error.code }, end.error.message)
+      runtime.logger.error({ workload: this.id, code: end.error.code }, end.error.message)
     })
   }
 
@@ -135,21 +133,11 @@ export class WorkerWasmWorkload implements WasmWorkload {
     this.#exporting = ending
     const { thread, module, hash, maxMemoryBytes, arrived } = this.#options
     const signal = AbortSignal.any([control.signal, ending.signal])
-    // This is a getter, since the engine replaces the steering while the export runs.
-    const narrowed = {
-      get steering() {
-        return control.steering
-      },
-      stop: control.stop,
-      signal,
-      takesCopies: control.takesCopies === true,
-      mayReturn: control.mayReturn === true,
-    }
     const since = control.since !== undefined && arrived?.digest === control.since ? arrived : undefined
     const onExported = (exported: ExportedState): void => void (this.#exported = exported)
     try {
       const stop = (stopSignal: AbortSignal): Promise<Uint32Array> => this.stop(stopSignal)
-      yield* exportState({ thread, module, hash, maxMemoryBytes, stop, since, onExported, onCheckpoint }, narrowed)
+      yield* exportState({ thread, module, hash, maxMemoryBytes, stop, since, onExported, onCheckpoint }, control, signal)
     } finally {
       if (this.#exporting === ending) this.#exporting = undefined
     }
@@ -169,7 +157,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
     if (this.#phase === 'closed' || this.#phase === 'moved') return
     const moved = wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id })
     this.#leave('moved', moved)
-    const { parking, module, maxMemoryBytes } = this.#options
+    const { parking } = this.#runtime
+    const { module, maxMemoryBytes } = this.#options
     const exported = this.#exported
     if (parking === undefined || exported === undefined) return this.#thread.terminate({ kind: 'moved' })
     this.#isParked = true
@@ -198,7 +187,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
 
   /** Stops the program until `resume`. @returns the pages that it has written since an export has last asked. */
   async stop(signal: AbortSignal): Promise<Uint32Array> {
-    const { stopTimeoutMs } = this.#options
+    const { stopTimeoutMs } = this.#runtime.limits
     const timeout = AbortSignal.timeout(stopTimeoutMs)
     const before = this.#phase
     this.#phase = 'stopping'

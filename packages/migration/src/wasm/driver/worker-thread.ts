@@ -1,14 +1,16 @@
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
 import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
-import type { DwcpError, Logger } from '@dwcp/interface'
+import type { DwcpError } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { Hatch } from '../worker/hatch.js'
 import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
-import type { SliceInput } from '../worker/slice-input.js'
-import type { Command, CommandName, Commands, PlainError, WorkerMessage } from '../worker/worker-protocol.js'
+import type { Command, CommandName, Commands } from '../worker/worker-commands.js'
+import type { WasmLimits } from '../worker/worker-limits.js'
+import type { PlainError, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
+import type { WasmRuntime } from './wasm-options.js'
 
 /** How the run of a workload on this node ended. */
 export type WorkloadEnd =
@@ -29,18 +31,6 @@ export const STACK_MB = 32
 const YOUNG_HEAP_MB = 3
 const LIMIT_POLL_MS = 1000
 
-export interface WorkerThreadOptions {
-  readonly workload: string
-  readonly file: string | URL | undefined
-  readonly logger: Logger
-  readonly limitsOf?: ((workload: string) => { readonly cpuMilli: number } | undefined) | undefined
-  /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
-  readonly stopTimeoutMs?: number
-  readonly onInput: (input: SliceInput) => void
-  /** The size of the thread's stack, in MiB. @defaultValue 32 */
-  readonly stackSizeMb?: number
-}
-
 /**
  * The options of one request to a program.
  *
@@ -51,6 +41,8 @@ export interface WasmRequestOptions {
   /** Called if the program has put the request aside, so that its answer may take long. It can be called more than once. */
   readonly onHeld?: () => void
 }
+
+export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'suspect'>
 
 interface CallOptions {
   readonly signal?: AbortSignal | undefined
@@ -69,7 +61,8 @@ interface OpenCall {
 export class WorkerThread {
   readonly #worker: Worker
   readonly #calls = new Map<number, OpenCall>()
-  readonly #options: WorkerThreadOptions
+  readonly #runtime: WasmRuntime
+  readonly #workload: string
   readonly #exited: Promise<void>
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
@@ -82,19 +75,20 @@ export class WorkerThread {
   #requests = new ByteWriter()
   readonly #hatch = new Hatch()
 
-  constructor(options: WorkerThreadOptions) {
-    this.#options = options
+  constructor(runtime: WasmRuntime, workload: string, stackSizeMb: number = STACK_MB) {
+    this.#runtime = runtime
+    this.#workload = workload
     // The worker is built code and needs none of the flags with which a process runs from source.
-    this.#worker = new Worker(options.file ?? workerFile(), {
-      name: `dwcp ${options.workload}`,
+    this.#worker = new Worker(runtime.workerFile ?? workerFile(), {
+      name: `dwcp ${workload}`,
       execArgv: [],
       workerData: this.#hatch.buffer,
-      resourceLimits: { stackSizeMb: options.stackSizeMb ?? STACK_MB, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
+      resourceLimits: { stackSizeMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
     this.#exited = new Promise((resolve) => {
       this.#worker.once('exit', () => {
-        this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${options.workload}" has ended`))
+        this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" has ended`))
         resolve()
       })
     })
@@ -104,9 +98,15 @@ export class WorkerThread {
       this.#hatch.countReply()
     })
     this.#worker.on('error', (cause) => {
-      this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${options.workload}" died: ${messageOf(cause)}`, {}, cause))
+      this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" died: ${messageOf(cause)}`, {}, cause))
     })
-    if (options.limitsOf?.(options.workload) !== undefined) this.#followLimit()
+    if (runtime.limitsOf?.(workload) !== undefined) this.#followLimit()
+  }
+
+  /** Loads a copy of the module into the worker. */
+  load(module: Uint8Array, limits: WasmLimits, setup: ProgramSetup): Promise<void> {
+    const { dirtyTracking, record } = this.#runtime
+    return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking })
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */
@@ -177,15 +177,15 @@ export class WorkerThread {
 
   /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */
   #followLimit(): void {
-    const { limitsOf, stopTimeoutMs = Number.POSITIVE_INFINITY, workload } = this.#options
-    const tickMs = Math.min(LIMIT_POLL_MS, stopTimeoutMs)
+    const { limitsOf, maxSilentMs = Number.POSITIVE_INFINITY } = this.#runtime
+    const tickMs = Math.min(LIMIT_POLL_MS, maxSilentMs)
     let silentMs = 0
     const onReply = (): void => void (silentMs = 0)
     const tell = (): void => {
-      if (silentMs === 0) this.call('share', (limitsOf?.(workload)?.cpuMilli ?? 1000) / 1000).then(onReply, onReply)
+      if (silentMs === 0) this.call('share', (limitsOf?.(this.#workload)?.cpuMilli ?? 1000) / 1000).then(onReply, onReply)
       silentMs += tickMs
-      if (silentMs <= stopTimeoutMs + tickMs) return
-      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${stopTimeoutMs} ms (stopTimeoutMs)`)
+      if (silentMs <= maxSilentMs + tickMs) return
+      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${maxSilentMs} ms (stopTimeoutMs)`)
       void this.terminate({ kind: 'failed', error })
     }
     tell()
@@ -217,7 +217,7 @@ export class WorkerThread {
       case 'refused':
         return this.#settle(message.id)?.reject(restoreError(message.error))
       case 'record':
-        return this.#options.onInput(message.input)
+        return this.#runtime.record?.(this.#workload, message.input)
       case 'slices':
         this.onRecord?.(message.data, message.busyMs)
         // The answers must wait for the disks anyway, so the record sets out first.
@@ -226,7 +226,7 @@ export class WorkerThread {
         for (const id of message.ids) this.#calls.get(id)?.onHeld?.()
         return
       case 'log':
-        return this.#options.logger.info({ workload: this.#options.workload }, message.text)
+        return this.#runtime.logger.info({ workload: this.#workload }, message.text)
       case 'finished':
         return this.#end({ kind: 'finished' })
       case 'trapped':

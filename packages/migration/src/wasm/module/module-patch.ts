@@ -1,4 +1,5 @@
 import { ByteWriter } from '@dwcp/base'
+import { joinBytes } from '../state-parts.js'
 import { type CheckedModule, RESERVED_PREFIX } from './module-check.js'
 import { SECTION, type Section } from './module-layout.js'
 
@@ -59,7 +60,7 @@ export function patchModule(module: CheckedModule, options: { readonly restore: 
     else if (section.id === SECTION.data && options.restore) sections.push(framed(SECTION.data, emptied(module)))
     else sections.push(framed(section.id, [section.bytes]))
   }
-  return concat(sections.flat())
+  return joinBytes(sections.flat())
 }
 
 /**
@@ -85,28 +86,15 @@ function exported(name: string, kind: number, index: number): Uint8Array {
 }
 
 function body(code: readonly number[]): Uint8Array {
-  return concat([leb128(code.length + 1), Uint8Array.of(0), Uint8Array.from(code)])
+  return Uint8Array.of(...leb128(code.length + 1), 0, ...code)
 }
 
 /** Returns the pieces of a section, which are copied only once, into the whole module. */
 function framed(id: number, parts: readonly Uint8Array[]): Uint8Array[] {
-  return [Uint8Array.of(id), leb128(lengthOf(parts)), ...parts]
-}
-
-function lengthOf(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, part) => sum + part.length, 0)
+  const lengthBytes = parts.reduce((sum, part) => sum + part.length, 0)
+  return [Uint8Array.of(id), leb128(lengthBytes), ...parts]
 }
 
 function leb128(value: number): Uint8Array {
   return new ByteWriter().varint(value).finish()
-}
-
-function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(lengthOf(parts))
-  let offset = 0
-  for (const part of parts) {
-    bytes.set(part, offset)
-    offset += part.length
-  }
-  return bytes
 }

@@ -1,4 +1,5 @@
 import { checkBytes, checkString } from '@dwcp/base'
+import { joinBytes } from '../state-parts.js'
 import { invalidReply } from './messages.js'
 
 /** An answer of the program `kv`. */
@@ -49,15 +50,5 @@ function encode(operation: number, key: string, ...values: readonly Uint8Array[]
   for (const value of values) checkBytes('value', value)
   const name = Buffer.from(typeof key === 'string' ? key : String(key))
   if (name.length > 0xffff) throw new RangeError(`a key of ${name.length} bytes; 65,535 are allowed`)
-  const bytes = new Uint8Array(3 + name.length + values.reduce((sum, value) => sum + value.length, 0))
-  bytes[0] = operation
-  bytes[1] = name.length
-  bytes[2] = name.length >> 8
-  bytes.set(name, 3)
-  let offset = 3 + name.length
-  for (const value of values) {
-    bytes.set(value, offset)
-    offset += value.length
-  }
-  return bytes
+  return joinBytes([Uint8Array.of(operation, name.length, name.length >> 8), name, ...values])
 }

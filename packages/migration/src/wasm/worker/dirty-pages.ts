@@ -1,8 +1,7 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type DirtyTracker, trackDirtyPages } from '@dwcp/native-rdma/memory'
 import type { EngineMemory } from '../module/engine-types.js'
-import { pageRange, union } from '../page-lists.js'
-import { PAGE_BYTES } from './state-digest.js'
+import { PAGE_BYTES, pageRange, union } from '../page-lists.js'
 
 type Reader = 'export' | 'checkpoint'
 

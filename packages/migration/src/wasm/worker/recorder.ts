@@ -2,7 +2,7 @@ import { ByteWriter, messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { wasmError } from '../errors.js'
-import { pageRange, union } from '../page-lists.js'
+import { BATCH_PAGES, PAGE_BYTES, pageRange, union } from '../page-lists.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
 import type { DirtyPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
@@ -19,7 +19,6 @@ import {
   writeInput,
 } from './record-format.js'
 import type { RequestName, SliceInput } from './slice-input.js'
-import { BATCH_PAGES, PAGE_BYTES } from './state-digest.js'
 
 /** What traps have left behind. */
 export interface Failures {

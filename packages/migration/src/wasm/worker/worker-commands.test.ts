@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadWorkload } from '../driver/bundled-programs.js'
 import { kv } from '../programs/kv.js'
 import { decodeHostState } from './host-state.js'
-import { WorkerWorkload } from './worker-commands.js'
+import { type Handlers, WorkerWorkload } from './worker-commands.js'
 import { wasmLimits } from './worker-limits.js'
 import { LATER, type WorkerSetup } from './worker-protocol.js'
 
@@ -21,7 +21,7 @@ const setup: WorkerSetup = {
 }
 
 function make(records: Uint8Array[] = []): {
-  readonly worker: WorkerWorkload
+  readonly worker: { readonly handlers: Handlers }
   readonly answered: Promise<readonly [number, Uint8Array]>
   readonly slices: number[]
 } {
@@ -30,15 +30,10 @@ function make(records: Uint8Array[] = []): {
     answer = resolve
   })
   const slices: number[] = []
-  const nothing = (): void => undefined
   const worker = new WorkerWorkload(hash, {
     answered: (id, payload) => answer([slices.length > 0 ? id : ANSWERED_BEFORE_INPUT, payload]),
-    recorded: ({ slice }) => slices.push(slice),
+    post: (message) => void (message.kind === 'record' && slices.push(message.input.slice)),
     sliced: ({ data }) => void records.push(data),
-    held: nothing,
-    logged: nothing,
-    finished: nothing,
-    trapped: nothing,
   })
   return { worker, answered, slices }
 }
@@ -85,7 +80,7 @@ test('the log has the time that a program sleeps, through several crashes and wh
   onTestFinished(() => void vi.useRealTimers())
   const DAY_MS = 86_400_000
   const records: Uint8Array[] = []
-  const recover = (): WorkerWorkload['handlers'] => {
+  const recover = (): Handlers => {
     vi.clearAllTimers()
     const { handlers } = make(records).worker
     handlers.load({ ...setup, recording: false, limits: wasmLimits({ tickMs: 10 * DAY_MS }) }, 1)

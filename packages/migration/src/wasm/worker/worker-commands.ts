@@ -1,31 +1,41 @@
+import type { Digest, LentMemory } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { union } from '../page-lists.js'
-import type { Answer } from './client-requests.js'
+import { PAGE_BYTES, union } from '../page-lists.js'
+import type { Answer, WorkloadRequest } from './client-requests.js'
 import { CpuShare } from './cpu-share.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { Program } from './program.js'
-import { type CheckpointBatch, type RecordedSlices, Recorder } from './recorder.js'
+import { type CheckpointBatch, type CheckpointEnd, type Failures, type RecordedSlices, Recorder, type RecorderState } from './recorder.js'
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
-import { PAGE_BYTES, stateDigest } from './state-digest.js'
+import { stateDigest } from './state-digest.js'
 import { Suspect } from './suspect.js'
-import { type Handlers, LATER, type WorkerSetup } from './worker-protocol.js'
+import { LATER, type LeftState, plainError, type WasmStats, type WorkerMessage, type WorkerSetup } from './worker-protocol.js'
 
 export interface WorkerEvents {
   /** @param isLast - Whether the program has received all requests that its slice can see. */
   answered(id: number, payload: Uint8Array, isLast: boolean): void
-  /** The program holds the requests of these calls, perhaps for long. */
-  held(ids: readonly number[]): void
-  recorded(input: SliceInput): void
   sliced(slices: RecordedSlices): void
-  logged(text: string): void
-  finished(): void
-  trapped(error: unknown): void
+  post(message: WorkerMessage): void
 }
+
+type Pages = Pick<CheckpointBatch, 'pages' | 'bytes'>
+type Declared = WorkerWorkload['handlers']
+export type CommandName = keyof Declared
+/** The commands of the main thread to the worker, with their arguments and results. */
+export type Commands = {
+  [Name in CommandName]: { takes: Parameters<Declared[Name]>[0]; gives: Exclude<ReturnType<Declared[Name]>, typeof LATER> }
+}
+export interface Command<Name extends CommandName> {
+  readonly id: number
+  readonly name: Name
+  readonly value: Commands[Name]['takes']
+}
+export type Handlers = { [Name in CommandName]: (value: Commands[Name]['takes'], id: number) => Commands[Name]['gives'] | typeof LATER }
 
 /** Most held requests are answered sooner than this, and nobody needs to hear of them. */
 const HELD_REPORT_MS = 10
@@ -61,8 +71,8 @@ export class WorkerWorkload {
     return this.#setup?.recording ? undefined : this.#loop
   }
 
-  readonly handlers: Handlers = {
-    load: (setup) => {
+  readonly handlers = {
+    load: (setup: WorkerSetup): void => {
       this.#setup = setup
       this.#program = new Program(checkModule(setup.module, setup.limits.maxMemoryBytes), {
         hash: this.#hash,
@@ -78,7 +88,7 @@ export class WorkerWorkload {
           },
           onHeld: (client) => this.#noteHeld(client),
           onLog: (text) => {
-            if (!this.#isReplaying) this.#events.logged(text)
+            if (!this.#isReplaying) this.#events.post({ kind: 'log', text })
           },
         },
       })
@@ -86,7 +96,8 @@ export class WorkerWorkload {
       this.#dirty = new DirtyPages(this.#program.memory, setup.dirtyTracking)
       this.#loop = this.#newLoop(this.#program, 1, 0)
     },
-    write: ({ pages, bytes }) => {
+    /** Writes pages to the memory. The result is the same buffer, which the main thread uses again. */
+    write: ({ pages, bytes }: Pages): Uint8Array => {
       const program = this.#require(this.#program)
       const last = pages[pages.length - 1] ?? 0
       program.growTo(Math.ceil(((last + 1) * PAGE_BYTES) / WASM_PAGE_BYTES))
@@ -95,7 +106,7 @@ export class WorkerWorkload {
         memory.set(bytes.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES), page * PAGE_BYTES)
       return bytes
     },
-    restore: (state) => {
+    restore: (state: HostState): void => {
       const program = this.#require(this.#program)
       if (program.memory.buffer.byteLength > state.memoryPages * WASM_PAGE_BYTES) {
         throw wasmError(
@@ -106,39 +117,41 @@ export class WorkerWorkload {
       program.restore(state)
       this.#loop = this.#newLoop(program, state.budget, state.sinceMs)
     },
-    run: () => {
-      if (this.#recorder !== undefined && this.#require(this.#program).finished) this.#events.finished()
+    run: (): void => {
+      if (this.#recorder !== undefined && this.#require(this.#program).finished) this.#events.post({ kind: 'finished' })
       if (this.#recorder?.mayRun !== false) this.#require(this.#loop).start()
     },
-    stop: () => {
+    stop: (): Uint32Array => {
       this.#require(this.#loop).stop()
       this.#openCalls.clear()
       this.#recorder?.flush()
       return this.#collect()
     },
-    track: () => {
+    track: (): { readonly pages: number; readonly needsRecheck: boolean } => {
       const { memory } = this.#require(this.#program)
       this.#require(this.#dirty).open('export')
-      return {
-        pages: memory.buffer.byteLength / PAGE_BYTES,
-        needsRecheck: this.#dirty?.backend === 'compare',
-      }
+      return { pages: memory.buffer.byteLength / PAGE_BYTES, needsRecheck: this.#dirty?.backend === 'compare' }
     },
-    recheck: (hashes) => differingPages(this.#require(this.#program).memory, this.#hash, hashes),
-    collect: () => this.#collect(),
-    copy: ({ pages, into }) => copyOut(this.#require(this.#program).memory, pages, into),
-    lend: (lengthBytes) => {
+    /** Finds the pages that do not have these hashes. */
+    recheck: (hashes: Uint8Array): Uint32Array => differingPages(this.#require(this.#program).memory, this.#hash, hashes),
+    collect: (): Uint32Array => this.#collect(),
+    /** Copies pages into the front of `into`, which must be long enough, and returns that part. */
+    copy: ({ pages, into }: { pages: Uint32Array; into: ArrayBuffer }): Uint8Array =>
+      copyOut(this.#require(this.#program).memory, pages, into),
+    /** Grows the memory to at least so many bytes, and lends it to native jobs. The result is undefined if that is not possible. */
+    lend: (lengthBytes: number): LentMemory | undefined => {
       const program = this.#require(this.#program)
       program.growTo(Math.ceil(lengthBytes / WASM_PAGE_BYTES))
       this.#loan ??= lendMemory(() => program.memory.buffer, this.#require(this.#setup).limits.maxMemoryBytes)
       return this.#loan?.renew()
     },
-    untrack: () => this.#dirty?.close('export'),
-    throttle: (ratio) => this.#require(this.#loop).throttle(ratio),
-    share: (ratio) => this.#share.set(ratio),
-    state: () => encodeHostState(this.#hostState()),
-    digest: () => stateDigest(this.#require(this.#program), this.#hash),
-    stats: () => {
+    untrack: (): void => this.#dirty?.close('export'),
+    throttle: (ratio: number): void => this.#require(this.#loop).throttle(ratio),
+    /** Sets the share of a core that the program may use. */
+    share: (ratio: number): void => this.#share.set(ratio),
+    state: (): Uint8Array => encodeHostState(this.#hostState()),
+    digest: (): Digest => stateDigest(this.#require(this.#program), this.#hash),
+    stats: (): WasmStats => {
       const program = this.#require(this.#program)
       const loop = this.#require(this.#loop)
       return {
@@ -154,7 +167,8 @@ export class WorkerWorkload {
         dirtyTracking: this.#dirty?.backend,
       }
     },
-    request: (request, id) => {
+    /** Its call settles when the program gives the answer. */
+    request: (request: WorkloadRequest, id: number): Uint8Array | typeof LATER => {
       const { clientRequests, finished } = this.#require(this.#program)
       this.#recorder?.check(request)
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
@@ -167,7 +181,8 @@ export class WorkerWorkload {
       else this.#require(this.#loop).onRequest()
       return LATER
     },
-    record: (failures) => {
+    /** Makes the workload durable: from now on its slices are recorded and its written pages tracked. */
+    record: (failures: Failures): void => {
       this.#recorder = new Recorder(this.#require(this.#program), {
         hash: this.#hash,
         dirty: this.#require(this.#dirty),
@@ -178,47 +193,53 @@ export class WorkerWorkload {
         send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
       })
     },
-    replay: (records) =>
+    replay: (records: readonly Uint8Array[]): void =>
       this.#replay((recorder) => {
         for (const record of records) recorder.replay(record)
       }),
-    replayUnconfirmed: () => this.#replay((recorder) => recorder.replayUnconfirmed()),
-    flush: () => this.#require(this.#recorder).state(),
-    checkpoint: (which) => {
+    /** Runs the announced slice with which the replayed records end, and gives its check. */
+    replayUnconfirmed: (): Uint8Array | undefined => this.#replay((recorder) => recorder.replayUnconfirmed()),
+    /** Sends the slices that wait for a record. */
+    flush: (): RecorderState => this.#require(this.#recorder).state(),
+    /** Begins a checkpoint: of all pages, of those changed since the last one, or also of those of the last one, which was not stored. */
+    checkpoint: (which: 'whole' | 'changed' | 'again'): void => {
       this.#checkpoint = this.#require(this.#recorder).checkpoint(which)
     },
-    nextBatch: (spare) => {
+    /** Copies the next pages of the checkpoint, into this buffer if they fit. */
+    nextBatch: (spare: ArrayBuffer): CheckpointBatch => {
       const startedMs = performance.now()
       const batch = this.#require(this.#checkpoint?.next().value)
       const lengthBytes = batch.pages.length * PAGE_BYTES
-      const bytes = copyOut(
-        this.#require(this.#program).memory,
-        batch.pages,
-        lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes),
-      )
+      const into = lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes)
+      const bytes = copyOut(this.#require(this.#program).memory, batch.pages, into)
       return { ...batch, bytes, pauseMs: performance.now() - startedMs }
     },
-    copyRest: ({ pages: unsent, hashes }) => {
+    /**
+     * Copies all that an export has not sent, between two slices: these pages, those written since the last `collect`, and those that do
+     * not have these hashes.
+     */
+    copyRest: ({ pages: unsent, hashes }: { pages: Uint32Array; hashes: Uint8Array | undefined }): Pages & { end: CheckpointEnd } => {
       const { memory } = this.#require(this.#program)
       const end = this.#require(this.#recorder).checkpointEnd()
       const written = union(unsent, this.#collect())
       const pages = hashes === undefined ? written : union(written, differingPages(memory, this.#hash, hashes))
       return { pages, bytes: copyOut(memory, pages, new ArrayBuffer(pages.length * PAGE_BYTES)), end }
     },
-    hold: (isHeld) => this.#require(this.#loop).hold(isHeld),
-    revive: () => this.#require(this.#recorder).revive(),
-    stopUnlessBusy: () => {
+    hold: (isHeld: boolean): void => this.#require(this.#loop).hold(isHeld),
+    revive: (): void => this.#require(this.#recorder).revive(),
+    /** Gives how much work the program has under way, and stops it if there is none. */
+    stopUnlessBusy: (): number => {
       // A program that has trapped must not be called again.
       this.#require(this.#recorder).state()
       const busy = this.#require(this.#program).busy()
       if (busy === 0) this.#require(this.#loop).stop()
       return busy
     },
-    leave: () => {
+    leave: (): LeftState => {
       const { refused } = this.#require(this.#recorder).retire()
       return { refused, parts: this.#require(this.#program).leave(), host: this.#hostState() }
     },
-    enter: ({ host, parts }) => {
+    enter: ({ host, parts }: LeftState): void => {
       const program = this.#require(this.#program)
       program.enter(host, parts)
       this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : host.sinceMs)
@@ -235,7 +256,8 @@ export class WorkerWorkload {
 
   readonly #onInput = (input: SliceInput): void => {
     if (!this.#setup?.recording) return
-    this.#events.recorded(input)
+    const requests = input.requests.map((request) => ({ ...request, payload: request.payload.slice() }))
+    this.#events.post({ kind: 'record', input: { ...input, requests } })
     this.#sendUnsent()
   }
 
@@ -268,7 +290,7 @@ export class WorkerWorkload {
     const clients = [...this.#newlyHeld].filter((client) => this.#program?.clientRequests.holdsRequestOf(client))
     this.#newlyHeld.clear()
     const ids = clients.flatMap((client) => this.#openCalls.get(client) ?? [])
-    if (ids.length > 0) this.#events.held(ids)
+    if (ids.length > 0) this.#events.post({ kind: 'held', ids })
   }
 
   #collect(): Uint32Array {
@@ -291,15 +313,15 @@ export class WorkerWorkload {
         const blockage = program.takeBlockage()
         // Only a durable program can be revived without that request. Any other would lose its state by a failure.
         if (blockage && this.#recorder) throw blockage
-        if (blockage) this.#events.logged(blockage.message)
+        if (blockage) this.#events.post({ kind: 'log', text: blockage.message })
         if (this.#recorder) this.#recorder.slice(nowMs, units, onInput)
         else onInput(program.slice(nowMs, units))
       },
-      onFinished: () => this.#events.finished(),
+      onFinished: () => this.#events.post({ kind: 'finished' }),
       onTrapped: (error) => {
         this.#sendUnsent()
         this.#recorder?.fail(error)
-        this.#events.trapped(error)
+        this.#events.post({ kind: 'trapped', error: plainError(error) })
       },
     })
   }

@@ -21,9 +21,9 @@ export interface WasmLimits extends MailboxLimits {
 }
 
 const DEFAULTS: WasmLimits = {
-  ...DEFAULT_MAILBOX_LIMITS,
   maxMemoryBytes: DEFAULT_MAX_MEMORY_BYTES,
   maxModuleBytes: 64 * MIB,
+  ...DEFAULT_MAILBOX_LIMITS,
   // A slice is long enough that yielding costs next to nothing (a turn of the event loop takes some 10 µs), and short beside a
   // network's round trip.
   sliceMs: 2,
@@ -31,24 +31,15 @@ const DEFAULTS: WasmLimits = {
   stopTimeoutMs: 10_000,
   upgradeTimeoutMs: 60_000,
 }
+const NAMES = Object.keys(DEFAULTS).filter((name): name is keyof WasmLimits => name in DEFAULTS)
 
 /** Throws RangeError for a number that is not positive. */
 export function wasmLimits(options: Partial<WasmLimits>): WasmLimits {
-  const pick = (name: keyof WasmLimits): number => {
+  const limits = { ...DEFAULTS }
+  for (const name of NAMES) {
     const value = options[name] ?? DEFAULTS[name]
     if (!(value > 0 && Number.isFinite(value))) throw new RangeError(`${name} is ${value}; it must be a positive number`)
-    return value
+    limits[name] = value
   }
-  return {
-    maxMemoryBytes: pick('maxMemoryBytes'),
-    maxModuleBytes: pick('maxModuleBytes'),
-    maxClients: pick('maxClients'),
-    maxRequestBytes: pick('maxRequestBytes'),
-    maxReplyBytes: pick('maxReplyBytes'),
-    maxMailboxBytes: pick('maxMailboxBytes'),
-    sliceMs: pick('sliceMs'),
-    tickMs: pick('tickMs'),
-    stopTimeoutMs: pick('stopTimeoutMs'),
-    upgradeTimeoutMs: pick('upgradeTimeoutMs'),
-  }
+  return limits
 }

@@ -1,8 +1,8 @@
-import type { Digest, LentMemory } from '@dwcp/interface'
-import type { WorkloadErrorCode } from '../errors.js'
-import type { WorkloadRequest } from './client-requests.js'
+import { messageOf } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
+import { WORKLOAD_ERROR_CODES, type WorkloadErrorCode } from '../errors.js'
 import type { HostState } from './host-state.js'
-import type { CheckpointBatch, CheckpointEnd, Failures, RecorderState } from './recorder.js'
+import type { Failures } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
 import type { WasmLimits } from './worker-limits.js'
 
@@ -41,72 +41,13 @@ export interface WasmStats {
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
 }
 
-/** The commands of the main thread to the worker, with their arguments and results. */
-export interface Commands {
-  readonly load: { readonly takes: WorkerSetup; readonly gives: void }
-  /** Writes pages to the memory. The result is the same buffer, which the main thread uses again. */
-  readonly write: { readonly takes: { readonly pages: Uint32Array; readonly bytes: Uint8Array }; readonly gives: Uint8Array }
-  readonly restore: { readonly takes: HostState; readonly gives: void }
-  readonly run: { readonly takes: undefined; readonly gives: void }
-  readonly stop: { readonly takes: undefined; readonly gives: Uint32Array }
-  readonly track: { readonly takes: undefined; readonly gives: { readonly pages: number; readonly needsRecheck: boolean } }
-  /** Finds the pages that do not have these hashes. */
-  readonly recheck: { readonly takes: Uint8Array; readonly gives: Uint32Array }
-  readonly collect: { readonly takes: undefined; readonly gives: Uint32Array }
-  /** Copies pages into the front of `into`, which must be long enough, and returns that part. */
-  readonly copy: { readonly takes: { readonly pages: Uint32Array; readonly into: ArrayBuffer }; readonly gives: Uint8Array }
-  /** Grows the memory to at least so many bytes, and lends it to native jobs. The result is undefined if that is not possible. */
-  readonly lend: { readonly takes: number; readonly gives: LentMemory | undefined }
-  readonly untrack: { readonly takes: undefined; readonly gives: void }
-  readonly throttle: { readonly takes: number; readonly gives: void }
-  /** Sets the share of a core that the program may use. */
-  readonly share: { readonly takes: number; readonly gives: void }
-  readonly state: { readonly takes: undefined; readonly gives: Uint8Array }
-  readonly digest: { readonly takes: undefined; readonly gives: Digest }
-  readonly stats: { readonly takes: undefined; readonly gives: WasmStats }
-  /** Settles when the program gives the answer. */
-  readonly request: { readonly takes: WorkloadRequest; readonly gives: Uint8Array }
-  /** Makes the workload durable: from now on its slices are recorded and its written pages tracked. */
-  readonly record: { readonly takes: Failures; readonly gives: void }
-  readonly replay: { readonly takes: readonly Uint8Array[]; readonly gives: void }
-  /** Runs the announced slice with which the replayed records end, and gives its check. */
-  readonly replayUnconfirmed: { readonly takes: undefined; readonly gives: Uint8Array | undefined }
-  /** Sends the slices that wait for a record. */
-  readonly flush: { readonly takes: undefined; readonly gives: RecorderState }
-  /** Begins a checkpoint: of all pages, of those changed since the last one, or also of those of the last one, which was not stored. */
-  readonly checkpoint: { readonly takes: 'whole' | 'changed' | 'again'; readonly gives: void }
-  /** Copies the next pages of the checkpoint, into this buffer if they fit. */
-  readonly nextBatch: { readonly takes: ArrayBuffer; readonly gives: CheckpointBatch }
-  /**
-   * Copies all that an export has not sent, between two slices: these pages, those written since the last `collect`, and those that do
-   * not have these hashes.
-   */
-  readonly copyRest: {
-    readonly takes: { readonly pages: Uint32Array; readonly hashes: Uint8Array | undefined }
-    readonly gives: { readonly pages: Uint32Array; readonly bytes: Uint8Array; readonly end: CheckpointEnd }
-  }
-  readonly hold: { readonly takes: boolean; readonly gives: void }
-  readonly revive: { readonly takes: undefined; readonly gives: void }
-  /** Gives how much work the program has under way, and stops it if there is none. */
-  readonly stopUnlessBusy: { readonly takes: undefined; readonly gives: number }
-  readonly leave: { readonly takes: undefined; readonly gives: LeftState }
-  readonly enter: { readonly takes: LeftState; readonly gives: void }
-}
 /** What a program hands to its successor in an upgrade. */
-interface LeftState extends Pick<Failures, 'refused'> {
+export interface LeftState extends Pick<Failures, 'refused'> {
   readonly host: HostState
   readonly parts: Uint8Array
 }
-export type CommandName = keyof Commands
-export interface Command<Name extends CommandName> {
-  readonly id: number
-  readonly name: Name
-  readonly value: Commands[Name]['takes']
-}
-/** A handler returns `LATER` if the result is sent by other means, when it is there. */
-export type Handlers = {
-  readonly [Name in CommandName]: (value: Commands[Name]['takes'], id: number) => Commands[Name]['gives'] | typeof LATER
-}
+
+/** A handler returns this if its result is sent by other means, when it is there. */
 export const LATER: unique symbol = Symbol('later')
 
 /** An error in the form in which it is sent to another thread, which accepts only plain data. */
@@ -116,11 +57,18 @@ export interface PlainError {
   readonly details: Readonly<Record<string, unknown>>
 }
 
+export function plainError(error: unknown): PlainError {
+  const message = messageOf(error)
+  if (!isDwcpError(error)) return { code: undefined, message, details: {} }
+  return { code: WORKLOAD_ERROR_CODES.find((code) => code === error.code), message, details: { ...error.details } }
+}
+
 export type WorkerMessage =
   | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
   | { readonly kind: 'record'; readonly input: SliceInput }
   | { readonly kind: 'slices'; readonly data: Uint8Array; readonly answers: Uint8Array; readonly busyMs: number }
+  /** The program holds the requests of these calls, perhaps for long. */
   | { readonly kind: 'held'; readonly ids: readonly number[] }
   | { readonly kind: 'log'; readonly text: string }
   | { readonly kind: 'finished' }

@@ -1,14 +1,12 @@
 import { isUint8Array } from 'node:util/types'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import { ByteWriter, messageOf } from '@dwcp/base'
-import { isDwcpError } from '@dwcp/interface'
+import { ByteWriter } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { WORKLOAD_ERROR_CODES } from '../errors.js'
 import type { WorkloadRequest } from './client-requests.js'
 import { Hatch } from './hatch.js'
 import { BATCH_BYTES, readRequests, writeAnswer, writeRecord } from './request-batches.js'
-import { WorkerWorkload } from './worker-commands.js'
-import { type Command, type CommandName, LATER, type PlainError, type WorkerMessage } from './worker-protocol.js'
+import { type Command, type CommandName, type Handlers, WorkerWorkload } from './worker-commands.js'
+import { LATER, plainError, type WorkerMessage } from './worker-protocol.js'
 
 /** The worker returns to its event loop after so many requests through the hatch. */
 const HATCH_REQUESTS = 1000
@@ -44,8 +42,6 @@ async function serve(port: MessagePort): Promise<void> {
       // The slice may go on for long with work of its own.
       if (answers.length >= BATCH_BYTES || (isLast && !isAtHatch)) postAnswers()
     },
-    held: (ids) => post({ kind: 'held', ids }),
-    recorded: (input) => post({ kind: 'record', input: { ...input, requests: input.requests.map(withOwnPayload) } }),
     sliced: ({ data, busyMs, replies }) => {
       // Records must reach the log in their order.
       const isDirect = isAtHatch && hatch.hasHandled(posted)
@@ -54,17 +50,16 @@ async function serve(port: MessagePort): Promise<void> {
       for (const [id, payload] of replies) writeAnswer(batch, id, payload)
       if (!isDirect) post({ kind: 'slices', data, busyMs, answers: batch.finish() })
     },
-    logged: (text) => post({ kind: 'log', text }),
-    finished: () => post({ kind: 'finished' }),
-    trapped: (error) => post({ kind: 'trapped', error: plain(error) }),
+    post,
   })
+  const handlers: Handlers = workload.handlers
   const obey = <Name extends CommandName>({ id, name, value }: Command<Name>): void => {
     try {
-      const result = workload.handlers[name](value, id)
+      const result = handlers[name](value, id)
       if (result === LATER) return
       post({ kind: 'done', id, value: result }, transferOf(name, result))
     } catch (error) {
-      post({ kind: 'refused', id, error: plain(error) })
+      post({ kind: 'refused', id, error: plainError(error) })
     }
   }
   // This counts the requests of one client in a row. Many clients are served faster by messages, for which the main thread does not wait.
@@ -98,19 +93,11 @@ async function serve(port: MessagePort): Promise<void> {
   })
 }
 
-const withOwnPayload = (request: WorkloadRequest): WorkloadRequest => ({ ...request, payload: request.payload.slice() })
-
 /** Buffers with pages are transferred and not copied. */
 function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] {
   if (name !== 'copy' && name !== 'copyRest' && name !== 'write' && name !== 'nextBatch') return []
   const bytes = result instanceof Object && 'bytes' in result ? result.bytes : result
   return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []
-}
-
-function plain(error: unknown): PlainError {
-  const message = messageOf(error)
-  if (!isDwcpError(error)) return { code: undefined, message, details: {} }
-  return { code: WORKLOAD_ERROR_CODES.find((code) => code === error.code), message, details: { ...error.details } }
 }
 
 if (parentPort !== null) await serve(parentPort)

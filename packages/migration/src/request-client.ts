@@ -31,19 +31,13 @@ export interface RequestClientOptions {
   readonly maxAnsweringPerPeer?: number
 }
 
-type Envelope =
-  | { readonly kind: 'ask'; readonly id: string; readonly body: unknown }
-  | { readonly kind: 'answer'; readonly id: string; readonly body: unknown }
-  | { readonly kind: 'refusal'; readonly id: string; readonly reason: string; readonly code: string; readonly retryable: boolean }
-
 const Id = v.pipe(v.string(), v.maxLength(64))
-const parseEnvelope = parserOf<Envelope>(
-  v.variant('kind', [
-    v.strictObject({ kind: v.literal('ask'), id: Id, body: v.unknown() }),
-    v.strictObject({ kind: v.literal('answer'), id: Id, body: v.unknown() }),
-    v.strictObject({ kind: v.literal('refusal'), id: Id, reason: Reason, code: Id, retryable: v.boolean() }),
-  ]),
-)
+const Envelope = v.variant('kind', [
+  v.strictObject({ kind: v.picklist(['ask', 'answer']), id: Id, body: v.unknown() }),
+  v.strictObject({ kind: v.literal('refusal'), id: Id, reason: Reason, code: Id, retryable: v.boolean() }),
+])
+type Envelope = v.InferOutput<typeof Envelope>
+const parseEnvelope = parserOf<Envelope>(Envelope)
 
 /** The longest wait before a question is sent again. A target that was restarted must hear of it soon: the workload may be paused. */
 const MAX_RESEND_MS = 1_000
@@ -108,16 +102,14 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
     if (envelope.kind === 'ask') return void reply(from, envelope.id, envelope.body)
     const pending = waiting.get(envelope.id)
     if (pending === undefined || pending.to !== from.nodeId) return
-    if (envelope.kind === 'answer') pending.resolve(envelope.body)
-    else {
-      const { reason, code, retryable } = envelope
-      pending.reject(new DwcpError('ERR_MIGRATION_REFUSED', reason, { retryable, details: { peer: from.nodeId, peerCode: code } }))
-    }
+    if (envelope.kind !== 'refusal') return pending.resolve(envelope.body)
+    const { reason, code, retryable } = envelope
+    pending.reject(new DwcpError('ERR_MIGRATION_REFUSED', reason, { retryable, details: { peer: from.nodeId, peerCode: code } }))
   })
 
   return {
     async request(to, question, { timeoutMs, signal }) {
-      if (disposed) throw closed()
+      if (disposed) throw closedError()
       const id = crypto.randomUUID()
       using ending = new LinkedAbort(signal).abortAfter(clock, timeoutMs, () => unanswered(to, timeoutMs))
       const repeat = async (): Promise<never> => {
@@ -138,12 +130,17 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
     [Symbol.dispose]() {
       disposed = true
       receiver[Symbol.dispose]()
-      for (const pending of [...waiting.values()]) pending.reject(closed())
+      for (const pending of [...waiting.values()]) pending.reject(closedError())
     },
   }
 }
 
-function closed(): DwcpError {
+/** Whether a peer has refused a question or an object with an error of this code. */
+export function isRefusal(error: unknown, code: string): error is DwcpError {
+  return isDwcpError(error) && error.details['peerCode'] === code
+}
+
+export function closedError(): DwcpError {
   return new DwcpError('ERR_MIGRATION_CLOSED', 'this node is closing')
 }
 

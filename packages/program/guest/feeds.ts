@@ -1,6 +1,6 @@
 // Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
 import { Feed } from '../src/feed.js'
-import { answer, type Held, Refusal } from './calls.js'
+import { answer, type Held, Refusal, refuse } from './calls.js'
 import { dropTimer, setTimeout } from './timers.js'
 
 /** A reader that has gone away is forgotten after this time. */
@@ -43,8 +43,7 @@ function send(held: Held, feed: Feed<never>, from: number): void {
   if (from < oldest || from > next) {
     const why =
       from < oldest ? `the reader has fallen behind, and the oldest is ${oldest} (keep: ${feed.keep})` : `the next will be ${next}`
-    const { failure } = new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: ${why}`, { oldest, next })
-    return answer(held, `E${JSON.stringify(failure)}`)
+    return refuse(held, new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: ${why}`, { oldest, next }))
   }
   const texts: string[] = []
   for (let number = from, length = 0; number < next; number++) {

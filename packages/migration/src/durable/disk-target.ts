@@ -44,7 +44,7 @@ export class DiskTarget implements DurableTarget {
   readonly #options: DiskTargetOptions
   readonly #digest: MemoryDigest
   #prepared: Prepared | undefined
-  #thread: WorkerThread | undefined
+  #loaded: { readonly module: Uint8Array; readonly thread: WorkerThread } | undefined
   #arrived: { readonly instance: Instance; readonly place: LogEnd } | undefined
   readonly #received: Received = {}
 
@@ -55,7 +55,7 @@ export class DiskTarget implements DurableTarget {
   }
 
   async prepare(manifest: WorkloadManifest): Promise<void> {
-    if (this.#prepared !== undefined || this.#thread !== undefined) throw wasmError('ERR_WORKLOAD_STATE', 'this target was used already')
+    if (this.#prepared !== undefined || this.#loaded !== undefined) throw wasmError('ERR_WORKLOAD_STATE', 'this target was used already')
     const { limits, hash } = this.#runtime
     const profile = profileOf(manifest)
     for (const name of ['maxClients', 'maxRequestBytes', 'maxReplyBytes', 'maxMailboxBytes'] as const) {
@@ -66,7 +66,8 @@ export class DiskTarget implements DurableTarget {
       ...this.#runtime,
       limits: { ...limits, ...profile.limits },
       hash: async () => hash,
-      onThread: (thread) => (this.#thread = thread),
+      onModule: (module, thread) => (this.#loaded = { module, thread }),
+      onHostState: (bytes) => (this.#received.host = bytes),
     })
     const { durable: _durable, note: _note, ...requires } = manifest.requires
     await target.prepare({ ...manifest, requires })
@@ -153,16 +154,12 @@ export class DiskTarget implements DurableTarget {
   ): AsyncGenerator<StateChunk> {
     const { limits } = this.#runtime
     const [received, digest] = [this.#received, this.#digest]
-    const moduleParts = new PartJoiner('module', limits.maxModuleBytes)
-    const hostParts = new PartJoiner('host', maxHostStateBytes(limits))
     const logParts = new PartJoiner('log', 2 * maxHostStateBytes(limits) + BATCH_BYTES)
-    const takeOpaque = async (bytes: Uint8Array): Promise<void> => {
-      if (received.instance !== undefined) return void (received.host = hostParts.add(bytes))
-      const module = moduleParts.add(bytes)
-      if (module === undefined || this.#thread === undefined) return
-      received.instance = new Instance(this.#runtime, { ...prepared, module, thread: this.#thread, digest })
+    const takeModule = async (): Promise<void> => {
+      if (received.instance !== undefined || this.#loaded === undefined) return
+      received.instance = new Instance(this.#runtime, { ...prepared, ...this.#loaded, digest })
       if (this.#options.isKeeper && prepared.disk.content?.life === prepared.profile.life) return
-      const image = await prepared.disk.newImage(module)
+      const image = await prepared.disk.newImage(received.instance.module)
       received.copy = new ArrivingCopy({ ...prepared, image, digest, limits, program: received.instance.program })
     }
     for await (const chunk of chunks) {
@@ -172,7 +169,7 @@ export class DiskTarget implements DurableTarget {
         continue
       }
       yield chunk
-      if (chunk.kind === 'opaque') await takeOpaque(chunk.bytes)
+      if (chunk.kind === 'opaque') await takeModule()
       else if (chunk.kind === 'stopped') received.isStopped = true
       else if (chunk.kind === 'final') received.digest = chunk.digest
       else if (chunk.kind === 'pages') await received.copy?.takePages(chunk.pages, chunk.bytes, received.isStopped === true)

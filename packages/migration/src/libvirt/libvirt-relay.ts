@@ -20,7 +20,7 @@ import {
 } from '@dwcp/interface'
 import { MIGRATION_LIMITS } from '../live/migration-context.js'
 import { readFrames } from '../live/state-framing.js'
-import { createRequestClient, type RequestClient } from '../request-client.js'
+import { closedError, createRequestClient, type RequestClient } from '../request-client.js'
 import { receiveMemory, sendMemory } from './memory-stream.js'
 import {
   baselineName,
@@ -172,7 +172,7 @@ export class LibvirtRelay implements Disposable {
   [Symbol.dispose](): void {
     this.#receiver[Symbol.dispose]()
     this.#questions[Symbol.dispose]()
-    this.#closing.abort(new DwcpError('ERR_MIGRATION_CLOSED', 'this node is closing'))
+    this.#closing.abort(closedError())
   }
 
   async #ask(domain: string, to: NodeId, signal: AbortSignal): Promise<Welcome> {

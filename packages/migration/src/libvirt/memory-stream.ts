@@ -13,7 +13,7 @@ import {
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { frameHeader } from '../live/state-framing.js'
-import { GOODBYE, PAGE_BYTES, readHead, regionOf } from '../qemu/stream/stream-format.js'
+import { GOODBYE, PAGE_BYTES, regionOf } from '../qemu/stream/stream-format.js'
 import { StreamReader } from '../qemu/stream/stream-reader.js'
 import { StreamWriter } from '../qemu/stream/stream-writer.js'
 import { createTransferDigest } from '../qemu/stream/transfer-digest.js'
@@ -41,7 +41,7 @@ export async function sendMemory(
   const { transport, codec, to, token, domain, have, signal, onProgress } = sending
   const digest = createTransferDigest(await loadHash())
   const reader = await StreamReader.open(socket, regionOf(MAX_PAGES * PAGE_BYTES))
-  const pages = await pagesIn(reader.head)
+  const { pages } = reader.head
   const encoder = codec.encoder({ workload: baselineName(domain), regions: [regionOf(pages * PAGE_BYTES)], link: to, have })
   const acked = new Notifier()
   let [sentBytes, ackedBytes] = [0, 0]
@@ -123,7 +123,7 @@ export async function receiveMemory(
 async function* chunksOf(reader: StreamReader, socket: Socket): AsyncGenerator<StateChunk, void, undefined> {
   // This makes the digest of each transfer its own, since that also names a baseline.
   yield { kind: 'opaque', bytes: Buffer.from(randomUUID()) }
-  yield { kind: 'opaque', bytes: reader.head }
+  yield { kind: 'opaque', bytes: reader.head.bytes }
   while (!reader.isAtDevices) {
     yield* reader.section()
     // No page may wait for a full batch, since QEMU may stop the guest after any section.
@@ -131,13 +131,4 @@ async function* chunksOf(reader: StreamReader, socket: Socket): AsyncGenerator<S
   }
   socket.write(GOODBYE)
   yield { kind: 'opaque', bytes: await reader.devices() }
-}
-
-async function pagesIn(head: Uint8Array): Promise<number> {
-  let at = 0
-  const read = async (length: number): Promise<Buffer> => {
-    at += length
-    return Buffer.from(head.subarray(at - length, at))
-  }
-  return (await readHead(read, regionOf(MAX_PAGES * PAGE_BYTES))).pages
 }

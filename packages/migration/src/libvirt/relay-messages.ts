@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Digest } from '@dwcp/interface'
 import * as v from 'valibot'
 import { frameHeader } from '../live/state-framing.js'
-import { Count, Name, type Parser, parserOf } from '../parser.js'
+import { Count, DigestSchema, Name, type Parser, parserOf } from '../parser.js'
 
 export const QUESTION_CHANNEL = 'libvirt'
 export const STREAM_CHANNEL = 'libvirt-streams'
@@ -26,7 +26,6 @@ export const MAX_HEADER_BYTES = 4096
 export const MAX_PAGES: number = 2 ** 30
 
 const Token = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))
-const DigestSchema = v.custom<Digest>((value) => typeof value === 'string' && /^[a-z0-9-]{1,32}:[0-9a-f]{8,128}$/.test(value))
 
 /** With `over`, the source says that the migration of this token has ended. */
 export const parseQuestion: Parser<{ readonly domain: string; readonly over?: string }> = parserOf(

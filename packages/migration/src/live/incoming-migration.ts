@@ -1,11 +1,10 @@
-import { messageOf, Notifier, sleep, unlessAborted, untilAborted } from '@dwcp/base'
+import { Deferred, messageOf, Notifier, unlessAborted, untilAborted } from '@dwcp/base'
 import {
   type Decoder,
   type Digest,
   DwcpError,
   type Grant,
   type IncomingObject,
-  isDwcpError,
   type NodeId,
   type StateChunk,
   type Workload,
@@ -13,8 +12,8 @@ import {
   type WorkloadTarget,
 } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
-import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
-import { isDurable, type Outcome, parseStreamHeader, statesHeld } from './migration-messages.js'
+import { type MigrationContext, untilAnswered } from './migration-context.js'
+import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
 import { readFrames } from './state-framing.js'
 
 /** A workload that has begun to run on this node. */
@@ -22,6 +21,14 @@ export interface IncomingWorkload {
   readonly workload: Workload
   readonly grant: Grant
   readonly from: NodeId
+}
+
+/** What the target has prepared for a migration. */
+export interface IncomingParts {
+  readonly migration: string
+  readonly from: NodeId
+  readonly manifest: WorkloadManifest
+  readonly target: WorkloadTarget
 }
 
 /**
@@ -40,8 +47,7 @@ export class IncomingMigration {
   readonly #manifest: WorkloadManifest
   readonly #target: WorkloadTarget
   readonly #abort = new AbortController()
-  readonly #verified: Promise<boolean>
-  #resolveVerified: (verified: boolean) => void = () => undefined
+  readonly #verified = new Deferred<boolean>()
   readonly #progress = new Notifier()
   #takenFrames = 0
   #isOver = false
@@ -50,27 +56,16 @@ export class IncomingMigration {
   #lastHeardMs: number
   #idleTimer: Disposable
 
-  constructor(
-    context: MigrationContext,
-    parts: {
-      readonly migration: string
-      readonly from: NodeId
-      readonly epoch: number
-      readonly manifest: WorkloadManifest
-      readonly target: WorkloadTarget
-    },
-    onIncoming: (incoming: IncomingWorkload) => Promise<void>,
-  ) {
+  constructor(context: MigrationContext, parts: IncomingParts, epoch: number, onIncoming: (incoming: IncomingWorkload) => Promise<void>) {
     this.#context = context
     this.migration = parts.migration
     this.from = parts.from
     this.workload = parts.manifest.workload
     this.#manifest = parts.manifest
     this.#target = parts.target
-    this.#verified = new Promise((resolve) => (this.#resolveVerified = resolve))
     this.#lastHeardMs = context.clock.monotonicMs()
     this.#idleTimer = this.#expireWhenIdle(context.limits.idleTimeoutMs)
-    this.outcome = this.#start(parts.epoch, onIncoming)
+    this.outcome = this.#start(epoch, onIncoming)
     this.finished = this.outcome.then(() => undefined)
   }
 
@@ -104,7 +99,7 @@ export class IncomingMigration {
       }
       decoder.close(found)
       this.heard()
-      this.#resolveVerified(true)
+      this.#verified.resolve(true)
     } catch (error) {
       decoder.close()
       this.cancel(error)
@@ -150,15 +145,16 @@ export class IncomingMigration {
     let active: Grant
     try {
       const { signal } = this.#abort
-      const consent = (): Promise<boolean> => unlessAborted(signal, this.#verified)
+      const consent = (): Promise<boolean> => unlessAborted(signal, this.#verified.promise)
       const grant = await ownership.awaitGrant(workload, { from, afterEpoch: epoch, consent, signal })
       this.#granted = true
-      if (!(await this.#verified)) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${workload} was granted before its state was verified`)
+      if (!(await this.#verified.promise))
+        throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${workload} was granted before its state was verified`)
       active = await this.#activate(grant)
     } catch (error) {
       return await this.#discard(error)
     } finally {
-      this.#resolveVerified(false)
+      this.#verified.resolve(false)
       this.#isOver = true
       this.#progress.notify()
       this.#idleTimer[Symbol.dispose]()
@@ -180,21 +176,11 @@ export class IncomingMigration {
    * Repeats the activation until its outcome is known. The state here may be the only copy, and no other node starts the workload in
    * the meantime.
    */
-  async #activate(grant: Grant): Promise<Grant> {
-    const { clock, closing, logger, ownership } = this.#context
-    // Repeats until ownership has answered, or this node closes.
-    for (;;) {
-      try {
-        return await ownership.activate(grant)
-      } catch (error) {
-        if (!isDwcpError(error) || !error.retryable) throw error
-        logger.warn(
-          { workload: this.workload, from: this.from, error },
-          'it is not known yet whether an incoming workload may start on this node; asking again',
-        )
-      }
-      await sleep(clock, SETTLE_RETRY_MS, closing)
-    }
+  #activate(grant: Grant): Promise<Grant> {
+    const { logger, ownership } = this.#context
+    const message = 'it is not known yet whether an incoming workload may start on this node; asking again'
+    const warn = (error: unknown): void => logger.warn({ workload: this.workload, from: this.from, error }, message)
+    return untilAnswered(this.#context, () => ownership.activate(grant), warn)
   }
 
   /**
@@ -268,7 +254,7 @@ export async function openStateStream(
   const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES)
   const first = await frames.next()
   if (first.done) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'the state stream ended before its header')
-  const migration = find(parseStreamHeader(first.value))
+  const migration = find(new TextDecoder().decode(first.value))
   found.push(migration)
   await migration.receive(frames)
 }

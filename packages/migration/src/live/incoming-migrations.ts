@@ -134,7 +134,7 @@ export class IncomingMigrations {
       const target: DurableArrivalTarget =
         durableTarget && isDurable(manifest) ? await durableTarget({ workload, epoch, owner: from, active: true }) : driver.target()
       await prepareTarget(target, manifest, signal)
-      const incoming = new IncomingMigration(this.#context, { migration, from, epoch, manifest, target }, this.#options.onIncoming)
+      const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target }, epoch, this.#options.onIncoming)
       onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
       this.#incoming.set(workload, incoming)
       this.#uninformed.add(incoming)

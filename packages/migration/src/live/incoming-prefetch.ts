@@ -1,21 +1,11 @@
 import { Deferred, untilAborted } from '@dwcp/base'
-import {
-  type Decoder,
-  type Digest,
-  DwcpError,
-  type NodeId,
-  type StateChunk,
-  type WorkloadManifest,
-  type WorkloadTarget,
-} from '@dwcp/interface'
+import { type Decoder, type Digest, DwcpError, type NodeId, type StateChunk, type WorkloadTarget } from '@dwcp/interface'
+import type { IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
 import { statesHeld } from './migration-messages.js'
 
-interface PrefetchParts {
-  readonly migration: string
-  readonly from: NodeId
+interface PrefetchParts extends Omit<IncomingParts, 'target'> {
   readonly name: Digest
-  readonly manifest: WorkloadManifest
   /** Undefined if the codec's baseline is all that is kept. */
   readonly target: WorkloadTarget | undefined
 }

@@ -1,7 +1,7 @@
-import { sleep, unlessAborted } from '@dwcp/base'
+import { unlessAborted } from '@dwcp/base'
 import { type Grant, type HostedWorkload, isDwcpError, type NodeId } from '@dwcp/interface'
 import { Handover } from './handover.js'
-import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
+import { type MigrationContext, untilAnswered } from './migration-context.js'
 import type { MigrationPhase } from './migration-report.js'
 
 /**
@@ -64,18 +64,10 @@ export class InterruptedMigration {
     }
   }
 
-  async #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
-    const { clock, closing, logger } = this.#context
-    // Repeats until ownership has answered, or this node closes.
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await unlessAborted(closing, ask())
-      } catch (error) {
-        if (!isDwcpError(error) || !error.retryable) throw error
-        const fields = { workload: this.#workload.id, error }
-        if (attempt === 0) logger.warn(fields, 'the owner of a workload that has outlived its node is not known yet; it is left as it is')
-      }
-      await sleep(clock, SETTLE_RETRY_MS, closing)
-    }
+  #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
+    const { closing, logger } = this.#context
+    const message = 'the owner of a workload that has outlived its node is not known yet; it is left as it is'
+    const warn = (error: unknown, attempt: number): unknown => attempt === 0 && logger.warn({ workload: this.#workload.id, error }, message)
+    return untilAnswered(this.#context, () => unlessAborted(closing, ask()), warn)
   }
 }

@@ -1,6 +1,6 @@
 import type { Digest, Grant, NodeId, WorkloadId, WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Count, Name, type Parser, parserOf, Reason } from '../parser.js'
+import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from '../parser.js'
 
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
@@ -25,34 +25,12 @@ export function isDurable({ requires }: WorkloadManifest): boolean {
 /** The most baselines that a target names to a source. */
 const MAX_BASELINES = 64
 
-export interface Prepared {
-  /**
-   * The baselines of this workload that the target holds, newest first, and the entry for the state that it still has in memory
-   * ({@link formerStateEntry}).
-   */
-  readonly have: readonly Digest[]
-}
+/** With this before its digest, a target names among its baselines the state of the workload that it still has from when it left. */
+export const FORMER = 'former-'
 
-const FORMER = 'former-'
-
-/** The entry by which a target says, among its baselines, that it still has the memory of the workload as it was when it left. */
-function formerStateEntry(digest: Digest): string {
-  return `${FORMER}${digest}`
-}
-
-export function hasFormerState({ have }: Prepared, digest: Digest): boolean {
-  const name = formerStateEntry(digest)
-  return have.some((each) => each === name)
-}
-
-/** What a target names to a source: its baselines of a workload, and the entry for its former state. */
+/** What a target names to a source: its baselines of a workload, newest first, and the entry for its former state. */
 export function statesHeld(baselines: readonly Digest[], former: Digest | undefined): readonly string[] {
-  return former === undefined ? baselines.slice(0, MAX_BASELINES) : [...baselines.slice(0, MAX_BASELINES - 1), formerStateEntry(former)]
-}
-
-/** The baselines without the entry of {@link formerStateEntry}. */
-export function baselinesOf({ have }: Prepared): readonly Digest[] {
-  return have.filter((digest) => !digest.startsWith(FORMER))
+  return former === undefined ? baselines.slice(0, MAX_BASELINES) : [...baselines.slice(0, MAX_BASELINES - 1), FORMER + former]
 }
 
 export type Outcome =
@@ -92,9 +70,6 @@ const Pages = v.pipe(
   v.maxValue(2 ** 30),
   v.check((bytes) => Number.isInteger(Math.log2(bytes)), 'a power of two'),
 )
-const DigestSchema: v.GenericSchema<Digest> = v.custom<Digest>(
-  (value) => typeof value === 'string' && /^[a-z0-9-]{1,32}:[0-9a-f]{8,128}$/.test(value),
-)
 
 const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
   workload: Name,
@@ -129,7 +104,9 @@ export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
     v.strictObject({ question: v.literal('cancel'), migration: Name }),
   ]),
 )
-export const parsePrepared: Parser<Prepared> = parserOf(v.strictObject({ have: v.pipe(v.array(DigestSchema), v.maxLength(MAX_BASELINES)) }))
+export const parsePrepared: Parser<{ readonly have: readonly Digest[] }> = parserOf(
+  v.strictObject({ have: v.pipe(v.array(DigestSchema), v.maxLength(MAX_BASELINES)) }),
+)
 export const parseOutcome: Parser<Outcome> = parserOf(
   v.variant('outcome', [
     v.strictObject({ outcome: v.literal('running') }),
@@ -143,8 +120,4 @@ export const parseWhereabouts: Parser<Whereabouts> = parserOf(v.object({ owner: 
 /** The first frame of the state stream names the migration it belongs to. */
 export function streamHeader(migration: string): Uint8Array {
   return new TextEncoder().encode(migration)
-}
-
-export function parseStreamHeader(frame: Uint8Array): string {
-  return new TextDecoder().decode(frame.subarray(0, 256))
 }

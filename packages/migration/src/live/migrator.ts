@@ -16,7 +16,7 @@ import {
   type WorkloadDriver,
   type WorkloadId,
 } from '@dwcp/interface'
-import { createRequestClient } from '../request-client.js'
+import { closedError, createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
 import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
 import { InterruptedMigration } from './interrupted-migration.js'
@@ -168,7 +168,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   }
   let closed: Promise<void> | undefined
   const closeAll = async (): Promise<void> => {
-    const reason = new DwcpError('ERR_MIGRATION_CLOSED', 'this node is closing')
+    const reason = closedError()
     closing.abort(reason)
     await Promise.allSettled([incoming.close(reason), ...[...outgoing.values(), ...prefetches.values()].map(({ settled }) => settled)])
     receiver[Symbol.dispose]()

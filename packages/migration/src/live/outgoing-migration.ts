@@ -1,5 +1,6 @@
 import { LinkedAbort, reportThrown } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
+import { isRefusal } from '../request-client.js'
 import { Handover } from './handover.js'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
@@ -107,7 +108,7 @@ export class OutgoingMigration {
     try {
       return await this.#attempt(grant, first, signal)
     } catch (error) {
-      if (first.baselines.length === 0 || !isBaselineMissing(error)) throw error
+      if (first.baselines.length === 0 || !isRefusal(error, 'ERR_HDE_BASELINE_MISSING')) throw error
       this.#context.logger.warn({ workload: this.#parts.workload.id, to: this.to }, 'the target has lost its baseline; sending everything')
       const second = await this.#prepare(grant, signal)
       return await this.#attempt(grant, { ...second, baselines: [] }, signal)
@@ -124,12 +125,7 @@ export class OutgoingMigration {
       return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest) }
     } catch (error) {
       // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
-      if (
-        !isDwcpError(error) ||
-        error.details['peerCode'] !== 'ERR_MIGRATION_UNSUPPORTED' ||
-        !error.message.includes('it requires durable')
-      )
-        throw error
+      if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !error.message.includes('it requires durable')) throw error
       const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
       throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
     }
@@ -258,8 +254,4 @@ async function rejectionOf(error: unknown, receipt: Promise<unknown>): Promise<u
     (reason: unknown) => reason,
   )
   return isDwcpError(rejected) ? rejected : error
-}
-
-function isBaselineMissing(error: unknown): boolean {
-  return isDwcpError(error) && error.details['peerCode'] === 'ERR_HDE_BASELINE_MISSING'
 }

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { sleep, withoutUndefined } from '@dwcp/base'
-import { type Digest, DwcpError, isDwcpError, type NodeId, type StateChunk, type Workload } from '@dwcp/interface'
+import { type Digest, DwcpError, type NodeId, type StateChunk, type Workload } from '@dwcp/interface'
+import { isRefusal } from '../request-client.js'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import type { PrefetchOptions, PrefetchReport } from './migration-report.js'
@@ -25,7 +26,7 @@ export async function sendPrefetch(
   const name: Digest = `sha-256:${createHash('sha256').update(migration).digest('hex')}`
   const question = { question: 'prefetch', migration, name, manifest }
   const { baselines, knownState } = await prepareTarget(context, to, { workload, question, signal }).catch((error: unknown) => {
-    if (!isDwcpError(error) || error.details['peerCode'] !== 'ERR_MIGRATION_PROTOCOL') throw error
+    if (!isRefusal(error, 'ERR_MIGRATION_PROTOCOL')) throw error
     throw new DwcpError('ERR_MIGRATION_REFUSED', `${to} has a version without prefetching: upgrade that node first`, { cause: error })
   })
   await context.linkNamed?.(to)

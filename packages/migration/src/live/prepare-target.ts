@@ -1,6 +1,6 @@
 import { type Digest, DwcpError, type NodeId, type Workload } from '@dwcp/interface'
 import { type MigrationContext, OUTCOME_TIMEOUT_MS } from './migration-context.js'
-import { baselinesOf, hasFormerState, parsePrepared } from './migration-messages.js'
+import { FORMER, parsePrepared } from './migration-messages.js'
 
 /** What a target has of a workload already. */
 export interface HeldStates {
@@ -21,9 +21,10 @@ export async function prepareTarget(
   try {
     const answer = parsePrepared(await context.requestClient.request(to, question, { timeoutMs, signal }))
     if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} sent an answer that this version does not know`)
-    const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && hasFormerState(answer, digest)
+    const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && answer.have.some((each) => each === FORMER + digest)
     const { arrivedAs, knownStates } = workload
-    return { baselines: baselinesOf(answer), since: isHeld(arrivedAs) ? arrivedAs : undefined, knownState: knownStates?.find(isHeld) }
+    const baselines = answer.have.filter((digest) => !digest.startsWith(FORMER))
+    return { baselines, since: isHeld(arrivedAs) ? arrivedAs : undefined, knownState: knownStates?.find(isHeld) }
   } catch (error) {
     // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
     cancelTarget(context, to, question.migration)

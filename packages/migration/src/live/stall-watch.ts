@@ -1,4 +1,4 @@
-import { LinkedAbort, sleep } from '@dwcp/base'
+import { disposable, LinkedAbort, sleep } from '@dwcp/base'
 import { DwcpError, type NodeId, type Workload } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 import type { StateSender } from './state-sender.js'
@@ -45,10 +45,8 @@ export function watchForStall(context: MigrationContext, { abort, migration, sen
     }
   }
   watch().catch((error: unknown) => signal.aborted || abort.abort(error))
-  return {
-    [Symbol.dispose]() {
-      ending.abort()
-      ending[Symbol.dispose]()
-    },
-  }
+  return disposable(() => {
+    ending.abort()
+    ending[Symbol.dispose]()
+  })
 }

@@ -17,8 +17,8 @@ export class TargetLink implements Disposable {
   readonly #to: NodeId
   readonly #turns: MigrationTurns
   readonly #downtimeMs: number
-  /** The time by which the last round must be finished. */
-  #deadlineMs: number | undefined
+  /** Set once the last round has a deadline. */
+  #demand: ((backlogBytes: number) => void) | undefined
 
   constructor(context: MigrationContext, to: NodeId, turns: MigrationTurns, downtimeMs: number) {
     this.#context = context
@@ -39,7 +39,9 @@ export class TargetLink implements Disposable {
    * `withinMs`.
    */
   requestDeadline(wireBytes: number, withinMs: number): void {
-    this.#deadlineMs = this.#context.clock.monotonicMs() + Math.max(this.#downtimeMs, withinMs)
+    const { advisor, clock } = this.#context
+    const deadlineMs = clock.monotonicMs() + Math.max(this.#downtimeMs, withinMs)
+    this.#demand = (backlogBytes) => advisor?.demand?.(this.#to, { class: 'migration', backlogBytes, deadlineMs })
     this.#demand(wireBytes)
   }
 
@@ -60,11 +62,6 @@ export class TargetLink implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (this.#deadlineMs !== undefined) this.#demand(0)
-  }
-
-  #demand(backlogBytes: number): void {
-    const { advisor } = this.#context
-    if (this.#deadlineMs !== undefined) advisor?.demand?.(this.#to, { class: 'migration', backlogBytes, deadlineMs: this.#deadlineMs })
+    this.#demand?.(0)
   }
 }

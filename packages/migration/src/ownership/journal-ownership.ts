@@ -1,4 +1,4 @@
-import { checkNumber, checkObject, checkPositive, checkString, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
+import { checkNumber, checkObject, checkPositive, checkString, Deferred, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type DurableOwnership,
@@ -74,11 +74,10 @@ export function createJournalOwnership(
   const untilLost = async ({ workload, epoch }: Grant, signal: AbortSignal | undefined): Promise<void> => {
     const isLost = (record: OwnershipRecord | undefined): boolean =>
       record === undefined || record.state === 'moved' || record.state === 'ended' || record.epoch !== epoch
-    let onLost = (): void => undefined
-    const lost = new Promise<void>((resolve) => (onLost = resolve))
-    using _watcher = records.watch((record) => record.workload === workload && isLost(record) && onLost())
-    if (isLost(records.get(workload))) onLost()
-    await unlessAborted(signal, lost)
+    const lost = new Deferred()
+    using _watcher = records.watch((record) => record.workload === workload && isLost(record) && lost.resolve())
+    if (isLost(records.get(workload))) lost.resolve()
+    await unlessAborted(signal, lost.promise)
   }
 
   return {

@@ -10,6 +10,9 @@ import type { MachineFiles } from './machine-files.js'
 
 const Image = v.object({ filename: v.string(), format: v.string(), 'virtual-size': v.number() })
 
+/** Copies an image into a disk that has just been created, and so holds only zeros. */
+const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '-O', 'qcow2']
+
 /** The digests of base images, each with the state of the file that it was computed for. */
 const digests = new Map<string, { readonly stamp: string; readonly digest: Promise<string> }>()
 
@@ -28,20 +31,7 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
     try {
       const backing = base !== undefined && image !== undefined ? ['-b', base, '-F', image.format] : []
       await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, part, `${size}`])
-      if (base === undefined && image !== undefined)
-        await runTool('qemu-img', [
-          'convert',
-          '-n',
-          '--target-is-zero',
-          '-t',
-          'writeback',
-          '-f',
-          image.format,
-          '-O',
-          'qcow2',
-          image.filename,
-          part,
-        ])
+      if (base === undefined && image !== undefined) await runTool('qemu-img', [...FILL_NEW_DISK, '-f', image.format, image.filename, part])
       await rename(part, files.disk(index))
     } finally {
       await rm(part, { force: true })

@@ -13,6 +13,11 @@ export function machineError(code: MachineErrorCode, message: string, cause?: un
   return new DwcpError(code, message, cause === undefined ? {} : { cause })
 }
 
+/** The error for a definition that says another thing here than on the source. `what` ends in its verb or a colon. */
+export function differs(file: string, what: string, here: string | undefined, there: string | undefined): DwcpError<MachineErrorCode> {
+  return machineError('ERR_MACHINE_DIFFERS', `${file} differs from the source's: ${what} ${here} here, and ${there} there`)
+}
+
 /** Writes a size exactly, in the largest unit that it is a multiple of. */
 export function sizeText(bytes: number): string {
   const power = [4, 3, 2, 1].find((each) => bytes > 0 && bytes % 1024 ** each === 0) ?? 0

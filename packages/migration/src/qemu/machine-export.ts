@@ -60,7 +60,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   const socket = await qemu.accept(MEMORY_SOCKET, signal, () => qmp.call('migrate', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }))
   const completed = qmp.migrationReaches('completed', signal)
   const reader = await StreamReader.open(socket, parts.memory, control.takesCopies ? parts.hash : undefined)
-  yield { kind: 'opaque', bytes: reader.head }
+  yield { kind: 'opaque', bytes: reader.head.bytes }
 
   async function* endRound(): AsyncGenerator<StateChunk, number, undefined> {
     yield* reader.flush()

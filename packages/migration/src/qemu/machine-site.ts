@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { disposable } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import { readDefinition } from './definition.js'
-import { machineError } from './errors.js'
+import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { type Launch, livingPid } from './qemu-process.js'
@@ -67,16 +67,12 @@ export class MachineSite {
     }
     // An alias such as "pc" allows each version of its family.
     if (defined === definition.type ? type !== defined : familyOf(type) !== familyOf(defined))
-      throw machineError('ERR_MACHINE_DIFFERS', `${file} differs from the source's: the machine type is ${defined} here, and ${type} there`)
+      throw differs(file, 'the machine type is', defined, type)
     const allowed = definition.accelerator === 'auto' ? [host.accelerator, 'tcg'] : [definition.accelerator]
     const accelerator = source?.['accelerator'] ?? allowed[0] ?? 'tcg'
     if (accelerator === 'kvm' && host.whyNoKvm !== undefined)
       throw machineError('ERR_MACHINE_HOST', `${definition.name} needs KVM, which this node lacks: ${host.whyNoKvm}`)
-    if (!allowed.some((each) => each === accelerator))
-      throw machineError(
-        'ERR_MACHINE_DIFFERS',
-        `${file} differs from the source's: "accelerator" is ${allowed[0]} here, and ${accelerator} there`,
-      )
+    if (!allowed.some((each) => each === accelerator)) throw differs(file, '"accelerator" is', allowed[0], accelerator)
     if (accelerator === 'tcg' && isBefore(host.version ?? '0', '9.0') && definition.memory % CORRUPTED_MULTIPLE_BYTES === 0) {
       const advice = `add 8 KiB ("memory": "${definition.memory / 1024 + 8}KiB"), or install QEMU 9.0 or later`
       throw machineError(

@@ -3,7 +3,7 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
 import { digestOfBase } from './disk-images.js'
-import { machineError, sizeText } from './errors.js'
+import { differs, machineError, sizeText } from './errors.js'
 import { diskNode } from './qemu-process.js'
 import type { Qmp } from './qmp.js'
 
@@ -51,11 +51,8 @@ export async function requirementsOf(definition: MachineDefinition): Promise<Req
 export async function requireSameDefinition(definition: MachineDefinition, theirs: Requirements): Promise<void> {
   for (const [key, value] of Object.entries(await requirementsOf(definition))) {
     if (theirs[key] === value) continue
-    const what = key.endsWith('.base') ? `the base image ("${key}") is another one: ` : `"${key}" is `
-    throw machineError(
-      'ERR_MACHINE_DIFFERS',
-      `${definition.file} differs from the source's: ${what}${value} here, and ${theirs[key]} there`,
-    )
+    const what = key.endsWith('.base') ? `the base image ("${key}") is another one:` : `"${key}" is`
+    throw differs(definition.file, what, value, theirs[key])
   }
 }
 

@@ -64,6 +64,6 @@ export function unsupported(reason: string, details: Readonly<Record<string, unk
 }
 
 /** `reason` says which part of the arriving state broke which rule. */
-export function invalidState(reason: string, details: Readonly<Record<string, unknown>> = {}): DwcpError<WasmErrorCode> {
-  return wasmError('ERR_MIGRATION_STATE_INVALID', `the arriving state is refused: ${reason}; export it again`, { reason, ...details })
+export function invalidState(reason: string): DwcpError<WasmErrorCode> {
+  return wasmError('ERR_MIGRATION_STATE_INVALID', `the arriving state is refused: ${reason}; export it again`, { reason })
 }

@@ -9,19 +9,12 @@ const GAP_WORDS = 16
 export function writeModule(engine: Uint8Array, memory: Buffer, source: string): Uint8Array {
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
+  const pages = memory.length / 65_536
   const sections = readerOf(engine.subarray(8))
   while (!sections.isAtEnd) {
     const id = sections.varint()
     const content = sections.take(sections.varint())
-    if (id === MEMORY)
-      section(
-        id,
-        new ByteWriter()
-          .varint(1)
-          .varint(0)
-          .varint(memory.length / 65_536)
-          .finish(),
-      )
+    if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
     else section(id, id === EXPORTS ? programExports(content) : id === DATA ? segments(memory) : content)
   }
   const name = Buffer.from('dwcp.program')

@@ -1,6 +1,8 @@
 // As much of the Network Block Device protocol as QEMU's server needs: https://github.com/NetworkBlockDevice/nbd/blob/master/doc/proto.md
+
 import type { Socket } from 'node:net'
 import { getSystemErrorMap } from 'node:util'
+import { ByteWriter } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { SocketReader } from './socket-reader.js'
 
@@ -35,17 +37,14 @@ export class NbdClient implements Disposable {
   static async open(socket: Socket, name: string, context = 'base:allocation'): Promise<NbdClient> {
     const client = new NbdClient(socket)
     const input = client.#input
-    const text = (value: string): Buffer => Buffer.concat([u32(value.length), Buffer.from(value)])
-    const option = (type: number, data: Buffer): Buffer => Buffer.concat([Buffer.from('IHAVEOPT'), u32(type), u32(data.length), data])
     await input.read(18)
-    socket.write(
-      Buffer.concat([
-        u32(FIXED_NEWSTYLE_WITHOUT_ZEROES),
-        option(OPTION.structuredReply, Buffer.alloc(0)),
-        option(OPTION.setMetaContext, Buffer.concat([text(name), u32(1), text(context)])),
-        option(OPTION.exportName, Buffer.from(name)),
-      ]),
-    )
+    const contexts = new ByteWriter().u32(name.length).raw(Buffer.from(name)).u32(1).u32(context.length).raw(Buffer.from(context)).finish()
+    const hello = new ByteWriter().u32(FIXED_NEWSTYLE_WITHOUT_ZEROES)
+    const option = (type: number, data: Uint8Array): unknown => hello.raw(Buffer.from('IHAVEOPT')).u32(type).u32(data.length).raw(data)
+    option(OPTION.structuredReply, Buffer.alloc(0))
+    option(OPTION.setMetaContext, contexts)
+    option(OPTION.exportName, Buffer.from(name))
+    socket.write(hello.finish())
     for (let acknowledged = 0; acknowledged < 2; ) {
       const reply = await input.read(20)
       const data = await input.read(reply.readUInt32BE(16))
@@ -117,21 +116,8 @@ export class NbdClient implements Disposable {
   }
 }
 
-function request(type: number, { offsetBytes, lengthBytes }: DiskRange, flags = 0, cookie = 0): Buffer {
-  const bytes = Buffer.alloc(28)
-  bytes.writeUInt32BE(REQUEST_MAGIC)
-  bytes.writeUInt16BE(flags, 4)
-  bytes.writeUInt16BE(type, 6)
-  bytes.writeUInt32BE(cookie, 12)
-  bytes.writeUIntBE(offsetBytes, 18, 6)
-  bytes.writeUInt32BE(lengthBytes, 24)
-  return bytes
-}
-
-function u32(value: number): Buffer {
-  const bytes = Buffer.alloc(4)
-  bytes.writeUInt32BE(value)
-  return bytes
+function request(type: number, { offsetBytes, lengthBytes }: DiskRange, flags = 0, cookie = 0): Uint8Array {
+  return new ByteWriter().u32(REQUEST_MAGIC).u16(flags).u16(type).u64(cookie).u64(offsetBytes).u32(lengthBytes).finishPooled()
 }
 
 /** The protocol has the error numbers of Linux. */

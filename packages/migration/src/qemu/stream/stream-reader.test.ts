@@ -39,7 +39,7 @@ async function pass(stream: Buffer, pieceBytes: number, copies: boolean) {
   const reader = await StreamReader.open(Readable.from(pieces) as Socket, region, copies ? await loadHash() : undefined)
   const out = new PassThrough({ transform: (bytes, _, done) => done(null, Buffer.from(bytes)) })
   const written = buffer(out)
-  const writer = await StreamWriter.open(out as unknown as Socket, reader.head, { region, isNew: true })
+  const writer = await StreamWriter.open(out as unknown as Socket, reader.head.bytes, { region, isNew: true })
   const fills = new Uint8Array(604)
   async function* chunks() {
     while (!reader.isAtDevices) yield* reader.section()

@@ -30,8 +30,9 @@ const SAME_BLOCK_FULL = PAGE_FLAG.sameBlock | PAGE_FLAG.full
 export class StreamReader {
   /** Whether the last section of memory has begun. QEMU has stopped its guest by then. */
   isAtDevices = false
+  /** The target must get its bytes, with the list of blocks, as an opaque chunk before any page. */
+  readonly head: StreamHead
   readonly #input: SocketReader
-  readonly #head: StreamHead
   readonly #batch: PageBatch
   /** Commands among the pages, which the target gets with the devices. */
   readonly #commands: Buffer[] = []
@@ -40,7 +41,7 @@ export class StreamReader {
 
   private constructor(input: SocketReader, head: StreamHead, batch: PageBatch) {
     this.#input = input
-    this.#head = head
+    this.head = head
     this.#batch = batch
   }
 
@@ -49,11 +50,6 @@ export class StreamReader {
     const input = new SocketReader(socket)
     const head = await readHead((length) => input.read(length), region)
     return new StreamReader(input, head, new PageBatch(head.pages, hash))
-  }
-
-  /** The list of blocks, which the target must get as an opaque chunk before any page. */
-  get head(): Uint8Array {
-    return this.#head.bytes
   }
 
   /** Resolves when the next section has begun to come, or the stream has ended. */
@@ -70,7 +66,7 @@ export class StreamReader {
       const fields = await input.read(4)
       this.#commands.push(Buffer.concat([Uint8Array.of(type), fields, await input.read(fields.readUInt16BE(2))]))
     }
-    if ((type !== SECTION.part && type !== SECTION.end) || !(await input.read(4)).equals(this.#head.sectionId))
+    if ((type !== SECTION.part && type !== SECTION.end) || !(await input.read(4)).equals(this.head.sectionId))
       throw unknownInStream(`a section of type ${type} among the pages`)
     this.isAtDevices = type === SECTION.end
     for (let next = this.#takePages(); next !== 'end'; next = this.#takePages()) {
@@ -96,12 +92,11 @@ export class StreamReader {
     await this.#readFooter()
     const rest = await this.#input.rest(MAX_DEVICE_BYTES)
     if (rest === undefined) throw unknownInStream(`devices with more than ${MAX_DEVICE_BYTES} bytes of state`)
-    return Buffer.concat([...this.#commands, ...sectionAround(SECTION.end, this.#head.sectionId), rest])
+    return Buffer.concat([...this.#commands, ...sectionAround(SECTION.end, this.head.sectionId), rest])
   }
 
   async #readFooter(): Promise<void> {
-    if (!(await this.#input.read(FOOTER_BYTES)).equals(footerOf(this.#head.sectionId)))
-      throw unknownInStream('a section without its footer')
+    if (!(await this.#input.read(FOOTER_BYTES)).equals(footerOf(this.head.sectionId))) throw unknownInStream('a section without its footer')
   }
 
   /** Takes pages for as long as they are there. @returns why it stopped, or how many bytes the next page needs */
@@ -124,7 +119,7 @@ export class StreamReader {
       const { bytes } = input
       if (isNamed) {
         const name = bytes.toString('latin1', input.at + ADDRESS_BYTES + 1, input.at + contentAt)
-        this.#block = this.#head.blocks.find((block) => block.name === name)
+        this.#block = this.head.blocks.find((block) => block.name === name)
       }
       if (this.#block === undefined) throw unknownInStream('a page outside of its blocks')
       input.at = this.#takeRun(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), input.at, contentAt, this.#block)

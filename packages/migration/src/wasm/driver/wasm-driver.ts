@@ -71,7 +71,7 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     hash ??= loadHash()
     return hash
   }
-  const runtime = { limits, logger, record, limitsOf, workerFile, dirtyTracking, parking, maxSilentMs: limits.stopTimeoutMs }
+  const runtime = { limits, logger, record, limitsOf, workerFile, dirtyTracking, maxSilentMs: limits.stopTimeoutMs }
   return {
     kind: 'wasm',
     async run(run) {
@@ -82,13 +82,13 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
       const thread = new WorkerThread(runtime, id)
       try {
         await thread.load(module, { ...limits, maxMemoryBytes }, { seed, restoring: false, memoryBytes: 0 })
-        return new WorkerWasmWorkload(runtime, { id, thread, module, hash: await sharedHash(), maxMemoryBytes })
+        return new WorkerWasmWorkload(runtime, { id, thread, module, hash: await sharedHash(), maxMemoryBytes, parking })
       } catch (error) {
         await thread.terminate({ kind: 'closed' })
         throw error
       }
     },
-    target: () => new WasmTarget({ ...runtime, hash: sharedHash }),
+    target: () => new WasmTarget({ ...runtime, hash: sharedHash, parking }),
     close,
     [Symbol.asyncDispose]: close,
   }

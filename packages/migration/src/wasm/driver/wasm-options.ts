@@ -1,7 +1,6 @@
 import type { Logger } from '@dwcp/interface'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
-import type { Parking } from './parking.js'
 
 /**
  * Limits and settings of the WebAssembly driver.
@@ -65,7 +64,6 @@ export interface WasmRuntime {
   readonly limitsOf?: WasmDriverOptions['limitsOf']
   readonly workerFile?: WasmDriverOptions['workerFile']
   readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
-  readonly parking?: Parking | undefined
   /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
   readonly maxSilentMs?: number
 }

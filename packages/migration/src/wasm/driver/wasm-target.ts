@@ -9,15 +9,18 @@ import { isOpaquePart, PartJoiner } from '../state-parts.js'
 import { decodeHostState } from '../worker/host-state.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { KnownState } from './export-state.js'
-import type { ParkedWorkload } from './parking.js'
+import type { ParkedWorkload, Parking } from './parking.js'
 import type { WasmRuntime } from './wasm-options.js'
 import { ABI_VERSIONS, STATE_VERSION, type WasmWorkload, WorkerWasmWorkload } from './wasm-workload.js'
 import { WorkerThread } from './worker-thread.js'
 
 export interface WasmTargetOptions extends WasmRuntime {
   readonly hash: () => Promise<Hash>
-  /** Called with the worker that is started for the arriving module. */
-  readonly onThread?: (thread: WorkerThread) => void
+  readonly parking?: Parking | undefined
+  /** Called with the module when all of it has arrived, and with the worker that is started for it. */
+  readonly onModule?: (module: Uint8Array, thread: WorkerThread) => void
+  /** Called with the bytes of the host state when the worker has taken it. */
+  readonly onHostState?: (bytes: Uint8Array) => void
 }
 
 /** How many batches may be on their way to the worker, and so in memory, at the same time. */
@@ -140,8 +143,9 @@ export class WasmTarget implements WorkloadTarget {
     }
     this.#started = true
     this.#received = undefined
-    const hash = await this.#options.hash()
-    const workload = new WorkerWasmWorkload(this.#options, { id: grant.workload, thread, module, hash, maxMemoryBytes, arrived })
+    const { hash, parking } = this.#options
+    const parts = { id: grant.workload, thread, module, hash: await hash(), maxMemoryBytes, parking, arrived }
+    const workload = new WorkerWasmWorkload(this.#options, parts)
     await workload.start()
     return workload
   }
@@ -259,7 +263,7 @@ class StateReader {
     await parked?.thread.terminate({ kind: 'moved' })
     const thread = new WorkerThread(this.#options, manifest.workload)
     this.#received.thread = thread
-    this.#options.onThread?.(thread)
+    this.#options.onModule?.(whole, thread)
     const memoryBytes = manifest.regions[0]?.lengthBytes ?? 0
     await thread.load(whole, { ...this.#options.limits, maxMemoryBytes }, { seed: 0, restoring: true, memoryBytes })
   }
@@ -312,5 +316,6 @@ class StateReader {
     if (this.#failure !== undefined) throw this.#failure
     await this.#received.thread?.call('restore', state)
     this.#restored = true
+    this.#options.onHostState?.(whole)
   }
 }

@@ -9,6 +9,7 @@ import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
 import { type ExportedState, exportState, type KnownState, type OnCheckpoint } from './export-state.js'
+import type { Parking } from './parking.js'
 import type { WasmRuntime } from './wasm-options.js'
 import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thread.js'
 
@@ -55,6 +56,7 @@ export interface WasmWorkloadOptions {
   readonly module: Uint8Array
   readonly hash: Hash
   readonly maxMemoryBytes: number
+  readonly parking?: Parking | undefined
   /** The state in which it arrived, if an export can send only what has changed since. */
   readonly arrived?: KnownState | undefined
 }
@@ -157,8 +159,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     if (this.#phase === 'closed' || this.#phase === 'moved') return
     const moved = wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id })
     this.#leave('moved', moved)
-    const { parking } = this.#runtime
-    const { module, maxMemoryBytes } = this.#options
+    const { parking, module, maxMemoryBytes } = this.#options
     const exported = this.#exported
     if (parking === undefined || exported === undefined) return this.#thread.terminate({ kind: 'moved' })
     this.#isParked = true

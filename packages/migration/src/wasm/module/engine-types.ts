@@ -7,10 +7,6 @@ export interface EngineMemory {
   grow(pages: number): number
 }
 
-export interface EngineModule {
-  readonly [Symbol.toStringTag]: string
-}
-
 export interface EngineInstance {
   readonly exports: Readonly<Record<string, unknown>>
 }
@@ -18,10 +14,9 @@ export interface EngineInstance {
 type Imports = Readonly<Record<string, Readonly<Record<string, unknown>>>>
 
 interface Engine {
-  readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => EngineModule
-  readonly Instance: new (module: EngineModule, imports: Imports) => EngineInstance
+  readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object
+  readonly Instance: new (module: object, imports: Imports) => EngineInstance
   readonly Memory: new (descriptor: { readonly initial: number }) => EngineMemory
-  readonly CompileError: new (message: string) => Error
 }
 
 declare const WebAssembly: Engine

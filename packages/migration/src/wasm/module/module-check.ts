@@ -24,7 +24,6 @@ export interface CheckedModule extends ModuleTraits {
   readonly maximumPages: number
   /** Indices of the globals that are part of the state, ascending. */
   readonly mutableGlobals: readonly number[]
-  readonly hasInit: boolean
 }
 
 /**
@@ -55,7 +54,7 @@ export function checkModule(bytes: Uint8Array, maxMemoryBytes: number): CheckedM
     checkFunction(layout, '_initialize', '->', false)
     checkFunction(layout, 'busy', '->i32', false)
   }
-  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, hasInit: layout.exports.has('init'), ...traits }
+  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, ...traits }
 }
 
 function checkImports(layout: ModuleLayout): void {

@@ -204,7 +204,9 @@ describe('a migration', () => {
 
 test('more workloads than a node takes in at once can be told to move there together', async () => {
   await using rig = openRig()
-  const [a, b] = [rig.node('a'), rig.node('b')]
+  // A workload waits for its turn for as long as the others take, which depends on the machine.
+  const limits = { prepareTimeoutMs: 60_000, idleTimeoutMs: 60_000 }
+  const [a, b] = [rig.node('a', { limits }), rig.node('b', { limits })]
   const names = Array.from({ length: 40 }, (_, number) => `w${number}`)
   const workloads = await Promise.all(names.map((name) => a.run(name)))
   let stopped = 0

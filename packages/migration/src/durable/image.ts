@@ -1,6 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeAll } from '@dwcp/base'
+import { readInto, writeAll } from '@dwcp/base'
 import { frameHeader } from '../live/state-framing.js'
 import { invalidState } from '../wasm/errors.js'
 import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../wasm/page-lists.js'
@@ -94,11 +94,7 @@ export class Image implements AsyncDisposable {
   async #read(atBytes: number, lengthBytes: number, into?: ArrayBuffer): Promise<Uint8Array> {
     if (atBytes < 0) throw invalidState('the image is too short')
     const bytes = new Uint8Array(into ?? new ArrayBuffer(lengthBytes), 0, lengthBytes)
-    for (let filled = 0; filled < lengthBytes; ) {
-      const { bytesRead } = await this.#file.read(bytes, filled, lengthBytes - filled, atBytes + filled)
-      if (bytesRead === 0) throw invalidState('the image is too short')
-      filled += bytesRead
-    }
+    if ((await readInto(this.#file, atBytes, bytes)) < lengthBytes) throw invalidState('the image is too short')
     return bytes
   }
 }

@@ -1,6 +1,6 @@
 import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { checkString, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { checkString, disposeOnError, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { encodeJournal, encodeRecord, MAX_WRITE_BYTES, readRecords } from './journal-format.js'
@@ -38,12 +38,7 @@ export async function openJournal(directory: string): Promise<Journal> {
   checkString('directory', directory)
   await mkdir(directory, { recursive: true })
   const lock = await lockDirectory(directory, 'ERR_MIGRATION_JOURNAL_LOCKED')
-  try {
-    return await openFile(join(directory, 'ownership.journal'), lock)
-  } catch (error) {
-    await lock[Symbol.asyncDispose]()
-    throw error
-  }
+  return disposeOnError(lock, () => openFile(join(directory, 'ownership.journal'), lock))
 }
 
 /** A record on its way to the disk. */

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { isValidAt, readAuthority } from './chain.js'
 import { securityError } from './errors.js'
 import type { RecordKind } from './record-file.js'
-import { KeyIdText, Name, Serial } from './statements.js'
+import { KeyIdText, Name, Serial, Text } from './statements.js'
 
 /** The authority's record of a certificate that it has issued. */
 export interface IssuedCertificate {
@@ -18,7 +18,6 @@ export interface IssuedCertificate {
 const ISSUED_MAX = 20_000
 export const GENERATIONS_MAX = 8
 
-const Text = v.pipe(v.string(), v.maxLength(50_000))
 /** One key of the authority. Each rotation adds one. */
 export interface Generation {
   readonly generation: number

@@ -2,7 +2,7 @@ import { checkString } from '@dwcp/base'
 import type { ClusterId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { securityError } from './errors.js'
-import { Name } from './statements.js'
+import { Name, Pem, Text } from './statements.js'
 
 /** What an authority gives to a node. Nothing in it is secret, and all of it is signed. */
 export interface Bundle {
@@ -18,13 +18,12 @@ export interface Bundle {
 const BUNDLE_CHARACTERS_MAX = 8 << 20
 const STATEMENTS_MAX = 20_000
 
-const Pem = v.pipe(v.string(), v.maxLength(200_000))
 const BundleSchema = v.strictObject({
   format: v.literal('dwcp-bundle-1'),
   cluster: Name,
   certificate: Pem,
   authorities: Pem,
-  statements: v.pipe(v.array(v.pipe(v.string(), v.maxLength(50_000))), v.maxLength(STATEMENTS_MAX)),
+  statements: v.pipe(v.array(Text), v.maxLength(STATEMENTS_MAX)),
 })
 
 export const writeBundle = (bundle: Bundle): string => `${JSON.stringify({ format: 'dwcp-bundle-1', ...bundle }, null, 1)}\n`

@@ -5,14 +5,12 @@ import { type SecurityError, securityError } from './errors.js'
 import { keyIdOf } from './keys.js'
 import { clusterUri, isName, nodeUri } from './names.js'
 
-/** What a chain of certificates proves: that a node has this key, for a limited time. It does not prove that the node is admitted. */
+/** What a chain of certificates proves: that a node has this key at present. It does not prove that the node is admitted. */
 export interface ProvenNode {
   readonly nodeId: NodeId
   readonly keyId: KeyId
   /** The certificate's serial number in lower-case hexadecimal. */
   readonly serial: string
-  readonly notBeforeMs: number
-  readonly notAfterMs: number
 }
 
 /** What a chain is checked against: the cluster, its trusted authorities, and the present time. */
@@ -35,7 +33,6 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE---
  */
 export function verifyChain(chain: readonly Uint8Array[], { cluster, authorities, nowMs }: ChainRules): ProvenNode {
   const [leaf, intermediate] = readChain(chain, nowMs)
-  if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
   if (leaf.ca) throw securityError('ERR_SECURITY_CERTIFICATE', "an authority's certificate was shown in place of a node's")
   const vouches = (above: X509Certificate): boolean => leaf.checkIssued(above) && leaf.verify(above.publicKey)
   let issuer = authorities.find(vouches)
@@ -46,9 +43,9 @@ export function verifyChain(chain: readonly Uint8Array[], { cluster, authorities
   if (issuer === undefined) throw unknownIssuer(leaf)
   checkDates(issuer, nowMs, 'an authority')
   const nodeId = readNodeId(leaf, cluster)
-  const { notBeforeMs, notAfterMs } = checkDates(leaf, nowMs, `"${nodeId}"`)
+  checkDates(leaf, nowMs, `"${nodeId}"`)
   if (leaf.publicKey.asymmetricKeyType !== 'ed25519') throw securityError('ERR_SECURITY_KEY', `the key of "${nodeId}" is not of Ed25519`)
-  return { nodeId, keyId: keyIdOf(leaf.publicKey), serial: leaf.serialNumber.toLowerCase(), notBeforeMs, notAfterMs }
+  return { nodeId, keyId: keyIdOf(leaf.publicKey), serial: leaf.serialNumber.toLowerCase() }
 }
 
 /** @throws `ERR_SECURITY_CERTIFICATE` if it is no self-signed one of an authority; `ERR_SECURITY_CLUSTER` if it is for another cluster. */
@@ -67,7 +64,6 @@ export function readAuthority(pem: string, cluster: ClusterId): X509Certificate 
  */
 export function verifyIssuedBy(authority: KeyId, chain: readonly Uint8Array[], nowMs: number): void {
   const [leaf, issuer] = readChain(chain, nowMs)
-  if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
   if (!issuer?.ca || leaf.ca || keyIdOf(issuer.publicKey) !== authority || !leaf.checkIssued(issuer) || !leaf.verify(issuer.publicKey))
     throw securityError('ERR_SECURITY_UNTRUSTED', 'the other end has no certificate of the authority that the token names')
   checkDates(issuer, nowMs, 'an authority')
@@ -85,10 +81,12 @@ export const derFromPem = (pem: string): Uint8Array => read(pem).raw
 export const isValidAt = (certificate: X509Certificate, nowMs: number): boolean =>
   nowMs >= Date.parse(certificate.validFrom) && nowMs <= Date.parse(certificate.validTo)
 
-function readChain(chain: readonly Uint8Array[], nowMs: number): readonly X509Certificate[] {
+function readChain(chain: readonly Uint8Array[], nowMs: number): readonly [X509Certificate, X509Certificate | undefined] {
   checkArray('chain', chain)
   checkNumber('nowMs', nowMs, { min: 0, max: DATE_MS_MAX })
-  return chain.slice(0, CHAIN_MAX).map(readDer)
+  const [leaf, issuer] = chain.slice(0, CHAIN_MAX).map(readDer)
+  if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
+  return [leaf, issuer]
 }
 
 function readDer(der: Uint8Array): X509Certificate {
@@ -116,9 +114,9 @@ function readNodeId(leaf: X509Certificate, cluster: ClusterId): NodeId {
   throw otherCluster(`the certificate of "${nodeId}"`, cluster)
 }
 
-function checkDates(certificate: X509Certificate, nowMs: number, whose: string): { notBeforeMs: number; notAfterMs: number } {
+function checkDates(certificate: X509Certificate, nowMs: number, whose: string): void {
+  if (isValidAt(certificate, nowMs)) return
   const [notBeforeMs, notAfterMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
-  if (nowMs >= notBeforeMs && nowMs <= notAfterMs) return { notBeforeMs, notAfterMs }
   const when =
     nowMs > notAfterMs ? `expired on ${new Date(notAfterMs).toISOString()}` : `is not valid before ${new Date(notBeforeMs).toISOString()}`
   throw securityError(

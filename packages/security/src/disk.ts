@@ -1,5 +1,5 @@
 import { open, rename, rm } from 'node:fs/promises'
-import { syncDirectory } from '@dwcp/base'
+import { disposeOnError, syncDirectory } from '@dwcp/base'
 
 /** A temporary file that later replaces the real one. */
 export interface DraftFile {
@@ -23,12 +23,7 @@ const OWNER_ONLY = 0o600
 export const nodeDisk: Disk = {
   async create(path) {
     const file = await open(path, 'wx', OWNER_ONLY)
-    try {
-      await file.chmod(OWNER_ONLY)
-    } catch (error) {
-      await file.close()
-      throw error
-    }
+    await disposeOnError(file, () => file.chmod(OWNER_ONLY))
     return { write: (bytes) => file.writeFile(bytes), sync: () => file.sync(), close: () => file.close() }
   },
   rename,

@@ -22,7 +22,7 @@ import {
   withLock,
   writeRecord,
 } from './record-file.js'
-import { Name } from './statements.js'
+import { Name, Pem } from './statements.js'
 
 /** Options of {@link openIdentity}. The name and the key are used when the identity is created. */
 export interface IdentityOptions extends RecordOptions {
@@ -65,7 +65,6 @@ export interface NodeIdentity extends Identity, Disposable {
   install(issued: { readonly cluster: string; readonly certificate: string; readonly authorities: string }): Promise<void>
 }
 
-const Pem = v.pipe(v.string(), v.maxLength(200_000))
 export const IDENTITY_RECORD: RecordKind<{ readonly nodeId: NodeId; readonly privateKey: string }> = {
   name: 'identity',
   schema: v.strictObject({ nodeId: Name, privateKey: Pem }),

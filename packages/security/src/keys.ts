@@ -1,9 +1,9 @@
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
+import { promisify } from 'node:util'
 import { verifySignatureAsync } from '@dwcp/base'
 import type { KeyId, SigningDomain } from '@dwcp/interface'
 import { securityError } from './errors.js'
 
-const SEED_BYTES = 32
 /** The bytes before the seed in the PKCS#8 form of an Ed25519 key (RFC 8410, 7). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')
 /** The bytes before the public key in its SPKI form (RFC 8410, 4). */
@@ -28,10 +28,8 @@ export function readKey(pem: string): KeyObject {
   throw securityError('ERR_SECURITY_KEY', 'that is no Ed25519 private key in PEM: make one with "openssl genpkey -algorithm ed25519"')
 }
 
-export const keyFromSeed = (seed: Uint8Array): KeyObject => {
-  if (seed.byteLength !== SEED_BYTES) throw new RangeError(`a seed has ${SEED_BYTES} bytes, not ${seed.byteLength}`)
-  return createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' })
-}
+export const keyFromSeed = (seed: Uint8Array): KeyObject =>
+  createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' })
 
 export const keyPem = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString()
 
@@ -48,11 +46,8 @@ export const publicKeyOf = (raw: Uint8Array): KeyObject =>
 export const keyIdOf = (key: KeyObject): KeyId => `sha-256:${createHash('sha256').update(publicKeyDer(key)).digest('hex')}`
 
 /** Signs `message` for one purpose, on libuv's thread pool. The signature is not valid for another purpose. */
-export function signFor(domain: SigningDomain, message: Uint8Array, key: KeyObject): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    sign(null, inDomain(domain, message), key, (error, signature) => (error ? reject(error) : resolve(signature)))
-  })
-}
+export const signFor = (domain: SigningDomain, message: Uint8Array, key: KeyObject): Promise<Uint8Array> =>
+  promisify(sign)(null, inDomain(domain, message), key)
 
 export async function verifyFor(domain: SigningDomain, message: Uint8Array, key: KeyObject, signature: Uint8Array): Promise<boolean> {
   return verifySignatureAsync(null, inDomain(domain, message), key, signature)

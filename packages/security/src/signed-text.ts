@@ -11,7 +11,6 @@ export interface SignedKind<T> {
 
 /** A decoded text. Its content is only a claim until `isSignedBy` has confirmed the signature. */
 export interface SignedText<T> {
-  readonly text: string
   /** The id of the signing key. */
   readonly kid: string
   readonly payload: T
@@ -43,12 +42,7 @@ export function readSignedText<T>(kind: SignedKind<T>, text: string): SignedText
     if (typ !== kind.typ) throw malformed(kind.typ)
     const payload = v.parse(kind.schema, decode(body))
     const signed = Buffer.from(`${head}.${body}`)
-    return {
-      text: text.trim(),
-      kid,
-      payload,
-      isSignedBy: (publicKey) => verifySignature(null, signed, publicKey, Buffer.from(signature, 'base64url')),
-    }
+    return { kid, payload, isSignedBy: (publicKey) => verifySignature(null, signed, publicKey, Buffer.from(signature, 'base64url')) }
   } catch (cause) {
     throw malformed(kind.typ, cause)
   }

@@ -11,6 +11,9 @@ import { claimsKind, readSignedText, type SignedKind, signText } from './signed-
 type Schema<T> = v.GenericSchema<unknown, T>
 
 export const Name: Schema<string> = v.pipe(v.string(), v.check(isName))
+export const Pem: Schema<string> = v.pipe(v.string(), v.maxLength(200_000))
+/** A statement, a key or a single certificate. */
+export const Text: Schema<string> = v.pipe(v.string(), v.maxLength(50_000))
 export const KeyIdText: Schema<KeyId> = v.pipe(v.string(), v.regex(/^sha-256:[0-9a-f]{64}$/))
 export const Serial: Schema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,40}$/))
 export const Roles: Schema<string[]> = v.pipe(v.array(Name), v.maxLength(ROLES_MAX))

@@ -9,7 +9,7 @@ import { keyIdOf, publicKeyOf } from './keys.js'
 import type { Member } from './node-trust.js'
 import type { RecordKind } from './record-file.js'
 import { orderOf } from './signed-text.js'
-import { Domain, KeyIdText, Name, PublicKeyText, Roles, Serial, type Statement } from './statements.js'
+import { Domain, KeyIdText, Name, PublicKeyText, Roles, Serial, type Statement, Text } from './statements.js'
 
 const MEMBERS_MAX = 10_000
 const REVOKED_MAX = 20_000
@@ -19,7 +19,6 @@ const AUTHORITIES_MAX = 8
 const VOUCHERS_MAX = 2 * AUTHORITIES_MAX
 
 const TimeMs = v.pipe(v.number(), v.integer(), v.minValue(0))
-const Text = v.pipe(v.string(), v.maxLength(50_000))
 
 export interface MemberEntry extends Member {
   /** The node's raw public key in base64url. */

@@ -8,7 +8,7 @@ import { checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/cred
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { readHello } from '../protocol/read-handshake.js'
 import type { Stream } from '../streams/stream.js'
-import { EnrollmentHandler } from './enrollment.js'
+import { answerEnrollments } from './enrollment.js'
 import type { JoinableSessions } from './joinable-sessions.js'
 import type { ListenOptions } from './server-types.js'
 
@@ -33,7 +33,7 @@ const WARN_EVERY_MS = 60_000
 export class ConnectionAcceptor {
   readonly #environment: AcceptorEnvironment
   readonly #tlsServer: TlsServer | undefined
-  readonly #enrollment: EnrollmentHandler | undefined
+  readonly #enroll: ((socket: Socket) => Promise<void>) | undefined
   /** Connections that are not authenticated yet, by remote address and port. */
   readonly #unauthenticated = new Map<string, { destroy(): unknown }>()
   #rotations: AsyncIterator<TlsCredentials> | undefined
@@ -44,7 +44,7 @@ export class ConnectionAcceptor {
     this.#environment = environment
     const { limits, logger, options } = environment
     if (!options.tls) return
-    if (options.enroll) this.#enrollment = new EnrollmentHandler(options.enroll)
+    if (options.enroll) this.#enroll = answerEnrollments(options.enroll)
     // Node would cut the connection without a word. #checkCertificate refuses it with an explanation.
     this.#tlsServer = createTlsServer({
       ...tlsOptions(options.tls, options.postQuantum),
@@ -120,7 +120,9 @@ export class ConnectionAcceptor {
   /** Checks the caller's certificate, and whether it is trusted, before anything that it sends is read. */
   #checkCertificate(socket: TLSSocket): void {
     socket.on('error', () => undefined)
-    if (this.#enrollment && fingerprint(socket) === 'none') return void this.#enroll(socket, this.#enrollment)
+    // A caller that has no certificate counts as unauthenticated until its connection ends.
+    if (this.#enroll && fingerprint(socket) === 'none')
+      return void this.#enroll(socket).catch((error: unknown) => this.#refuse(socket, error))
     const fault = socket.authorized ? '' : messageOf(socket.authorizationError)
     const dates = dateFault(fault, "the caller's certificate", 'the listener')
     try {
@@ -142,15 +144,6 @@ export class ConnectionAcceptor {
     if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return
     this.#warnedMs = clock.monotonicMs()
     logger.warn({ remote: socket.remoteAddress, error }, message)
-  }
-
-  /** Answers a caller that has no certificate. It counts as unauthenticated until its connection ends. */
-  async #enroll(socket: TLSSocket, handler: EnrollmentHandler): Promise<void> {
-    try {
-      await handler.answer(socket)
-    } catch (error) {
-      this.#refuse(socket, error)
-    }
   }
 
   async #receiveHello(socket: Socket): Promise<void> {

@@ -6,8 +6,16 @@ import type { RateOptions } from '../scheduling/rate-limit.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { CarrierOptions } from './carrier-negotiation.js'
 
+/** The options that callers, listeners and transports have in common. */
+export interface SessionOptions extends RateOptions, CarrierOptions {
+  readonly limits?: Partial<AmstLimits>
+  readonly clock?: Clock
+  /** @defaultValue silent */
+  readonly logger?: Logger
+}
+
 /** Options of `connect`. */
-export interface ConnectOptions extends SecurityOptions, RateOptions, CarrierOptions {
+export interface ConnectOptions extends SecurityOptions, SessionOptions {
   /** The only node that is accepted at the address. @defaultValue any node whose certificate the configured authorities signed */
   readonly expect?: NodeId
   /**
@@ -41,10 +49,6 @@ export interface ConnectOptions extends SecurityOptions, RateOptions, CarrierOpt
   readonly signal?: AbortSignal
   /** How long connecting and the handshake may take. @defaultValue 10 s */
   readonly timeoutMs?: number
-  readonly limits?: Partial<AmstLimits>
-  readonly clock?: Clock
-  /** @defaultValue silent */
-  readonly logger?: Logger
 }
 
 /** A number of streams, at least 1, or `'auto'`: the session finds a good number itself. */

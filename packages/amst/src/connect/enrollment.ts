@@ -37,33 +37,29 @@ const ANSWER_TIMEOUT_MS = 30_000
 /** How many callers may wait for an answer. Each holds a request of at most 4 KiB. */
 const WAITING_MAX = 64
 
-/** Answers callers that have no certificate, one at a time, so that a flood of them cannot use up this process. */
-export class EnrollmentHandler {
-  readonly #enroll: Enroll
-  #waiting = 0
-  readonly #turns = new SerialQueue()
-
-  constructor(enroll: Enroll) {
-    this.#enroll = enroll
-  }
-
-  /** Reads a request and sends the answer. @throws the refusal to send instead. It has the code of the cause, but not its message. */
-  async answer(socket: Socket): Promise<void> {
+/**
+ * Answers callers that have no certificate, one at a time, so that a flood of them cannot use up this process.
+ *
+ * @returns a function that reads a request and sends the answer. It throws the refusal to send instead, which has the code of the cause,
+ * but not its message.
+ */
+export function answerEnrollments(enroll: Enroll): (socket: Socket) => Promise<void> {
+  const turns = new SerialQueue()
+  let waiting = 0
+  return async (socket) => {
     const { hello, rest } = await readHello(socket)
     if (hello.kind !== 'enroll' || rest.byteLength > 0)
       throw amstError('ERR_AMST_TLS', 'a caller without a certificate can only request one')
-    if (this.#waiting >= WAITING_MAX)
+    if (waiting >= WAITING_MAX)
       throw amstError('ERR_AMST_LIMIT', `${WAITING_MAX} other callers are waiting for an answer: try again later`, { retryable: true })
-    this.#waiting += 1
-    const answer = await this.#turns
-      .run(() => (socket.destroyed ? '' : this.#enroll(hello.request, channelBinding(socket))))
+    waiting += 1
+    const answer = await turns
+      .run(() => (socket.destroyed ? '' : enroll(hello.request, channelBinding(socket))))
       .catch((cause: unknown) => {
         const code = codeOf(cause)
         throw new DwcpError(code, `it did not accept the request: ${code}`, { cause })
       })
-      .finally(() => {
-        this.#waiting -= 1
-      })
+      .finally(() => (waiting -= 1))
     const bytes = Buffer.from(answer)
     socket.resume()
     socket.end(Buffer.concat([encodeHello({ kind: 'enrolled', lengthBytes: bytes.byteLength }), bytes]))

@@ -2,22 +2,13 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, isIP, type Server as NetServer, type Socket } from 'node:net'
 import { AsyncQueue, writeAddress } from '@dwcp/base'
-import {
-  type Address,
-  type Clock,
-  type Logger,
-  type NodeId,
-  type Principal,
-  resolveClasses,
-  silentLogger,
-  systemClock,
-} from '@dwcp/interface'
+import { type Address, type NodeId, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { isLiteral } from '../address.js'
 import { checkOptions } from '../check-options.js'
 import { DatagramSocket } from '../datagram/udp-socket.js'
 import { type AmstError, amstError } from '../errors.js'
-import { type AmstLimits, resolveLimits } from '../limits.js'
+import { resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, fingerprint, identify, securityFor } from '../protocol/credentials.js'
 import { ADDRESSES_MAX, encodeHello, type HelloOf, transportParametersOf } from '../protocol/handshake-messages.js'
 import { keyExchangeOf } from '../protocol/key-exchange.js'
@@ -53,10 +44,7 @@ export class Listener implements Server {
   readonly #hooks: ListenHooks
   /** What all sessions of this listener have in common. */
   readonly #common: Pick<SessionEnvironment, 'classes' | 'clock' | 'hash' | 'limits' | 'logger' | 'security' | 'sharedRate'>
-  readonly #limits: AmstLimits
   readonly #rate: RateLimit
-  readonly #clock: Clock
-  readonly #logger: Logger
   readonly #instance: Uint8Array
   /** Further addresses of this listener, which callers are told. */
   readonly #furtherAddresses: readonly string[]
@@ -72,15 +60,12 @@ export class Listener implements Server {
     this.nodeId = options.nodeId
     this.#options = options
     this.#hooks = hooks
-    this.#limits = resolveLimits(options.limits)
-    this.#clock = options.clock ?? systemClock
-    this.#logger = options.logger ?? silentLogger
+    const [limits, clock, logger] = [resolveLimits(options.limits), options.clock ?? systemClock, options.logger ?? silentLogger]
     const classes = resolveClasses(options.classes)
-    this.#rate = hooks.sharedRate ?? new RateLimit(this.#clock, options.rateBytesPerSecond)
+    this.#rate = hooks.sharedRate ?? new RateLimit(clock, options.rateBytesPerSecond)
     this.#instance = hooks.instance ?? randomBytes(16)
     this.#furtherAddresses = otherAddresses(options.addresses ?? [])
     const security = securityFor(options, options.host ?? '127.0.0.1')
-    const [clock, limits, logger] = [this.#clock, this.#limits, this.#logger]
     this.#common = { classes, clock, hash, limits, logger, security, sharedRate: this.#rate }
     this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#acceptor.accept(socket))
     this.#acceptor = new ConnectionAcceptor({
@@ -95,13 +80,13 @@ export class Listener implements Server {
 
   async start(): Promise<void> {
     await once(this.#server.listen(this.#options.port ?? 0, this.#options.host ?? '127.0.0.1'), 'listening')
-    this.#server.on('error', (error) => this.#logger.error({ error: error.message }, 'the listener could not accept a connection'))
+    this.#server.on('error', (error) => this.#common.logger.error({ error: error.message }, 'the listener could not accept a connection'))
     const bound = this.#server.address()
     if (bound === null || typeof bound === 'string') return
     this.address = { host: bound.address, port: bound.port }
     if (!this.#options.datagrams) return
     this.#datagrams = (await DatagramSocket.open(bound.address, bound.port)) ?? (await DatagramSocket.open(bound.address, 0))
-    if (!this.#datagrams) this.#logger.warn({}, 'no UDP port could be opened: datagrams are sent as messages')
+    if (!this.#datagrams) this.#common.logger.warn({}, 'no UDP port could be opened: datagrams are sent as messages')
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Session> {
@@ -135,15 +120,16 @@ export class Listener implements Server {
   }
 
   #open(socket: Socket, rest: Buffer, hello: HelloOf<'open'>): void {
+    const { clock, limits, logger } = this.#common
     const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
     const peer = identify(socket, hello.node, this.#options)
     const instance = Buffer.from(hello.instance).toString('hex')
     if (this.#isClosed) throw amstError('ERR_AMST_REFUSED', 'the listener is closing')
     const wireVersion = agreeVersion(hello.versions)
     if (this.#options.accept?.(peer, remote) === false) throw amstError('ERR_AMST_REFUSED', `"${peer.nodeId}" is not accepted here`)
-    if (this.#sessions.size >= this.#limits.sessions) this.#sessions.makeRoom()
-    if (this.#sessions.size >= this.#limits.sessions)
-      throw amstError('ERR_AMST_LIMIT', `${this.#limits.sessions} sessions are open, which is the limit`)
+    if (this.#sessions.size >= limits.sessions) this.#sessions.makeRoom()
+    if (this.#sessions.size >= limits.sessions)
+      throw amstError('ERR_AMST_LIMIT', `${limits.sessions} sessions are open, which is the limit`)
     const { services } = this.#hooks
     const serve = hello.service === undefined ? undefined : services?.get(hello.service)
     const unwanted = serve ? undefined : this.#hooks.admit?.(peer, instance, hello.previous)
@@ -151,8 +137,8 @@ export class Listener implements Server {
     const secret = randomBytes(16)
     const tag = randomBytes(8)
     // The caller may later want more streams than it begins with.
-    const streams = this.#limits.streamsPerSession
-    const allowance = transportParametersOf(this.#limits)
+    const streams = limits.streamsPerSession
+    const allowance = transportParametersOf(limits)
     const session = new TcpSession({
       ...this.#common,
       peer,
@@ -164,10 +150,11 @@ export class Listener implements Server {
       unhandled: serve ? undefined : this.#hooks.unhandled?.(peer, instance),
     })
     const key = exportedKey(socket, secret)
-    const { clock, logger } = this.#common
     const carriers = new CarrierNegotiation(session, { carriers: this.#options.carriers, socket, key, isCaller: false, clock, logger })
     carriers.listen()
     this.#sessions.add(secret, tag, { session, fingerprint: fingerprint(socket), streams, key, serials: new ReplayWindow() })
+    const { port } = this.address
+    const addresses = this.#furtherAddresses.map((other) => (isIP(other) === 0 ? other : writeAddress({ host: other, port })))
     socket.write(
       encodeHello({
         kind: 'accept',
@@ -178,30 +165,18 @@ export class Listener implements Server {
         secret,
         tag,
         version: wireVersion,
-        ...this.#datagramPort(),
-        ...this.#otherAddresses(),
+        ...(this.#datagrams && { datagramPort: this.#datagrams.port === port ? 0 : this.#datagrams.port }),
+        ...(addresses.length > 0 && { addresses }),
         ...(carriers.kinds.length > 0 && { carriers: carriers.kinds }),
         ...(services && { services: [...services.keys()] }),
       }),
     )
-    if (this.#datagrams)
-      routeDatagrams(session, this.#datagrams, { clock: this.#clock, secret: { shared: key ?? secret, tag, isCaller: false } })
+    if (this.#datagrams) routeDatagrams(session, this.#datagrams, { clock, secret: { shared: key ?? secret, tag, isCaller: false } })
     endWhenRevoked(session, this.#options.trust)
     if (serve) serve(session)
     else if (this.#hooks.opened) this.#hooks.opened({ session, instance, tag })
     else this.#queue.push(session)
     session.streams.add(0, { socket, rest })
-  }
-
-  #otherAddresses(): { addresses?: readonly string[] } {
-    if (this.#furtherAddresses.length === 0) return {}
-    const { port } = this.address
-    return { addresses: this.#furtherAddresses.map((other) => (isIP(other) === 0 ? other : writeAddress({ host: other, port }))) }
-  }
-
-  #datagramPort(): { datagramPort?: number } {
-    if (!this.#datagrams) return {}
-    return { datagramPort: this.#datagrams.port === this.address.port ? 0 : this.#datagrams.port }
   }
 }
 

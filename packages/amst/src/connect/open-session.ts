@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
+import { checkOneOf } from '@dwcp/base'
 import { type Address, checkRate, isDwcpError, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { parseAddress } from '../address.js'
+import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, identify, securityFor } from '../protocol/credentials.js'
@@ -12,6 +14,8 @@ import { keyExchangeOf } from '../protocol/key-exchange.js'
 import { agreeVersion, WIRE_VERSIONS } from '../protocol/protocol-version.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 import { TcpSession } from '../session/session.js'
+import type { Session } from '../session/session-types.js'
+import { SESSION_MODES } from '../streams/path-mode.js'
 import { CarrierNegotiation } from './carrier-negotiation.js'
 import type { ConnectOptions } from './connect-options.js'
 import { answerLimit, connectedOne, dial } from './dial.js'
@@ -44,6 +48,23 @@ const CONNECT_TIMEOUT_MS = 10_000
 /** The errors of a connection that ended before it got an answer. */
 const BROKEN_OFF: readonly string[] = ['ERR_AMST_HANDSHAKE', 'ERR_AMST_UNREACHABLE']
 const NO_TAG = new Uint8Array(8)
+
+/**
+ * Opens a session. Resolves once the first stream is open; the others join in the background, and are replaced when they die.
+ *
+ * @throws `ERR_AMST_UNREACHABLE`, `ERR_AMST_TIMEOUT`, `ERR_AMST_TLS`, `ERR_AMST_SECURITY_MISMATCH`, `ERR_AMST_IDENTITY`,
+ * `ERR_AMST_UNTRUSTED`, `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_REFUSED`, `ERR_AMST_VERSION`, `ERR_AMST_HANDSHAKE`, or `signal.reason`.
+ */
+export async function connect(address: Address | string, options: ConnectOptions): Promise<Session> {
+  checkOptions(options, 'nodeId')
+  try {
+    checkOneOf('mode', options.mode ?? 'auto', SESSION_MODES)
+    return (await openSession(parseAddress(address), options, {})).session
+  } catch (error) {
+    options.socket?.destroy()
+    throw error
+  }
+}
 
 /** Opens a session as `connect` does, which says what it throws. */
 export async function openSession(address: Address, options: ConnectOptions, hooks: DialHooks): Promise<OpenedSession> {

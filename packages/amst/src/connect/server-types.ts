@@ -1,13 +1,11 @@
-import type { Address, Clock, Logger, NodeId, Principal } from '@dwcp/interface'
-import type { AmstLimits } from '../limits.js'
+import type { Address, NodeId, Principal } from '@dwcp/interface'
 import type { SecurityOptions } from '../protocol/credentials.js'
-import type { RateOptions } from '../scheduling/rate-limit.js'
 import type { Session } from '../session/session-types.js'
-import type { CarrierOptions } from './carrier-negotiation.js'
+import type { SessionOptions } from './connect-options.js'
 import type { Enroll } from './enrollment.js'
 
 /** Options of `listen`. */
-export interface ListenOptions extends SecurityOptions, RateOptions, CarrierOptions {
+export interface ListenOptions extends SecurityOptions, SessionOptions {
   /** The address to listen on. @defaultValue 127.0.0.1 */
   readonly host?: string
   /** The port to listen on. @defaultValue 0: any free one */
@@ -26,10 +24,6 @@ export interface ListenOptions extends SecurityOptions, RateOptions, CarrierOpti
   readonly enroll?: Enroll
   /** Offers datagrams over UDP, on the same port number if it is free. @defaultValue false */
   readonly datagrams?: boolean
-  readonly limits?: Partial<AmstLimits>
-  readonly clock?: Clock
-  /** @defaultValue silent */
-  readonly logger?: Logger
 }
 
 /** A listener on one port. Iterate over it to get its sessions as they open; only one reader may do so. */

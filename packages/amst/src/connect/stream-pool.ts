@@ -1,6 +1,5 @@
-import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import { asError, Backoff } from '@dwcp/base'
+import { asError, Backoff, SharedAbort } from '@dwcp/base'
 import { type Address, type Clock, isDwcpError, type Logger } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
@@ -45,14 +44,12 @@ export class StreamPool {
   readonly #trying = new Set<number>()
   /** Additional addresses that failed, and are not tried again before RETRY_MS. */
   readonly #waiting = new Set<number>()
-  readonly #over = new AbortController()
+  readonly #over = new SharedAbort()
 
   constructor(session: TcpSession, joinable: JoinableSession, environment: StreamPoolEnvironment) {
     this.#session = session
     this.#joinable = joinable
     this.#environment = environment
-    // Each stream that joins adds a listener, and there may be more than Node's warning allows.
-    setMaxListeners(0, this.#over.signal)
     void session.closed.then(() => {
       this.#over.abort(amstError('ERR_AMST_CLOSED', 'the session is over'))
       this.#retryNow()

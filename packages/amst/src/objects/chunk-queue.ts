@@ -30,7 +30,7 @@ export class ChunkQueue {
 
   /** Whether the class has a chunk that is ready to be sent. */
   isWaiting(className: TrafficClass): boolean {
-    return this.#turns.get(className)?.some(({ isReady }) => isReady) ?? false
+    return this.#turns.get(className)?.some(({ window }) => window.isReady) ?? false
   }
 
   next(className: TrafficClass, stream: Stream): Frame | undefined {
@@ -39,12 +39,13 @@ export class ChunkQueue {
       const object = turn.shift()
       if (!object) return undefined
       turn.push(object)
-      const chunk = object.take(stream)
+      const chunk = object.window.take(stream)
       if (chunk) return chunk
     }
     return undefined
   }
 
+  /** Sends again what a dead stream carried. */
   requeue(stream: Stream): void {
     // A copy, because the turns change as soon as an object has something to send.
     for (const object of [...this.#turns.values()].flat()) object.requeue(stream)

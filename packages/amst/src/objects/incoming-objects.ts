@@ -1,4 +1,4 @@
-import { AsyncQueue, registerOnce } from '@dwcp/base'
+import { AsyncQueue } from '@dwcp/base'
 import type { Clock, Principal } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
@@ -10,7 +10,8 @@ import type { IncomingTransfer, ObjectReceiver } from '../storage/incoming-trans
 import type { Stream } from '../streams/stream.js'
 import { IncomingObjectState } from './incoming-object.js'
 
-export interface IncomingObjectsEnvironment {
+/** What the objects of both directions need of their session. */
+export interface ObjectsEnvironment {
   readonly peer: Principal
   readonly clock: Clock
   readonly hash: Hash
@@ -19,12 +20,12 @@ export interface IncomingObjectsEnvironment {
 }
 
 export class IncomingObjects {
-  readonly #environment: IncomingObjectsEnvironment
+  readonly #environment: ObjectsEnvironment
   readonly #sendControl: SendControl
   readonly #windowBytes: number
   /** The objects whose name has no receiver. */
   readonly transfers: AsyncQueue<IncomingTransfer> = new AsyncQueue()
-  readonly #receivers = new Map<string, ObjectReceiver>()
+  readonly receivers: Map<string, ObjectReceiver> = new Map()
   readonly #objects = new Map<number, IncomingObjectState>()
   #lastOpened = 0
   received = 0
@@ -32,7 +33,7 @@ export class IncomingObjects {
   /** How much the windows of the objects have grown in total. */
   #grownBytes = 0
 
-  constructor(environment: IncomingObjectsEnvironment, sendControl: SendControl) {
+  constructor(environment: ObjectsEnvironment, sendControl: SendControl) {
     this.#environment = environment
     this.#sendControl = sendControl
     this.#windowBytes = Math.min(environment.limits.objectWindowBytes, environment.allowance.objectWindowBytes)
@@ -40,10 +41,6 @@ export class IncomingObjects {
 
   get open(): number {
     return this.#objects.size
-  }
-
-  receive(name: string, on: ObjectReceiver): Disposable {
-    return registerOnce(this.#receivers, name, on)
   }
 
   /** Handles a chunk. It may arrive before its object's open frame, which travels on another stream. */
@@ -103,7 +100,7 @@ export class IncomingObjects {
     const object = this.#objects.get(id) ?? this.#begin(id)
     this.#lastOpened = id
     const transfer = object.transfer(openFrame)
-    const on = this.#receivers.get(transfer.name)
+    const on = this.receivers.get(transfer.name)
     if (on) void deliver(transfer, on)
     else this.transfers.push(transfer)
   }

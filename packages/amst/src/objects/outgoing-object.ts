@@ -1,7 +1,6 @@
 import { Deferred } from '@dwcp/base'
 import type { ObjectProgress, ObjectReceipt, TrafficClass } from '@dwcp/interface'
 import { amstError } from '../errors.js'
-import type { Frame } from '../protocol/frame.js'
 import type { EndFrame, HaveRange, WindowUpdate } from '../protocol/frame-bodies.js'
 import type { Stream } from '../streams/stream.js'
 import { type ChunkSender, type OutgoingEnvironment, SendWindow } from './send-window.js'
@@ -17,7 +16,7 @@ export interface ObjectSender extends ChunkSender {
 export abstract class Outgoing {
   readonly id: number
   protected readonly environment: OutgoingEnvironment
-  protected readonly window: SendWindow
+  readonly window: SendWindow
   protected ackedBytes = 0
   /** Known once the whole source has been read. */
   protected endFrame: EndFrame | undefined
@@ -30,15 +29,6 @@ export abstract class Outgoing {
     this.id = id
     this.environment = environment
     this.window = new SendWindow(id, environment)
-  }
-
-  get resentBytes(): number {
-    return this.window.resentBytes
-  }
-
-  /** Whether a chunk is ready to be sent. */
-  get isReady(): boolean {
-    return this.window.isReady
   }
 
   /** Bytes that are not yet acknowledged, as far as the object's length is known. */
@@ -55,11 +45,6 @@ export abstract class Outgoing {
   /** Takes the receiver's report of the blocks that it already has. */
   abstract have(ranges: readonly HaveRange[]): void
   protected abstract progress(): ObjectProgress
-
-  /** Takes the next chunk, to send it on that stream. */
-  take(stream: Stream): Frame | undefined {
-    return this.window.take(stream)
-  }
 
   /** The receiving application has completed the object. */
   done(): void {

@@ -1,8 +1,6 @@
 import { codeOf, messageOf, onAbort } from '@dwcp/base'
 import { type ObjectProgress, type ObjectReceipt, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
-import type { AmstLimits } from '../limits.js'
 import { FRAME, type ReceivedFrame } from '../protocol/frame.js'
 import {
   areBlocks,
@@ -13,8 +11,8 @@ import {
   encodeFailure,
   encodeOpenFrame,
 } from '../protocol/frame-bodies.js'
-import type { TransportParameters } from '../protocol/handshake-messages.js'
 import { type BlockSource, isBlockSource, type SendSource, type StreamSource, sourceOf } from '../storage/sources.js'
+import type { ObjectsEnvironment } from './incoming-objects.js'
 import { OutgoingBlocks } from './outgoing-blocks.js'
 import type { ObjectSender, Outgoing } from './outgoing-object.js'
 import { OutgoingStream } from './outgoing-stream.js'
@@ -38,12 +36,6 @@ export interface SendOptions {
   readonly onProgress?: (progress: ObjectProgress) => void
 }
 
-export interface OutgoingObjectsEnvironment {
-  readonly hash: Hash
-  readonly limits: AmstLimits
-  readonly allowance: TransportParameters
-}
-
 /**
  * How much of a new object is sent on a near path before the peer's first answer. The peer may have some of it already, from an earlier
  * transfer, and there a round trip costs little. On a wide-area path this limit does not apply, so that each stream gets a chunk at once.
@@ -53,7 +45,7 @@ const NAME_BYTES_MAX = 1024
 const KEY_BYTES_MAX = 255
 
 export class OutgoingObjects {
-  readonly #environment: OutgoingObjectsEnvironment
+  readonly #environment: ObjectsEnvironment
   readonly #sender: ObjectSender
   readonly #objects = new Map<number, Outgoing>()
   #nextId = 1
@@ -61,7 +53,7 @@ export class OutgoingObjects {
   /** Bytes that were sent again, of objects that have ended. */
   #resentBytes = 0
 
-  constructor(environment: OutgoingObjectsEnvironment, sender: ObjectSender) {
+  constructor(environment: ObjectsEnvironment, sender: ObjectSender) {
     this.#environment = environment
     this.#sender = sender
   }
@@ -71,7 +63,7 @@ export class OutgoingObjects {
   }
 
   get resentBytes(): number {
-    return [...this.#objects.values()].reduce((sum, object) => sum + object.resentBytes, this.#resentBytes)
+    return [...this.#objects.values()].reduce((sum, object) => sum + object.window.resentBytes, this.#resentBytes)
   }
 
   async send(given: SendSource, options: SendOptions): Promise<ObjectReceipt> {
@@ -128,29 +120,29 @@ export class OutgoingObjects {
     else if (type === FRAME.done) object.done()
     else {
       const { code, message } = decodeFailure(body)
-      this.#forget(object)
-      object.fail(amstError('ERR_AMST_REJECTED', `the receiver rejected the object: ${message}`, { details: { peerCode: code } }))
+      this.#fail(object, amstError('ERR_AMST_REJECTED', `the receiver rejected the object: ${message}`, { details: { peerCode: code } }))
     }
   }
 
   failAll(reason: Error): void {
-    for (const object of [...this.#objects.values()]) {
-      this.#forget(object)
-      object.fail(reason)
-    }
+    for (const object of [...this.#objects.values()]) this.#fail(object, reason)
   }
 
   /** Gives an object up and tells the peer, unless it has ended. */
   #cancel(object: Outgoing, reason: unknown): void {
     if (!this.#objects.has(object.id)) return
     this.#sender.sendControl(FRAME.cancel, object.id, encodeFailure(codeOf(reason), messageOf(reason)))
+    this.#fail(object, reason)
+  }
+
+  #fail(object: Outgoing, reason: unknown): void {
     this.#forget(object)
     object.fail(reason)
   }
 
   #forget(object: Outgoing): void {
     if (!this.#objects.delete(object.id)) return
-    this.#resentBytes += object.resentBytes
+    this.#resentBytes += object.window.resentBytes
     this.#sender.remove(object)
   }
 
@@ -160,24 +152,16 @@ export class OutgoingObjects {
       throw new RangeError(`a name of ${Buffer.byteLength(name)} bytes is past ${NAME_BYTES_MAX}`)
     if (Buffer.byteLength(key) > KEY_BYTES_MAX)
       throw new RangeError(`a key of ${Buffer.byteLength(key)} bytes is past the limit of ${KEY_BYTES_MAX}: use a digest of it`)
-    if (metadata.byteLength > this.#environment.allowance.metadataBytes) {
-      throw new RangeError(
-        `metadata of ${metadata.byteLength} bytes is past the peer's limit of ${this.#environment.allowance.metadataBytes}`,
-      )
-    }
+    const { metadataBytes } = this.#environment.allowance
+    if (metadata.byteLength > metadataBytes)
+      throw new RangeError(`metadata of ${metadata.byteLength} bytes is past the peer's limit of ${metadataBytes}`)
     const inBlocks = isBlockSource(source)
     if (inBlocks && !areBlocks(source.lengthBytes, chunkBytes))
       throw new RangeError(`${source.lengthBytes} bytes are too many blocks of ${chunkBytes}: allow larger chunks, or send it in parts`)
     if (key !== '' && !inBlocks)
       throw new TypeError('only bytes and sources that can be read at any offset can be resumed: send fileSource(path)')
-    const { lengthBytes } = source
-    return encodeOpenFrame({
-      className: TRAFFIC_CLASSES.indexOf(className),
-      lengthBytes,
-      blockBytes: inBlocks ? chunkBytes : 0,
-      key,
-      name,
-      metadata,
-    })
+    const blockBytes = inBlocks ? chunkBytes : 0
+    const classNumber = TRAFFIC_CLASSES.indexOf(className)
+    return encodeOpenFrame({ className: classNumber, lengthBytes: source.lengthBytes, blockBytes, key, name, metadata })
   }
 }

@@ -61,6 +61,7 @@ export class SendWindow {
     this.#windowBytes = initialWindowBytes
   }
 
+  /** Whether a chunk is ready to be sent. */
   get isReady(): boolean {
     return this.#ready.length > 0
   }
@@ -98,6 +99,7 @@ export class SendWindow {
     this.#sender.pump()
   }
 
+  /** Takes the next chunk, to send it on that stream. */
   take(stream: Stream): Frame | undefined {
     const chunk = this.#ready.shift()
     if (!chunk) return undefined

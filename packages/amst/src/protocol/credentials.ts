@@ -1,7 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { BlockList, isIP, type Socket } from 'node:net'
 import { type DetailedPeerCertificate, type SecureContextOptions, TLSSocket } from 'node:tls'
-import { asError, codeOf, messageOf } from '@dwcp/base'
+import { asError, codeOf, credentialsOf, messageOf } from '@dwcp/base'
 import {
   type Clock,
   type CredentialSource,
@@ -74,8 +74,6 @@ export function securityFor(options: SecurityOptions, host: string): Security {
       : 'no "tls" was given: give { key, cert, ca }, or plaintext: true for loopback',
   )
 }
-
-const credentialsOf = (tls: TlsCredentials | CredentialSource): TlsCredentials => ('credentials' in tls ? tls.credentials() : tls)
 
 export const TLS_VERSIONS = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as const
 

@@ -1,3 +1,5 @@
+import type { ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
+
 /** The frame types. Those from 16 on arrive in order, and are sent again if their stream dies (see session/control-queue.ts). */
 export const FRAME = {
   ping: 1,
@@ -40,22 +42,7 @@ export interface Frame {
 
 export type SendControl = (type: FrameType, id: number, body: Uint8Array) => void
 
-export interface ReceivedFrame extends Frame {
-  /** The last control frame that the peer has received in order. */
-  readonly ack: number
-  readonly body: Buffer
-  readonly digest: Uint8Array
-  /** Whether the body matches its digest. */
-  readonly intact: boolean
-}
-
-const TYPES: ReadonlyMap<number, FrameType> = new Map(Object.values(FRAME).map((type) => [type, type]))
-
-/** Checks the number of a frame type. @throws RangeError for an unknown one; streams refuse those earlier. */
-export function frameTypeOf(type: number): FrameType {
-  const known = TYPES.get(type)
-  if (known === undefined) throw new RangeError(`no frame has type ${type}`)
-  return known
-}
+/** A frame of one of the types above, since streams refuse all others. `ack` is the last control frame that the peer has received in order. */
+export type ReceivedFrame = Omit<ReceivedStreamFrame, 'body'> & { readonly body: Buffer }
 
 export const EMPTY: Uint8Array = new Uint8Array(0)

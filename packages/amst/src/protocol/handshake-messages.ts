@@ -32,31 +32,29 @@ export interface TransportParameters {
   readonly reconnectMs: number
 }
 
+/** What each end says of itself when a session is opened. */
+interface Party {
+  readonly node: string
+  /** Identifies the process, and is drawn when it starts. */
+  readonly instance: Uint8Array
+  readonly streams: number
+  readonly allowance: TransportParameters
+  /** The services that its transport offers. */
+  readonly services?: readonly string[]
+}
+
 export type Hello =
-  /**
-   * Opens a session. `instance` identifies the caller's process, and is drawn when it starts. `previous` is the tag of the last session
-   * with this peer, which is over for the caller.
-   */
-  | {
+  /** Opens a session. `previous` is the tag of the last session with this peer, which is over for the caller. */
+  | (Party & {
       readonly kind: 'open'
-      readonly node: string
-      readonly instance: Uint8Array
-      readonly streams: number
-      readonly allowance: TransportParameters
       readonly previous: Uint8Array
       /** The versions of frames that the caller speaks. If the hello has no such field: only 1. */
       readonly versions: WireVersions
       /** The service with which the caller wants a session of its own. */
       readonly service?: string
-      /** The services that the caller's transport offers. */
-      readonly services?: readonly string[]
-    }
-  | {
+    })
+  | (Party & {
       readonly kind: 'accept'
-      readonly node: string
-      readonly instance: Uint8Array
-      readonly streams: number
-      readonly allowance: TransportParameters
       readonly secret: Uint8Array
       readonly tag: Uint8Array
       /** The version of the frames that follow. If the hello has no such field: 1. */
@@ -67,9 +65,7 @@ export type Hello =
       readonly addresses?: readonly string[]
       /** The direct carriers that the caller may ask for. */
       readonly carriers?: readonly string[]
-      /** The services that the listener's transport offers. */
-      readonly services?: readonly string[]
-    }
+    })
   | { readonly kind: 'join'; readonly secret: Uint8Array; readonly index: number }
   | { readonly kind: 'joined' }
   | { readonly kind: 'refuse'; readonly code: string; readonly message: string }
@@ -84,17 +80,20 @@ export type Hello =
 
 export type HelloOf<Kind extends Hello['kind']> = Extract<Hello, { readonly kind: Kind }>
 
-/** What an end with these limits accepts. */
-export const transportParametersOf = (limits: AmstLimits): TransportParameters => ({
-  chunkBytes: limits.chunkBytes,
-  initialWindowBytes: limits.initialWindowBytes,
-  objectWindowBytes: limits.objectWindowBytes,
-  openObjects: limits.openObjects,
-  metadataBytes: limits.metadataBytes,
-  messageBytes: limits.messageBytes,
-  pendingRequests: limits.pendingRequests,
-  reconnectMs: limits.reconnectMs,
+/** Collects the parameters. `valueOf` gets the name of each, and its smallest valid value. */
+const parametersOf = (valueOf: (name: keyof TransportParameters, least: number) => number): TransportParameters => ({
+  chunkBytes: valueOf('chunkBytes', 1),
+  initialWindowBytes: valueOf('initialWindowBytes', 1),
+  objectWindowBytes: valueOf('objectWindowBytes', 1),
+  openObjects: valueOf('openObjects', 1),
+  metadataBytes: valueOf('metadataBytes', 0),
+  messageBytes: valueOf('messageBytes', 1),
+  pendingRequests: valueOf('pendingRequests', 1),
+  reconnectMs: valueOf('reconnectMs', 0),
 })
+
+/** What an end with these limits accepts. */
+export const transportParametersOf = (limits: AmstLimits): TransportParameters => parametersOf((name) => limits[name])
 
 export function encodeHello(hello: Hello): Buffer {
   const { kind, ...fields } = hello
@@ -141,7 +140,6 @@ export function decodeHello(bytes: Buffer): Hello {
         ...fields.party(),
         previous: fields.bytes('previous', 8),
         versions: fields.versions(),
-        ...fields.services(),
         ...(fields.has('service') && { service: fields.text('service') }),
       }
     case 'accept':
@@ -151,10 +149,9 @@ export function decodeHello(bytes: Buffer): Hello {
         secret: fields.bytes('secret', 16),
         tag: fields.bytes('tag', 8),
         version: fields.has('version') ? fields.integer('version', 1) : 1,
-        ...fields.datagrams(),
-        ...fields.addresses(),
-        ...fields.carriers(),
-        ...fields.services(),
+        ...(fields.has('datagramPort') && { datagramPort: fields.integer('datagramPort', 0, 65_535) }),
+        ...(fields.has('addresses') && { addresses: fields.addresses() }),
+        ...(fields.has('carriers') && { carriers: fields.names('carriers') }),
       }
     case 'join':
       return { kind, secret: fields.bytes('secret', 16), index: fields.integer('index', 0) }
@@ -210,22 +207,14 @@ class Fields {
     return new Fields(value)
   }
 
-  party(): { node: string; instance: Uint8Array; streams: number; allowance: TransportParameters } {
-    const nested = new Fields(this.#values.get('allowance'))
+  party(): Party {
+    const allowed = new Fields(this.#values.get('allowance'))
     return {
       node: this.text('node'),
       instance: this.bytes('instance', 16),
       streams: this.integer('streams', 1),
-      allowance: {
-        chunkBytes: nested.integer('chunkBytes', 1),
-        initialWindowBytes: nested.integer('initialWindowBytes', 1),
-        objectWindowBytes: nested.integer('objectWindowBytes', 1),
-        openObjects: nested.integer('openObjects', 1),
-        metadataBytes: nested.integer('metadataBytes', 0),
-        messageBytes: nested.integer('messageBytes', 1),
-        pendingRequests: nested.integer('pendingRequests', 1),
-        reconnectMs: nested.has('reconnectMs') ? nested.integer('reconnectMs', 0) : 0,
-      },
+      allowance: parametersOf((name, least) => (name === 'reconnectMs' && !allowed.has(name) ? 0 : allowed.integer(name, least))),
+      ...(this.has('services') && { services: this.names('services') }),
     }
   }
 
@@ -236,34 +225,14 @@ class Fields {
     throw wrong('versions')
   }
 
-  datagrams(): { datagramPort?: number } {
-    if (!this.has('datagramPort')) return {}
-    const datagramPort = this.integer('datagramPort', 0)
-    if (datagramPort > 65_535) throw wrong('datagramPort')
-    return { datagramPort }
-  }
-
-  addresses(): { addresses?: readonly string[] } {
+  addresses(): readonly string[] {
     const value = this.#values.get('addresses')
-    if (value === undefined) return {}
-    if (!Array.isArray(value) || value.length > ADDRESSES_MAX) throw wrong('addresses')
-    return {
-      addresses: value.map((text: unknown) => {
-        if (typeof text === 'string' && isLiteral(text)) return text
-        throw wrong('addresses')
-      }),
-    }
+    const isAddress = (text: unknown): boolean => typeof text === 'string' && isLiteral(text)
+    if (Array.isArray(value) && value.length <= ADDRESSES_MAX && value.every(isAddress)) return value
+    throw wrong('addresses')
   }
 
-  carriers(): { carriers?: readonly string[] } {
-    return this.has('carriers') ? { carriers: this.#names('carriers') } : {}
-  }
-
-  services(): { services?: readonly string[] } {
-    return this.has('services') ? { services: this.#names('services') } : {}
-  }
-
-  #names(field: string): readonly string[] {
+  names(field: string): readonly string[] {
     const value = this.#values.get(field)
     if (!Array.isArray(value)) throw wrong(field)
     return value.filter((name: unknown) => typeof name === 'string')
@@ -279,10 +248,9 @@ class Fields {
     throw wrong(name)
   }
 
-  /** Reads an integer from `least` to 2^31 - 1. */
-  integer(name: string, least: number): number {
+  integer(name: string, least: number, most = 2 ** 31 - 1): number {
     const value = this.#values.get(name)
-    if (typeof value === 'number' && Number.isInteger(value) && value >= least && value < 2 ** 31) return value
+    if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value
     throw wrong(name)
   }
 

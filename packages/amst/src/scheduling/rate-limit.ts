@@ -55,6 +55,7 @@ class SharedBucket {
     this.#fairQueue.charge(wake, bytes, weight)
   }
 
+  /** Calls `wake` once, when it may send. Repeated calls with the same `wake` count as one. */
   wait(wake: Waiter): void {
     this.#waiting.add(wake)
     if (!this.#timer) this.#arm()
@@ -97,51 +98,35 @@ class SharedBucket {
  * objects get the rest of the rate.
  */
 export class RateLimit {
-  readonly #all: SharedBucket
-  readonly #control: SharedBucket
+  /** Counts everything that is sent. Chunks wait for it. */
+  readonly all: SharedBucket
+  readonly control: SharedBucket
 
   constructor(clock: Clock, bytesPerSecond: number = Number.POSITIVE_INFINITY) {
     checkRate(bytesPerSecond)
-    this.#all = new SharedBucket(clock, bytesPerSecond)
-    this.#control = new SharedBucket(clock, bytesPerSecond)
+    this.all = new SharedBucket(clock, bytesPerSecond)
+    this.control = new SharedBucket(clock, bytesPerSecond)
   }
 
   get bytesPerSecond(): number {
-    return this.#all.bytesPerSecond
+    return this.all.bytesPerSecond
   }
 
   /** @throws RangeError below 1. */
   set(bytesPerSecond: number): void {
     checkRate(bytesPerSecond)
-    this.#all.set(bytesPerSecond)
-    this.#control.set(bytesPerSecond)
-  }
-
-  admits(kind: 'chunk' | 'control', wake: Waiter): boolean {
-    return this.#gate(kind).admits(wake)
+    this.all.set(bytesPerSecond)
+    this.control.set(bytesPerSecond)
   }
 
   spendControl(bytes: number, wake: Waiter): void {
-    this.#control.spend(bytes, wake, 1)
+    this.control.spend(bytes, wake, 1)
     // Objects have to wait for these bytes, but they do not count for the turns among objects. Hence the infinite weight.
-    this.#all.spend(bytes, wake, Number.POSITIVE_INFINITY)
-  }
-
-  spendChunk(bytes: number, wake: Waiter, weight: number): void {
-    this.#all.spend(bytes, wake, weight)
-  }
-
-  /** Calls `wake` once, when it may send. Repeated calls with the same `wake` count as one. */
-  wait(kind: 'chunk' | 'control', wake: Waiter): void {
-    this.#gate(kind).wait(wake)
+    this.all.spend(bytes, wake, Number.POSITIVE_INFINITY)
   }
 
   forget(wake: Waiter): void {
-    this.#all.forget(wake)
-    this.#control.forget(wake)
-  }
-
-  #gate(kind: 'chunk' | 'control'): SharedBucket {
-    return kind === 'chunk' ? this.#all : this.#control
+    this.all.forget(wake)
+    this.control.forget(wake)
   }
 }

@@ -1,4 +1,4 @@
-import { type ClassShares, type Clock, type TrafficClass } from '@dwcp/interface'
+import type { ClassShares, Clock, TrafficClass } from '@dwcp/interface'
 import { type ClassRates, ClassScheduler } from './class-scheduler.js'
 import { RateLimit, type Waiter } from './rate-limit.js'
 
@@ -79,8 +79,8 @@ export class SendScheduler {
   /** Whether messages and control frames may be sent now. If not, `ready` is called when they may. */
   admitsControl(): boolean {
     for (const limit of this.#limits) {
-      if (limit.admits('control', this.#wake)) continue
-      if (!this.#isOver) limit.wait('control', this.#wake)
+      if (limit.control.admits(this.#wake)) continue
+      if (!this.#isOver) limit.control.wait(this.#wake)
       return false
     }
     return true
@@ -95,8 +95,8 @@ export class SendScheduler {
     const nowMs = this.#clock.monotonicMs()
     const waitMs = this.#scheduler.waitMs(nowMs, isWaiting)
     if (waitMs === Number.POSITIVE_INFINITY || this.#isOver) return undefined
-    const limit = this.#limits.find((one) => !one.admits('chunk', this.#wake))
-    if (limit) limit.wait('chunk', this.#wake)
+    const limit = this.#limits.find((one) => !one.all.admits(this.#wake))
+    if (limit) limit.all.wait(this.#wake)
     else if (waitMs > 0) this.#wakeLater(waitMs)
     else {
       this.#release()
@@ -108,7 +108,7 @@ export class SendScheduler {
 
   spend(name: TrafficClass, bodyBytes: number): void {
     this.#scheduler.spend(name, bodyBytes + FRAME_COST_BYTES, this.#clock.monotonicMs())
-    for (const limit of this.#limits) limit.spendChunk(bodyBytes + FRAME_COST_BYTES, this.#wake, this.#classes[name].weight)
+    for (const limit of this.#limits) limit.all.spend(bodyBytes + FRAME_COST_BYTES, this.#wake, this.#classes[name].weight)
   }
 
   stop(): void {

@@ -19,13 +19,15 @@ const FRAME_COST_BYTES = 128
 export class ControlQueue {
   readonly #queueBytes: number
   readonly #queued: Queued[] = []
-  #unacknowledged: Frame[] = []
-  /** How many of the unacknowledged frames were written to the present stream. */
+  /** The frames that the peer has not acknowledged. */
+  #sent: Frame[] = []
+  /** How many of them were written to the present stream. */
   #writtenCount = 0
   #nextSequence = 1
   heldBytes = 0
   #received = 0
-  #unacknowledgedCount = 0
+  /** How many frames were received since the last acknowledgement went out. */
+  unacknowledged = 0
 
   constructor(queueBytes: number) {
     this.#queueBytes = queueBytes
@@ -33,17 +35,12 @@ export class ControlQueue {
 
   /** Returns the number of the last frame received in order. Every frame header carries it as the acknowledgement. */
   acknowledgement(): number {
-    this.#unacknowledgedCount = 0
+    this.unacknowledged = 0
     return this.#received
   }
 
-  /** How many frames were received since the last acknowledgement went out. */
-  get unacknowledged(): number {
-    return this.#unacknowledgedCount
-  }
-
   get idle(): boolean {
-    return this.#queued.length === 0 && this.#writtenCount === this.#unacknowledged.length
+    return this.#queued.length === 0 && this.#writtenCount === this.#sent.length
   }
 
   hasRoom(bodyBytes: number): boolean {
@@ -57,7 +54,7 @@ export class ControlQueue {
 
   /** Takes the next frame to write. Expired ones are dropped. */
   next(nowMs: number): Frame | undefined {
-    const again = this.#unacknowledged[this.#writtenCount]
+    const again = this.#sent[this.#writtenCount]
     if (again) {
       this.#writtenCount += 1
       return again
@@ -69,7 +66,7 @@ export class ControlQueue {
       }
       const frame: Frame = { type: queued.type, id: queued.id, sequence: this.#nextSequence, body: queued.body }
       this.#nextSequence = (this.#nextSequence + 1) >>> 0
-      this.#unacknowledged.push(frame)
+      this.#sent.push(frame)
       this.#writtenCount += 1
       return frame
     }
@@ -79,13 +76,13 @@ export class ControlQueue {
   /** Drops the frames up to `sequence`, which the peer has received. Numbers wrap at 2^32. */
   acknowledge(sequence: number): void {
     let count = 0
-    for (const frame of this.#unacknowledged) {
+    for (const frame of this.#sent) {
       if (((sequence - frame.sequence) | 0) < 0) break
       this.heldBytes -= frame.body.byteLength + FRAME_COST_BYTES
       count += 1
     }
     if (count === 0) return
-    this.#unacknowledged = this.#unacknowledged.slice(count)
+    this.#sent = this.#sent.slice(count)
     this.#writtenCount = Math.max(0, this.#writtenCount - count)
   }
 
@@ -103,7 +100,7 @@ export class ControlQueue {
     if (ahead > 1) throw amstError('ERR_AMST_PROTOCOL', `control frame ${sequence} came after ${this.#received}`)
     if (ahead < 1) return false
     this.#received = sequence
-    this.#unacknowledgedCount += 1
+    this.unacknowledged += 1
     return true
   }
 }

@@ -1,4 +1,4 @@
-import { codeOf, messageOf, onAbort, PendingMap, registerOnce, reportThrown } from '@dwcp/base'
+import { codeOf, messageOf, onAbort, PendingMap, registerOnce, reportThrown, TIMER_MS_MAX } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { EMPTY, FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'
 import { decodeFailure, decodeLabelled, encodeFailure, encodeLabelled } from '../protocol/frame-bodies.js'
@@ -30,8 +30,6 @@ export interface RequestEvents {
 }
 
 const REQUEST_TIMEOUT_MS = 30_000
-/** Node fires timers that are longer than this at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
 
 /** The requests of both ends of a session, and the handlers of this end. */
 export class Requests {
@@ -95,7 +93,7 @@ export class Requests {
     this.#timer?.[Symbol.dispose]()
     this.#timerDueMs = dueMs
     const { clock } = this.#environment
-    this.#timer = clock.after(Math.min(LONGEST_TIMER_MS, Math.max(0, dueMs - clock.monotonicMs())), () => {
+    this.#timer = clock.after(Math.min(TIMER_MS_MAX, Math.max(0, dueMs - clock.monotonicMs())), () => {
       const nowMs = clock.monotonicMs()
       this.#timerDueMs = Number.POSITIVE_INFINITY
       let next = Number.POSITIVE_INFINITY
@@ -145,7 +143,11 @@ export class Requests {
   async #respond(id: number, handler: ChannelHandler, payload: Uint8Array): Promise<void> {
     this.#answering += 1
     try {
-      this.#answer(id, (await handler(payload)) ?? EMPTY)
+      const answer = (await handler(payload)) ?? EMPTY
+      const limitBytes = this.#environment.limits.messageBytes
+      if (answer.byteLength > limitBytes)
+        throw new RangeError(`an answer of ${answer.byteLength} bytes is past ${limitBytes}: send an object`)
+      this.#events.sendControl(FRAME.response, id, answer)
     } catch (error) {
       this.#fail(id, codeOf(error), messageOf(error))
     } finally {
@@ -166,13 +168,6 @@ export class Requests {
   failAll(reason: Error): void {
     this.#timer?.[Symbol.dispose]()
     for (const [id] of this.#pending) this.#settle(id)?.reject(reason)
-  }
-
-  #answer(id: number, answer: Uint8Array): void {
-    const limitBytes = this.#environment.limits.messageBytes
-    if (answer.byteLength > limitBytes)
-      throw new RangeError(`an answer of ${answer.byteLength} bytes is past ${limitBytes}: send an object`)
-    this.#events.sendControl(FRAME.response, id, answer)
   }
 
   #fail(id: number, code: string, message: string): void {

@@ -21,14 +21,14 @@ export interface SendLoopEvents {
 /** Puts control frames and the chunks of objects onto the streams of a session, as far as its rate limits allow. */
 export class SendLoop implements ObjectSender {
   readonly scheduler: SendScheduler
+  readonly chunks: ChunkQueue = new ChunkQueue()
+  readonly pacer: SessionPacer
   /** How long a wide-area path has waited for the sources of objects, in all. */
   starvedMs = 0
   readonly #environment: SessionEnvironment
   readonly #streams: SessionStreams
   readonly #controlQueue: ControlQueue
   readonly #events: SendLoopEvents
-  readonly #chunks = new ChunkQueue()
-  readonly #pacer: SessionPacer
   #lastStream: Stream | undefined
   #isOver = false
 
@@ -39,17 +39,13 @@ export class SendLoop implements ObjectSender {
     this.#events = events
     const { classes, clock, sharedRate: shared } = environment
     this.scheduler = new SendScheduler({ clock, classes, shared, ready: () => this.pump() })
-    this.#pacer = new SessionPacer({
+    this.pacer = new SessionPacer({
       clock,
       streams: () => streams.data(),
-      isSending: () => !this.#isOver && !this.#chunks.isEmpty,
+      isSending: () => !this.#isOver && !this.chunks.isEmpty,
       moved: events.moved,
       starved: (spanMs) => (this.starvedMs += spanMs),
     })
-  }
-
-  get backlogBytes(): ReadonlyMap<TrafficClass, number> {
-    return this.#chunks.backlogBytes
   }
 
   get isWideArea(): boolean {
@@ -61,12 +57,12 @@ export class SendLoop implements ObjectSender {
   }
 
   add(object: Outgoing, className: TrafficClass): void {
-    this.#chunks.add(object, className)
-    this.#pacer.begin()
+    this.chunks.add(object, className)
+    this.pacer.begin()
   }
 
   remove(object: Outgoing): void {
-    this.#chunks.remove(object)
+    this.chunks.remove(object)
   }
 
   /** Queues a control frame or message. @param expiresAtMs - When it is dropped instead of sent, in ms since the Unix epoch. */
@@ -92,11 +88,11 @@ export class SendLoop implements ObjectSender {
       this.scheduler.spendControl(frame.body.byteLength)
     }
     // Most messages are sent while there is no object: the rest would be wasted work.
-    if (this.#chunks.isEmpty) return
-    const isWaiting = (name: TrafficClass): boolean => this.#chunks.isWaiting(name)
+    if (this.chunks.isEmpty) return
+    const isWaiting = (name: TrafficClass): boolean => this.chunks.isWaiting(name)
     for (let stream = this.#nextStream(); stream; stream = this.#nextStream()) {
       const name = this.scheduler.next(isWaiting)
-      const chunk = name && this.#chunks.next(name, stream)
+      const chunk = name && this.chunks.next(name, stream)
       if (!chunk) return
       stream.congestion.limit(this.scheduler.streamBytesPerSecond)
       stream.write(chunk)
@@ -107,22 +103,12 @@ export class SendLoop implements ObjectSender {
 
   streamAdded(): void {
     this.pump()
-    if (!this.#chunks.isEmpty) this.#pacer.begin()
-  }
-
-  /** Sends again what a dead stream carried. */
-  streamLost(stream: Stream): void {
-    this.#chunks.requeue(stream)
-  }
-
-  /** Measures all paths anew, because the session has another mode. */
-  resetPacing(): void {
-    this.#pacer.reset()
+    if (!this.chunks.isEmpty) this.pacer.begin()
   }
 
   stop(): void {
     this.#isOver = true
-    this.#pacer.stop()
+    this.pacer.stop()
     this.scheduler.stop()
   }
 

@@ -1,24 +1,17 @@
-import type { Address, ClassShares, Clock, Logger, Principal } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
-import type { AmstLimits } from '../limits.js'
+import type { Address, ClassShares, Logger } from '@dwcp/interface'
+import type { ObjectsEnvironment } from '../objects/incoming-objects.js'
 import type { Security } from '../protocol/credentials.js'
-import type { TransportParameters } from '../protocol/handshake-messages.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 
 /** What a session gets from the end that opens it. */
-export interface SessionEnvironment {
-  readonly peer: Principal
+export interface SessionEnvironment extends ObjectsEnvironment {
   readonly remote: Address
   readonly security: Security
   readonly keyExchange?: string | undefined
   readonly wireVersion: number
-  readonly limits: AmstLimits
-  readonly allowance: TransportParameters
   /** The services that the peer offers. */
   readonly services?: readonly string[] | undefined
-  readonly clock: Clock
   readonly logger: Logger
-  readonly hash: Hash
   readonly unhandled?: ((channel: string, payload: Uint8Array) => void) | undefined
   readonly classes: ClassShares
   /** A rate limit that this session shares with others. */

@@ -143,21 +143,15 @@ export class SessionStreams {
 
   #create(index: number, carrier: Carrier): Stream {
     const { clock, limits } = this.#environment
-    const { chunkBytes, messageBytes, metadataBytes } = limits
-    const bounds = { chunkBytes, controlBytes: Math.max(messageBytes, metadataBytes) + 2048 }
+    const mode = index === DIRECT_INDEX ? 'datacenter' : this.#mode
     this.#lastSerial += 1
-    return new Stream(
-      { index, serial: this.#lastSerial },
-      carrier,
-      { clock, bounds, mode: index === DIRECT_INDEX ? 'datacenter' : this.#mode, restMs: limits.restMs },
-      {
-        proven: (proven) => this.#attach(proven),
-        frame: this.#events.frame,
-        drained: this.#events.ready,
-        dead: (dead, reason) => this.#ended(dead, reason),
-        ack: () => this.#controlQueue.acknowledgement(),
-      },
-    )
+    return new Stream({ index, serial: this.#lastSerial, clock, limits, mode }, carrier, {
+      proven: (proven) => this.#attach(proven),
+      frame: this.#events.frame,
+      drained: this.#events.ready,
+      dead: (dead, reason) => this.#ended(dead, reason),
+      ack: () => this.#controlQueue.acknowledgement(),
+    })
   }
 
   /** Closes a stream that is no longer needed, after everything on it has arrived at both ends. */

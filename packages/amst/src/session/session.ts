@@ -1,5 +1,5 @@
-import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier } from '@dwcp/base'
-import { type Address, checkRate, type ObjectReceipt, type Principal, type TrafficClass } from '@dwcp/interface'
+import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier, registerOnce } from '@dwcp/base'
+import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface'
 import { checkMessage, checkOptions } from '../check-options.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'
@@ -7,7 +7,6 @@ import { IncomingObjects } from '../objects/incoming-objects.js'
 import { OutgoingObjects, type SendOptions } from '../objects/outgoing-objects.js'
 import { EMPTY, FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'
 import { decodeLength, encodeLabelled, encodeLength } from '../protocol/frame-bodies.js'
-import type { SendScheduler } from '../scheduling/send-scheduler.js'
 import type { IncomingTransfer, ObjectReceiver } from '../storage/incoming-transfer.js'
 import type { SendSource } from '../storage/sources.js'
 import { AgreedMode, type SessionMode } from '../streams/path-mode.js'
@@ -29,9 +28,9 @@ export class TcpSession implements Session {
   readonly #closed = new Deferred<Error | undefined>()
   readonly closed: Promise<Error | undefined> = this.#closed.promise
   readonly streams: SessionStreams
+  readonly sender: SendLoop
   readonly #environment: SessionEnvironment
   readonly #controlQueue: ControlQueue
-  readonly #sender: SendLoop
   readonly #outgoing: OutgoingObjects
   readonly #incoming: IncomingObjects
   readonly #requests: Requests
@@ -55,21 +54,21 @@ export class TcpSession implements Session {
     this.#controlQueue = new ControlQueue(environment.limits.queueBytes)
     this.streams = new SessionStreams(environment, this.#controlQueue, {
       frame: (stream, frame) => this.#receive(stream, frame),
-      ready: () => this.#sender.pump(),
+      ready: () => this.sender.pump(),
       added: () => {
         this.#reconnectTimer?.[Symbol.dispose]()
-        this.#sender.streamAdded()
+        this.sender.streamAdded()
       },
       ended: (stream, reason) => this.#streamEnded(stream, reason),
       directEnded: (stream, reason) => this.#directEnded(stream, reason),
       isBusy: () => this.#outgoing.open + this.#incoming.open + this.#requests.pending > 0,
     })
-    this.#sender = new SendLoop(environment, this.streams, this.#controlQueue, {
+    this.sender = new SendLoop(environment, this.streams, this.#controlQueue, {
       moved: (stream) => this.#renewStreams(stream.index),
       overflowed: (error) => this.destroy(error),
     })
-    const sendControl: SendControl = (type, id, body) => this.#sender.sendControl(type, id, body)
-    this.#outgoing = new OutgoingObjects(environment, this.#sender)
+    const sendControl: SendControl = (type, id, body) => this.sender.sendControl(type, id, body)
+    this.#outgoing = new OutgoingObjects(environment, this.sender)
     this.#incoming = new IncomingObjects(environment, sendControl)
     this.#requests = new Requests(environment, { sendControl, settled: () => this.#checkIdle() })
     this.#startedMs = environment.clock.monotonicMs()
@@ -98,7 +97,7 @@ export class TcpSession implements Session {
   receiveObject(name: string, on: ObjectReceiver): Disposable {
     checkString('name', name)
     checkFunction('on', on)
-    return this.#incoming.receive(name, on)
+    return registerOnce(this.#incoming.receivers, name, on)
   }
 
   request(channel: string, payload: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array> {
@@ -133,12 +132,12 @@ export class TcpSession implements Session {
     }
     if (this.#state !== 'open' || !this.#controlQueue.hasRoom(payload.byteLength) || payload.byteLength > allowance.messageBytes)
       return false
-    this.#sender.sendControl(FRAME.message, 0, encodeLabelled(channel, payload), options.expiresAtMs)
+    this.sender.sendControl(FRAME.message, 0, encodeLabelled(channel, payload), options.expiresAtMs)
     return true
   }
 
   #sendDatagram(path: DatagramPath, body: Uint8Array, { expiresAtMs = Number.POSITIVE_INFINITY }: NotifyOptions): boolean {
-    const { scheduler } = this.#sender
+    const { scheduler } = this.sender
     if (this.#state !== 'open' || expiresAtMs <= this.#environment.clock.nowMs() || !scheduler.admitsControl()) return false
     scheduler.spendControl(body.byteLength)
     return path.send(body)
@@ -161,18 +160,10 @@ export class TcpSession implements Session {
 
   setRate(bytesPerSecond: number, direction: 'send' | 'receive' = 'send'): void {
     checkOneOf('direction', direction, ['send', 'receive'])
-    if (direction === 'send') return this.#sender.scheduler.own.set(bytesPerSecond)
+    if (direction === 'send') return this.sender.scheduler.own.set(bytesPerSecond)
     checkRate(bytesPerSecond)
     const body = encodeLength(bytesPerSecond > Number.MAX_SAFE_INTEGER ? 0 : Math.round(bytesPerSecond))
-    this.#sender.sendControl(FRAME.rate, 0, body)
-  }
-
-  setAdvice(...rates: Parameters<SendScheduler['advise']>): void {
-    this.#sender.scheduler.advise(...rates)
-  }
-
-  get backlogBytes(): ReadonlyMap<TrafficClass, number> {
-    return this.#sender.backlogBytes
+    this.sender.sendControl(FRAME.rate, 0, body)
   }
 
   get mode(): SessionMode {
@@ -182,18 +173,18 @@ export class TcpSession implements Session {
   setMode(mode: SessionMode): void {
     const body = this.#mode.setLocal(mode)
     if (body === undefined) return
-    this.#sender.sendControl(FRAME.mode, 0, body)
+    this.sender.sendControl(FRAME.mode, 0, body)
     this.#applyMode()
   }
 
   #applyMode(): void {
     this.streams.setMode(this.mode)
-    this.#sender.resetPacing()
+    this.sender.pacer.reset()
     this.#environment.modeChanged?.()
   }
 
   stats(): SessionStats {
-    const { bytesPerSecond, heldMs } = this.#sender.scheduler
+    const { bytesPerSecond, heldMs } = this.sender.scheduler
     const streams = this.streams.stats()
     return {
       peer: this.peer.nodeId,
@@ -222,7 +213,7 @@ export class TcpSession implements Session {
   }
 
   get starvedMs(): number {
-    return this.#sender.starvedMs
+    return this.sender.starvedMs
   }
 
   close(): Promise<void> {
@@ -248,7 +239,7 @@ export class TcpSession implements Session {
     if (this.isOver) return
     const finish = (): void => this.#finish(amstError('ERR_AMST_CLOSED', 'the session was closed here'), undefined)
     if (this.streams.isEmpty) return finish()
-    this.#sender.sendControl(FRAME.close, 0, EMPTY)
+    this.sender.sendControl(FRAME.close, 0, EMPTY)
     using _unanswered = clock.after(limits.closeTimeoutMs, finish)
     await this.closed
   }
@@ -272,7 +263,7 @@ export class TcpSession implements Session {
     if (this.#state === 'over') return
     this.#state = 'over'
     this.#reconnectTimer?.[Symbol.dispose]()
-    this.#sender.stop()
+    this.sender.stop()
     this.streams.close(reason, tellsPeer)
     this.#closed.resolve(result)
     this.#objectBegan.notify()
@@ -317,7 +308,7 @@ export class TcpSession implements Session {
       case FRAME.reject:
         return this.#outgoing.take(frame)
       case FRAME.rate:
-        return this.#sender.scheduler.asked.set(decodeLength(frame.body) || Number.POSITIVE_INFINITY)
+        return this.sender.scheduler.asked.set(decodeLength(frame.body) || Number.POSITIVE_INFINITY)
       case FRAME.renewStreams:
         return this.#environment.freshStreams?.(frame.id)
       case FRAME.mode:
@@ -336,22 +327,22 @@ export class TcpSession implements Session {
     const { freshStreams, logger } = this.#environment
     logger.debug({ peer: this.peer.nodeId }, 'the round trip has grown: asking for fresh streams')
     if (freshStreams) freshStreams(index)
-    else this.#sender.sendControl(FRAME.renewStreams, index, EMPTY)
+    else this.sender.sendControl(FRAME.renewStreams, index, EMPTY)
   }
 
   #directEnded(stream: Stream, reason: Error): void {
-    this.#sender.streamLost(stream)
+    this.sender.chunks.requeue(stream)
     // A peer that closes the session may end this stream before its close frame is read.
     if (this.#outgoing.open + this.#incoming.open > 0 && stream.stats().receivedBytes > 0) {
       this.#streamsLost += 1
       this.#environment.logger.warn({ peer: this.peer.nodeId, reason: reason.message }, 'a direct stream was lost; objects go on over TCP')
     }
-    this.#sender.streamAdded()
+    this.sender.streamAdded()
   }
 
   #streamEnded(stream: Stream, reason: Error): void {
     const { allowance, clock, limits, logger, streamDied } = this.#environment
-    if (!stream.isRetired) this.#sender.streamLost(stream)
+    if (!stream.isRetired) this.sender.chunks.requeue(stream)
     if (!stream.isRetiring) {
       this.#streamsLost += 1
       // While the session closes, the peer may end its streams before its close frame is read. A stream on which nothing has
@@ -365,7 +356,7 @@ export class TcpSession implements Session {
       this.#reconnectTimer = clock.after(reconnectMs, () => this.lose(reason))
     }
     streamDied?.(stream.index)
-    this.#sender.pump()
+    this.sender.pump()
   }
 
   #refusal(): Error {

@@ -1,6 +1,6 @@
 import { access, type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { isSystemError, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { ByteWriter, disposeOnError, isRecord, isSystemError, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { decodeBounded } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { decode, encode } from '@msgpack/msgpack'
@@ -35,10 +35,7 @@ const HEAD_BYTES_MAX = 65_536
 
 function encodeJournalHead(head: JournalHead, hash: Hash): Buffer {
   const body = encode(head)
-  const preamble = Buffer.alloc(PREAMBLE_BYTES)
-  MAGIC.copy(preamble)
-  preamble.writeUInt32BE(body.byteLength, MAGIC.byteLength)
-  const whole = Buffer.concat([preamble, body])
+  const whole = new ByteWriter().raw(MAGIC).u32(body.byteLength).raw(body).finish()
   return Buffer.concat([whole, hash.xxh3_128(whole)])
 }
 
@@ -76,10 +73,8 @@ const checkOf = (record: Uint8Array, hash: Hash): Uint8Array =>
   hash.xxh3_128(record.subarray(0, RECORD_BYTES - CHECK_BYTES)).subarray(0, CHECK_BYTES)
 
 function headOf(value: unknown): JournalHead | undefined {
-  if (typeof value !== 'object' || value === null) return undefined
-  const fields = new Map<string, unknown>(Object.entries(value))
-  const [peer, key, path, draft] = ['peer', 'key', 'path', 'draft'].map((name) => fields.get(name))
-  const [lengthBytes, blockBytes] = ['lengthBytes', 'blockBytes'].map((name) => fields.get(name))
+  if (!isRecord(value)) return undefined
+  const { peer, key, lengthBytes, blockBytes, path, draft } = value
   if (typeof peer !== 'string' || typeof key !== 'string' || typeof path !== 'string' || typeof draft !== 'string') return undefined
   return typeof lengthBytes === 'number' && typeof blockBytes === 'number' ? { peer, key, lengthBytes, blockBytes, path, draft } : undefined
 }
@@ -118,27 +113,19 @@ export class JournalEntry {
     // The process died before it renamed the complete file, so the file is treated as an incomplete one.
     if (whole && (await isThere(found.head.draft))) whole = undefined
     const file = await open(path, 'r+')
-    try {
-      await file.truncate(found.lengthBytes)
-    } catch (error) {
-      await file.close()
-      throw error
-    }
+    await disposeOnError(file, () => file.truncate(found.lengthBytes))
     return new JournalEntry(path, hash, file, { head: found.head, blocks, whole }, found.lengthBytes)
   }
 
   static async #begin(path: string, head: JournalHead, hash: Hash): Promise<JournalEntry> {
     const bytes = encodeJournalHead(head, hash)
     const file = await open(path, 'w', 0o600)
-    try {
+    await disposeOnError(file, async () => {
       await writeAll(file, bytes)
       // The entry must be on disk before its incomplete file exists: nobody would delete a file that no entry names.
       await file.sync()
       await syncDirectory(dirname(path))
-    } catch (error) {
-      await file.close()
-      throw error
-    }
+    })
     return new JournalEntry(path, hash, file, { head, blocks: new Map(), whole: undefined }, bytes.byteLength)
   }
 

@@ -3,8 +3,7 @@ import { constants } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { finished, type Writable } from 'node:stream'
-import { asError, syncDirectory, writeAll } from '@dwcp/base'
-import { readInto } from './sources.js'
+import { asError, disposeOnError, readInto, syncDirectory, writeAll } from '@dwcp/base'
 
 /** Stores bytes at given offsets. `write` must resolve only when the bytes are stored, and must not use their buffer afterwards. @public */
 export interface RangeSink {
@@ -120,12 +119,7 @@ export class PartialFile extends OpenFile {
   /** Opens the file, and keeps what it already contains. */
   static async open(draft: string, path: string, mode: number): Promise<PartialFile> {
     const file = await open(draft, constants.O_RDWR | constants.O_CREAT, 0o600)
-    try {
-      return new PartialFile(file, draft, path, mode, (await file.stat()).size === 0)
-    } catch (error) {
-      await file.close()
-      throw error
-    }
+    return disposeOnError(file, async () => new PartialFile(file, draft, path, mode, (await file.stat()).size === 0))
   }
 
   private constructor(file: FileHandle, draft: string, path: string, mode: number, isFresh: boolean) {

@@ -1,7 +1,7 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
 import { isUint8Array } from 'node:util/types'
-import { checkIterable, checkObject, wrongType } from '@dwcp/base'
+import { checkIterable, checkObject, disposeOnError, readInto, wrongType } from '@dwcp/base'
 import type { ByteSource } from '@dwcp/interface'
 import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
@@ -96,13 +96,8 @@ export async function fileSource(path: string, options: FileSourceOptions = {}):
 
 async function openUnchanged(path: string, found: BigIntStats): Promise<FileHandle> {
   const file = await open(path, 'r')
-  try {
-    checkUnchanged(found, await file.stat({ bigint: true }), path)
-    return file
-  } catch (error) {
-    await file.close()
-    throw error
-  }
+  await disposeOnError(file, async () => checkUnchanged(found, await file.stat({ bigint: true }), path))
+  return file
 }
 
 async function readWhole(file: FileHandle, position: number, lengthBytes: number, path: string): Promise<Uint8Array> {
@@ -110,18 +105,6 @@ async function readWhole(file: FileHandle, position: number, lengthBytes: number
   const bytes = Buffer.allocUnsafeSlow(lengthBytes)
   if ((await readInto(file, position, bytes)) < lengthBytes) throw changed(path)
   return bytes
-}
-
-/** Fills `bytes` from the file. @returns how many bytes could be read; fewer than asked for only at the end of the file. */
-export async function readInto(file: FileHandle, position: number, bytes: Uint8Array): Promise<number> {
-  let filled = 0
-  // This ends, because each call reads at least one byte, or none at the end of the file.
-  while (filled < bytes.byteLength) {
-    const { bytesRead } = await file.read(bytes, filled, bytes.byteLength - filled, position + filled)
-    if (bytesRead === 0) break
-    filled += bytesRead
-  }
-  return filled
 }
 
 const IDENTITY = ['dev', 'ino', 'size', 'mtimeNs', 'ctimeNs'] as const

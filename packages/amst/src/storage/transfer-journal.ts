@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
+import { Deferred, disposeOnError } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
@@ -47,14 +47,11 @@ export async function openTransferJournal(directory: string, options: TransferJo
   checkOptions(options)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const lock = await lockDirectory(directory, 'ERR_AMST_LOCKED')
-  try {
+  return disposeOnError(lock, async () => {
     const journal = new DirectoryJournal(directory, options, lock, await loadHash())
     await journal.forget()
     return journal
-  } catch (error) {
-    await lock[Symbol.asyncDispose]()
-    throw error
-  }
+  })
 }
 
 interface Held {
@@ -142,6 +139,7 @@ class DirectoryJournal implements TransferJournal {
   }
 }
 
-/** Each key of each peer has a file of its own, so that no peer can continue what another has begun. */
-const fileOf = ({ peer, key }: Pick<JournalHead, 'peer' | 'key'>): string =>
-  `${createHash('sha256').update(`${peer}\0${key}`).digest('hex').slice(0, 40)}${SUFFIX}`
+/** Names the files of a transfer. Each key of each peer has its own, so that no peer can continue what another has begun. */
+export const stagedName = (peer: string, key: string): string => createHash('sha256').update(`${peer}\0${key}`).digest('hex').slice(0, 40)
+
+const fileOf = ({ peer, key }: Pick<JournalHead, 'peer' | 'key'>): string => `${stagedName(peer, key)}${SUFFIX}`

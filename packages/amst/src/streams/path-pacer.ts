@@ -62,7 +62,7 @@ class PathPacer {
     const all = streams()
     const wide = all.filter((stream) => stream.congestion.isWideArea)
     const samples = all.flatMap((stream) => stream.pathSample() ?? [])
-    const [rttMs, minRttMs] = [least(samples.map((sample) => sample.rttMs)), least(samples.map((sample) => sample.minRttMs))]
+    const [rttMs, minRttMs] = [Math.min(...samples.map((one) => one.rttMs)), Math.min(...samples.map((one) => one.minRttMs))]
     if (wide.length > 0 && this.#timer && samples.every(({ notSentBytes }) => notSentBytes === 0)) starved(timeMs - this.#steppedMs)
     this.#steppedMs = timeMs
     const [first] = all
@@ -103,8 +103,6 @@ class PathPacer {
     this.#renewedMs = timeMs
   }
 }
-
-const least = (values: readonly number[]): number => Math.min(...values)
 
 /** Paces the streams that carry objects, separately for each path. */
 export class SessionPacer {

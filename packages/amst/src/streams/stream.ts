@@ -4,7 +4,8 @@ import { getCongestionControl, type TcpInfo, tcpInfo } from '@dwcp/native-rdma/s
 import type { FrameStream, ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
 import type { Carrier } from '../carriers/carrier.js'
 import { amstError } from '../errors.js'
-import { EMPTY, FRAME, type Frame, frameTypeOf, type ReceivedFrame } from '../protocol/frame.js'
+import type { AmstLimits } from '../limits.js'
+import { EMPTY, FRAME, type Frame, type ReceivedFrame } from '../protocol/frame.js'
 import { CongestionControl, SEND_QUEUE_BYTES } from './congestion-control.js'
 import { Liveness } from './liveness.js'
 import type { SessionMode } from './path-mode.js'
@@ -23,10 +24,12 @@ const RETIRE_MS = 500
 /** How much is read before the session has handled it. Beyond this, TCP's flow control stops the peer. */
 const RECEIVE_QUEUE_BYTES = 1_048_576
 
-export interface FrameBounds {
-  readonly chunkBytes: number
-  /** The longest body of any frame but a chunk. */
-  readonly controlBytes: number
+export interface StreamEnvironment {
+  readonly index: number
+  readonly serial: number
+  readonly clock: Clock
+  readonly limits: AmstLimits
+  readonly mode: SessionMode
 }
 
 export interface StreamEvents {
@@ -49,7 +52,7 @@ export class Stream {
   readonly congestion: CongestionControl
   readonly #carrier: Carrier
   readonly #clock: Clock
-  readonly #bounds: FrameBounds
+  readonly #limits: AmstLimits
   readonly #events: StreamEvents
   /** Undefined until the frame stream has taken the carrier over. */
   #frames: FrameStream | undefined
@@ -73,25 +76,17 @@ export class Stream {
   /** The peer was the one that began to retire this stream. */
   #answersLast = false
   #damaged = 0
-  readonly #offeredRestMs: number
   /** The rest that both ends have offered in their pings. */
   restMs = 0
 
-  constructor(
-    name: { readonly index: number; readonly serial: number },
-    carrier: Carrier,
-    environment: { readonly clock: Clock; readonly bounds: FrameBounds; readonly mode: SessionMode; readonly restMs: number },
-    events: StreamEvents,
-  ) {
-    this.index = name.index
-    this.serial = name.serial
+  constructor({ index, serial, clock, limits, mode }: StreamEnvironment, carrier: Carrier, events: StreamEvents) {
+    this.index = index
+    this.serial = serial
     this.path = carrier.path
     this.#carrier = carrier
-    const { bounds, clock, mode, restMs } = environment
-    this.#offeredRestMs = restMs
     this.#clock = clock
-    this.#bounds = bounds
-    this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: name.index === 0 })
+    this.#limits = limits
+    this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: index === 0 })
     this.#liveness = new Liveness(clock)
     this.#events = events
     this.#isProven = carrier.prove === undefined
@@ -101,7 +96,7 @@ export class Stream {
   async start(): Promise<void> {
     try {
       const frames = await this.#carrier.open({
-        bodyBytesMax: roomsOf(this.#bounds),
+        bodyBytesMax: roomsOf(this.#limits),
         sendQueueBytes: this.index === 0 ? SEND_QUEUE_BYTES.control : SEND_QUEUE_BYTES.data,
         receiveQueueBytes: RECEIVE_QUEUE_BYTES,
       })
@@ -179,7 +174,7 @@ export class Stream {
     }
     if (id === LAST.mine.id) this.#write(LAST.yours)
     this.isRetired = true
-    this.#closeWithin(frames, LEAVE_MS)
+    this.#leave(frames)
     this.#die(amstError('ERR_AMST_CLOSED', 'the stream was retired'))
   }
 
@@ -193,7 +188,7 @@ export class Stream {
     const receivedBytes = this.#frames?.receivedBytes ?? 0
     const deliveredSegments = this.info()?.deliveredSegments ?? 0
     const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#awaitsRoom })
-    this.write({ type: FRAME.ping, id, sequence: this.#offeredRestMs, body: EMPTY })
+    this.write({ type: FRAME.ping, id, sequence: this.#limits.restMs, body: EMPTY })
     return this.#liveness.silentMs
   }
 
@@ -229,17 +224,17 @@ export class Stream {
     const frames = this.#frames
     if (this.#dead || !frames) return this.fail(reason)
     this.write({ type: FRAME.abort, id: 0, sequence: 0, body: EMPTY })
-    this.#closeWithin(frames, LEAVE_MS)
+    this.#leave(frames)
     this.#carrier.unref?.()
     this.#die(reason)
   }
 
-  #closeWithin(frames: FrameStream, timeoutMs: number): void {
+  #leave(frames: FrameStream): void {
     const cut = (): void => {
       this.#carrier.destroy()
       frames.destroy()
     }
-    const timer = this.#clock.after(timeoutMs, cut)
+    const timer = this.#clock.after(LEAVE_MS, cut)
     void frames.close().then(() => {
       timer[Symbol.dispose]()
       cut()
@@ -285,24 +280,23 @@ export class Stream {
 
   #receive({ type, id, sequence, ack, body, digest, intact }: ReceivedStreamFrame): void {
     if (this.#dead) return
-    const frameType = frameTypeOf(type)
-    if (frameType === FRAME.endOfStream) return this.#takeEndOfStream(id)
-    if (frameType !== FRAME.ping && frameType !== FRAME.pong) {
-      const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength)
-      return this.#events.frame(this, { type: frameType, id, sequence, ack, body: bytes, digest, intact })
-    }
-    if (frameType === FRAME.ping) {
-      this.restMs = Math.min(this.#offeredRestMs, sequence)
+    if (type === FRAME.endOfStream) this.#takeEndOfStream(id)
+    else if (type === FRAME.pong) this.#liveness.pong(id)
+    else if (type === FRAME.ping) {
+      this.restMs = Math.min(this.#limits.restMs, sequence)
       // No answer while the queue is full: what is queued proves to the peer that this end is alive, and a peer that never reads cannot
       // fill it.
       if (this.writable) this.write({ type: FRAME.pong, id, sequence: 0, body: EMPTY })
-      return
+    } else {
+      const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength)
+      this.#events.frame(this, { type, id, sequence, ack, body: bytes, digest, intact })
     }
-    this.#liveness.pong(id)
   }
 }
 
-function roomsOf({ chunkBytes, controlBytes }: FrameBounds): ReadonlyMap<number, number> {
+/** The longest body of each type of frame. */
+function roomsOf({ chunkBytes, messageBytes, metadataBytes }: AmstLimits): ReadonlyMap<number, number> {
+  const controlBytes = Math.max(messageBytes, metadataBytes) + 2048
   return new Map(Object.values(FRAME).map((type) => [type, type === FRAME.chunk ? chunkBytes : controlBytes]))
 }
 

@@ -1,3 +1,4 @@
+import { every } from '@dwcp/base'
 import type { Clock, NodeId, RateAdvisor } from '@dwcp/interface'
 import type { ClassRates } from '../scheduling/class-scheduler.js'
 import type { TcpSession } from '../session/session.js'
@@ -22,14 +23,23 @@ export class LinkAdvice implements Disposable {
   readonly #advisor: LinkAdvisor
   readonly #clock: Clock
   readonly #links = new Map<NodeId, { readonly session: TcpSession; readonly sampler: LinkSampler }>()
-  #sampling: Disposable | undefined
-  #advising: Disposable | undefined
+  readonly #sampling: Disposable
+  readonly #advising: Disposable | undefined
 
   constructor(advisor: LinkAdvisor, clock: Clock) {
     this.#advisor = advisor
     this.#clock = clock
-    this.#sampleLater()
-    if (advisor.rates || advisor.floors) this.#adviseLater()
+    this.#sampling = every(clock, SAMPLE_MS, () => {
+      for (const [link, { session, sampler }] of this.#links) {
+        if (!this.#isAdvised(link)) continue
+        sampler.sample()
+        for (const [name, backlogBytes] of session.sender.chunks.backlogBytes) advisor.demand?.(link, { class: name, backlogBytes })
+      }
+    })
+    const adviseAll = (): void => {
+      for (const [link, { session }] of this.#links) if (this.#isAdvised(link)) this.#advise(link, session)
+    }
+    if (advisor.rates || advisor.floors) this.#advising = every(clock, ADVICE_MS, adviseAll)
     advisor.onRates?.((link) => {
       const session = this.#links.get(link)?.session
       if (session) this.#advise(link, session)
@@ -51,26 +61,8 @@ export class LinkAdvice implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#sampling?.[Symbol.dispose]()
+    this.#sampling[Symbol.dispose]()
     this.#advising?.[Symbol.dispose]()
-  }
-
-  #sampleLater(): void {
-    this.#sampling = this.#clock.after(SAMPLE_MS, () => {
-      for (const [link, { session, sampler }] of this.#links) {
-        if (!this.#isAdvised(link)) continue
-        sampler.sample()
-        for (const [name, backlogBytes] of session.backlogBytes) this.#advisor.demand?.(link, { class: name, backlogBytes })
-      }
-      this.#sampleLater()
-    })
-  }
-
-  #adviseLater(): void {
-    this.#advising = this.#clock.after(ADVICE_MS, () => {
-      for (const [link, { session }] of this.#links) if (this.#isAdvised(link)) this.#advise(link, session)
-      this.#adviseLater()
-    })
   }
 
   /** Asked each time, because the advisor may learn of a link only after its session has opened. */
@@ -79,6 +71,6 @@ export class LinkAdvice implements Disposable {
   }
 
   #advise(link: NodeId, session: TcpSession): void {
-    session.setAdvice(this.#advisor.rates?.(link) ?? NONE, this.#advisor.floors?.(link) ?? NONE)
+    session.sender.scheduler.advise(this.#advisor.rates?.(link) ?? NONE, this.#advisor.floors?.(link) ?? NONE)
   }
 }

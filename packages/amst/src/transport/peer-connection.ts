@@ -1,16 +1,17 @@
-import { asError, Backoff, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
+import { asError, Backoff, Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import { type Address, type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
 import { type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
+import type { NotifyOptions } from '../session/session-types.js'
 import { IdleRelease } from './idle-release.js'
-import { type PendingMessage, PendingMessages } from './pending-messages.js'
 import { destroyWhenSilent } from './silent-peer.js'
 
 export interface PeerConnectionEnvironment {
   readonly self: NodeId
   readonly clock: Clock
   readonly logger: Logger
+  /** How much may wait while there is no session. */
   readonly pendingMessages: { readonly messages: number; readonly bytes: number }
   /** How long to keep dialling after a session was lost or a message was sent. */
   readonly redialMs: number
@@ -21,11 +22,13 @@ export interface PeerConnectionEnvironment {
   readonly down: (peer: Principal, reason: string) => void
 }
 
-interface Waiter {
-  readonly resolve: (session: TcpSession) => void
-  readonly reject: (reason: unknown) => void
+export interface Message extends Required<NotifyOptions> {
+  readonly channel: string
+  readonly payload: Uint8Array
 }
 
+/** More than a message costs in the session's queue beyond its bytes, so that all that wait here fit into that queue. */
+const MESSAGE_COST_BYTES = 512
 const NO_TAG = new Uint8Array(8)
 
 /**
@@ -43,7 +46,6 @@ export class PeerConnection {
   idle: IdleRelease | undefined
   readonly #peer: NodeId
   readonly #environment: PeerConnectionEnvironment
-  readonly #pendingMessages: PendingMessages
   readonly #backoff: Backoff
   readonly #over = new AbortController()
   #current: OpenedSession | undefined
@@ -58,12 +60,13 @@ export class PeerConnection {
   /** Whether this end's hello is on its way. The peer applies the same rule as {@link PeerConnection.admit} to it. */
   #isHelloSent = false
   #wantedUntilMs = 0
-  #waiting: Waiter[] = []
+  #waiting: Deferred<TcpSession>[] = []
+  readonly #pending: Message[] = []
+  #pendingBytes = 0
 
   constructor(peer: NodeId, environment: PeerConnectionEnvironment) {
     this.#peer = peer
     this.#environment = environment
-    this.#pendingMessages = new PendingMessages(environment.pendingMessages)
     this.#backoff = new Backoff({ firstMs: 25, maxMs: 1000, clock: environment.clock })
   }
 
@@ -71,10 +74,15 @@ export class PeerConnection {
     return this.#current?.session
   }
 
-  send(message: PendingMessage): boolean {
+  send(message: Message): boolean {
     const session = this.#use()
     if (session) return session.notify(message.channel, message.payload, message)
-    return this.#requestSession() && this.#pendingMessages.push(message)
+    const { messages, bytes } = this.#environment.pendingMessages
+    const costBytes = message.payload.byteLength + MESSAGE_COST_BYTES
+    if (!this.#requestSession() || this.#pending.length >= messages || this.#pendingBytes + costBytes > bytes) return false
+    this.#pending.push(message)
+    this.#pendingBytes += costBytes
+    return true
   }
 
   /**
@@ -87,13 +95,10 @@ export class PeerConnection {
     using limit = new LinkedAbort(signal).abortAfter(this.#environment.clock, timeoutMs, () =>
       this.#unreachable(`no session within ${timeoutMs} ms`),
     )
-    let waiter: Waiter | undefined
-    const opened = new Promise<TcpSession>((resolve, reject) => {
-      waiter = { resolve, reject }
-      this.#waiting.push(waiter)
-    })
+    const waiter = new Deferred<TcpSession>()
+    this.#waiting.push(waiter)
     try {
-      return await unlessAborted(limit.signal, opened)
+      return await unlessAborted(limit.signal, waiter.promise)
     } finally {
       this.#waiting = this.#waiting.filter((other) => other !== waiter)
     }
@@ -142,7 +147,7 @@ export class PeerConnection {
       if (this.#current?.session !== session) return
       this.#current = this.idle = undefined
       this.#retire(opened, idle.isHolding ? 'idle' : (reason?.message ?? 'closed'))
-      if (!idle.isHolding || this.#waiting.length > 0 || !this.#pendingMessages.isEmpty) this.#requestSession()
+      if (!idle.isHolding || this.#waiting.length > 0 || this.#pending.length > 0) this.#requestSession()
       else this.#wantedUntilMs = 0
     })
   }
@@ -153,8 +158,13 @@ export class PeerConnection {
     return this.idle?.isHolding ? undefined : this.session
   }
 
+  #takePending(): readonly Message[] {
+    this.#pendingBytes = 0
+    return this.#pending.splice(0)
+  }
+
   #sendWaiting(session: TcpSession): void {
-    for (const message of this.#pendingMessages.drain()) session.notify(message.channel, message.payload, message)
+    for (const message of this.#takePending()) session.notify(message.channel, message.payload, message)
     for (const { resolve } of this.#waiting.splice(0)) resolve(session)
   }
 
@@ -257,7 +267,7 @@ export class PeerConnection {
     } finally {
       this.#isDialling = false
       if (!this.#current) {
-        this.#pendingMessages.drain()
+        this.#takePending()
         for (const { reject } of this.#waiting.splice(0)) reject(this.#unreachable('it did not answer'))
       }
     }

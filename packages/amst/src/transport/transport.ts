@@ -4,6 +4,7 @@ import {
   checkObject,
   checkPositive,
   checkString,
+  every,
   LatestQueue,
   messageOf,
   onAbort,
@@ -30,8 +31,7 @@ import {
 } from '@dwcp/interface'
 import type { CarrierKind } from '../carriers/carrier.js'
 import { checkMessage, checkName, checkOptions } from '../check-options.js'
-import type { CarrierOptions } from '../connect/carrier-negotiation.js'
-import type { StreamCount } from '../connect/connect-options.js'
+import type { SessionOptions, StreamCount } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { openSession } from '../connect/open-session.js'
 import type { ListenOptions } from '../connect/server-types.js'
@@ -40,7 +40,7 @@ import { amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
 import { deliver } from '../objects/incoming-objects.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
-import { RateLimit, type RateOptions } from '../scheduling/rate-limit.js'
+import { RateLimit } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions, Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
@@ -52,7 +52,7 @@ import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
 
 /** Options of {@link createTransport}. */
-export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateOptions, CarrierOptions {
+export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, SessionOptions {
   /** This node's name. */
   readonly self: NodeId
   readonly directory: PeerDirectory
@@ -71,10 +71,6 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, RateO
   readonly advisor?: LinkAdvisor
   /** Sends datagrams over UDP to peers that offer it too. Other peers get them as messages. @defaultValue true */
   readonly datagrams?: boolean
-  readonly clock?: Clock
-  /** @defaultValue silent */
-  readonly logger?: Logger
-  readonly limits?: Partial<AmstLimits>
   /** How long `sendObject` waits for a session. @defaultValue 10 s */
   readonly dialTimeoutMs?: number
   /** How long the transport keeps dialling a peer after its session was lost or something was sent to it. @defaultValue 60 s */
@@ -131,10 +127,8 @@ class SessionTransport implements AmstTransport {
   readonly maxMessageBytes: number
   readonly maxDatagramBytes: number
   readonly #options: TransportOptions
-  readonly #security: SecurityOptions
-  readonly #limits: AmstLimits
-  readonly #clock: Clock
-  readonly #logger: Logger
+  /** The options of all sessions, whichever end has dialled. */
+  readonly #common: SecurityOptions & SessionOptions & { limits: AmstLimits; clock: Clock; logger: Logger; datagrams: boolean }
   readonly #instance = randomBytes(16)
   readonly #links = new Map<NodeId, PeerConnection>()
   readonly #advice: LinkAdvice | undefined
@@ -150,43 +144,39 @@ class SessionTransport implements AmstTransport {
   constructor(options: TransportOptions) {
     this.self = options.self
     this.#options = options
-    const { tls, trust, plaintext, postQuantum, domainOf } = options
-    this.#security = {
+    const { tls, trust, plaintext, postQuantum, domainOf, carriers, classes } = options
+    this.#common = {
       nodeId: options.self,
       ...(tls && { tls }),
       ...(trust && { trust }),
       ...(plaintext && { plaintext }),
       ...(postQuantum && { postQuantum }),
       ...(domainOf && { domainOf }),
+      ...(carriers && { carriers }),
+      ...(classes && { classes }),
+      // A session that has lost its streams ends at once, because the transport opens a new one.
+      limits: { ...resolveLimits(options.limits), reconnectMs: 0 },
+      clock: options.clock ?? systemClock,
+      logger: options.logger ?? silentLogger,
+      datagrams: options.datagrams ?? true,
     }
-    // A session that has lost its streams ends at once, because the transport opens a new one.
-    this.#limits = { ...resolveLimits(options.limits), reconnectMs: 0 }
-    this.maxMessageBytes = this.#limits.messageBytes
-    this.maxDatagramBytes = this.#offersDatagrams ? Math.min(DATAGRAM_PAYLOAD_MAX, this.maxMessageBytes) : 0
-    this.#clock = options.clock ?? systemClock
-    this.#logger = options.logger ?? silentLogger
-    this.#rate = new RateLimit(this.#clock, options.rateBytesPerSecond)
-    this.#advice = options.advisor && new LinkAdvice(options.advisor, this.#clock)
+    const { clock, datagrams, limits } = this.#common
+    this.maxMessageBytes = limits.messageBytes
+    this.maxDatagramBytes = datagrams ? Math.min(DATAGRAM_PAYLOAD_MAX, this.maxMessageBytes) : 0
+    this.#rate = new RateLimit(clock, options.rateBytesPerSecond)
+    this.#advice = options.advisor && new LinkAdvice(options.advisor, clock)
   }
 
   get address(): Address | undefined {
     return this.#listener?.address
   }
 
-  get #offersDatagrams(): boolean {
-    return this.#options.datagrams ?? true
-  }
-
-  get #shared(): Pick<TransportOptions, 'carriers' | 'classes' | 'datagrams'> {
-    const { carriers, classes } = this.#options
-    return { datagrams: this.#offersDatagrams, ...(carriers && { carriers }), ...(classes && { classes }) }
-  }
-
   async start(): Promise<void> {
-    const { listen, services } = this.#options
+    const { idle, listen, services } = this.#options
+    const { clock, limits, logger } = this.#common
     if (listen) {
       this.#listener = await openListener(
-        { ...this.#security, ...this.#shared, ...listen, limits: this.#limits, clock: this.#clock, logger: this.#logger },
+        { ...this.#common, ...listen, limits, clock, logger },
         {
           sharedRate: this.#rate,
           instance: this.#instance,
@@ -205,13 +195,14 @@ class SessionTransport implements AmstTransport {
         },
       )
     }
-    const { idle } = this.#options
     if (idle) {
       this.receive(IDLE_CHANNEL, ({ nodeId }, payload) => this.#links.get(nodeId)?.idle?.receive(payload))
-      this.#lookForIdle(idle.afterMs / IDLE_LOOKS)
+      this.#idleTimer = every(clock, idle.afterMs / IDLE_LOOKS, () => {
+        for (const link of this.#links.values()) link.idle?.look()
+      })
     }
     this.#followDirectory().catch((error: unknown) =>
-      this.#logger.error({ error: messageOf(error) }, 'the directory of peers reports no more changes: new addresses are not noticed'),
+      logger.error({ error: messageOf(error) }, 'the directory of peers reports no more changes: new addresses are not noticed'),
     )
   }
 
@@ -222,7 +213,7 @@ class SessionTransport implements AmstTransport {
     if (payload.byteLength > this.maxMessageBytes)
       throw new RangeError(`a message of ${payload.byteLength} bytes is past ${this.maxMessageBytes}: send it as an object`)
     const { datagram: asked = false, expiresAtMs = Number.POSITIVE_INFINITY } = options
-    const datagram = asked && this.#offersDatagrams
+    const datagram = asked && this.#common.datagrams
     if (datagram && (payload.byteLength > this.maxDatagramBytes || Buffer.byteLength(channel) > DATAGRAM_CHANNEL_MAX)) {
       const sizes = `${payload.byteLength} bytes on a channel of ${Buffer.byteLength(channel)}`
       throw new RangeError(
@@ -315,9 +306,9 @@ class SessionTransport implements AmstTransport {
     const { services, streams } = this.#options
     const link = new PeerConnection(peer, {
       self: this.self,
-      clock: this.#clock,
-      logger: this.#logger,
-      pendingMessages: { messages: this.#options.waitingMessages ?? 1024, bytes: this.#limits.queueBytes },
+      clock: this.#common.clock,
+      logger: this.#common.logger,
+      pendingMessages: { messages: this.#options.waitingMessages ?? 1024, bytes: this.#common.limits.queueBytes },
       redialMs: this.#options.redialMs ?? 60_000,
       // A peer without an address could not be dialled again.
       mayCloseIdle: () => this.#options.directory.lookup(peer).length > 0 && this.#options.idle?.mayClose(peer) === true,
@@ -325,16 +316,7 @@ class SessionTransport implements AmstTransport {
       dial: (address, previous, beforeHello, signal) =>
         openSession(
           address,
-          {
-            ...this.#security,
-            ...this.#shared,
-            expect: peer,
-            ...(streams ? { streams: () => streams(peer) } : {}),
-            signal,
-            limits: this.#limits,
-            clock: this.#clock,
-            logger: this.#logger,
-          },
+          { ...this.#common, expect: peer, ...(streams && { streams: () => streams(peer) }), signal },
           {
             instance: this.#instance,
             sharedRate: this.#rate,
@@ -349,13 +331,6 @@ class SessionTransport implements AmstTransport {
     })
     this.#links.set(peer, link)
     return link
-  }
-
-  #lookForIdle(intervalMs: number): void {
-    this.#idleTimer = this.#clock.after(intervalMs, () => {
-      this.#lookForIdle(intervalMs)
-      for (const link of this.#links.values()) link.idle?.look()
-    })
   }
 
   #up(session: TcpSession): void {
@@ -377,9 +352,9 @@ class SessionTransport implements AmstTransport {
   #deliver(from: Principal): (channel: string, payload: Uint8Array) => void {
     return (channel, payload) => {
       try {
-        this.#onMessage.get(channel)?.(from, payload, this.#clock.nowMs())
+        this.#onMessage.get(channel)?.(from, payload, this.#common.clock.nowMs())
       } catch (error) {
-        reportThrown(this.#logger, { channel, peer: from.nodeId, error }, 'the receiver of a message threw')
+        reportThrown(this.#common.logger, { channel, peer: from.nodeId, error }, 'the receiver of a message threw')
       }
     }
   }

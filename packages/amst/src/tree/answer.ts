@@ -89,8 +89,4 @@ export class TreeAnswers {
     if (this.#unsent.length > 0) this.stream.push(Buffer.concat(this.#unsent))
     this.#unsent = []
   }
-
-  end(): void {
-    this.stream.end()
-  }
 }

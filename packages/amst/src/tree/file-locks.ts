@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
+import { Deferred, disposable } from '@dwcp/base'
 import type { Session } from '../session/session-types.js'
 
 /** The transfer that stores a file at the moment. */
@@ -38,12 +38,10 @@ export class FileLocks {
     else this.#waiting.delete(file)
     const lock = { session, over: new Deferred() }
     this.#locks.set(file, lock)
-    return {
-      [Symbol.dispose]: () => {
-        if (this.#locks.get(file) === lock) this.#locks.delete(file)
-        lock.over.resolve()
-      },
-    }
+    return disposable(() => {
+      if (this.#locks.get(file) === lock) this.#locks.delete(file)
+      lock.over.resolve()
+    })
   }
 }
 

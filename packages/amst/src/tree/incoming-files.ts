@@ -5,6 +5,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
+import { stagedName } from '../storage/transfer-journal.js'
 import { decodeAnswer, FATAL, knownCode, type TreeAnswers } from './answer.js'
 import { decodeState, type FileEntry, type FileState, STATE_BYTES } from './entry.js'
 import { type TreeLimits, tooMany } from './limits.js'
@@ -13,7 +14,7 @@ import { EARLY, FILE, resumeKey, type TreeOffer } from './offer.js'
 import type { DirectoryNode, OpenDirectories } from './open-directories.js'
 import { EARLY_BYTES_MAX, PACK_BYTES_MAX, type PackedFile, PackReader, UNLISTED } from './pack.js'
 import type { Placement } from './placement.js'
-import { type Staging, stagedName } from './staging.js'
+import type { Staging } from './staging.js'
 import type { FinishedDirectories, TreeLevel } from './tree-level.js'
 import type { TreeCount, TreeProgress } from './tree-report.js'
 import type { Turn } from './turn.js'
@@ -70,8 +71,6 @@ export class IncomingFiles {
   readonly #coming = new Map<number, Promise<void>>()
   /** Files that this end gave up. The sender may not know yet, and still send them. */
   readonly #givenUp = new Set<number>()
-  /** How many bytes of each arriving large file are stored. */
-  readonly #storedBytes = new Map<number, number>()
 
   constructor(environment: IncomingFilesEnvironment) {
     this.#environment = environment
@@ -79,12 +78,6 @@ export class IncomingFiles {
 
   get wanted(): number {
     return this.#wanted.size
-  }
-
-  get underWayBytes(): number {
-    let bytes = 0
-    for (const one of this.#storedBytes.values()) bytes += one
-    return bytes
   }
 
   want(number: number, level: TreeLevel, entry: FileEntry): void {
@@ -109,7 +102,7 @@ export class IncomingFiles {
   async take(offer: TreeOffer, transfer: IncomingTransfer): Promise<void> {
     await (transfer.name === FILE ? this.#takeFile(offer, transfer) : this.#takePack(transfer))
     this.#environment.answers.flush()
-    this.#environment.count.reportProgress(this.underWayBytes)
+    this.#environment.count.reportProgress()
   }
 
   hasRoomForEarly({ lengthBytes = Number.POSITIVE_INFINITY }: IncomingTransfer): boolean {
@@ -184,7 +177,8 @@ export class IncomingFiles {
     const wanted = this.#markArriving(number)
     if (metadata.byteLength > NUMBER_BYTES) this.#updateEntry(wanted, decodeState(metadata.subarray(NUMBER_BYTES)), lengthBytes ?? 0)
     const { level, entry } = wanted
-    const { placement, session, staging } = this.#environment.receiving
+    const { count, receiving } = this.#environment
+    const { placement, session, staging } = receiving
     if (lengthBytes !== entry.sizeBytes)
       throw amstError('ERR_AMST_PROTOCOL', `a file of ${lengthBytes} bytes instead of ${entry.sizeBytes}`)
     if (key !== undefined && key !== keyFor(offer, level, entry))
@@ -197,8 +191,8 @@ export class IncomingFiles {
       const { isRepeat } = await transfer.saveTo(join(staging.directory, staged), {
         ...(key === undefined ? {} : { journal: staging.journal }),
         onProgress: (storedBytes) => {
-          this.#storedBytes.set(number, storedBytes)
-          this.#environment.count.reportProgress(this.underWayBytes)
+          count.underWay.set(number, storedBytes)
+          count.reportProgress()
         },
       })
       // The journal entry is no longer needed, unless another transfer of the same file waits: it learns from the entry that the file is
@@ -216,7 +210,7 @@ export class IncomingFiles {
       if (metadata.byteLength > NUMBER_BYTES && isBySender(error)) wanted.isComing = false
       else this.#giveUp(number, wanted, error)
     } finally {
-      this.#storedBytes.delete(number)
+      count.underWay.delete(number)
       this.#coming.delete(number)
       coming.resolve()
     }

@@ -1,6 +1,7 @@
 import { asError, Notifier } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
+import { stagedName } from '../storage/transfer-journal.js'
 import { TAKES_NEWS, TreeAnswers } from './answer.js'
 import { decodeEntry, type FileEntry, type TreeEntry } from './entry.js'
 import { IncomingFiles, keyFor, type Receiving } from './incoming-files.js'
@@ -11,7 +12,6 @@ import { ANSWERS, EARLY, type TreeOffer } from './offer.js'
 import { type DirectoryNode, depthOf } from './open-directories.js'
 import { EARLY_BYTES_MAX } from './pack.js'
 import { recordsIn } from './records.js'
-import { stagedName } from './staging.js'
 import { FinishedDirectories, TreeLevel } from './tree-level.js'
 import { TreeCount, type TreeReport } from './tree-report.js'
 import { Turn } from './turn.js'
@@ -64,14 +64,14 @@ export class IncomingTree {
       while ((top.pending > 0 || this.#taking > 0) && !signal.aborted) await this.#changes.wait()
       signal.throwIfAborted()
       await this.#finished.sync()
-      this.#answers.end()
+      this.#answers.stream.end()
       this.#manifest.complete()
       return this.#count.report()
     } catch (error) {
       this.fail(error)
       throw error
     } finally {
-      this.#answers.end()
+      this.#answers.stream.end()
     }
   }
 
@@ -125,7 +125,7 @@ export class IncomingTree {
         }
         this.#answers.add({ kind: 'looked', entry: this.#count.entries })
         this.#answers.flush()
-        this.#count.reportProgress(this.#files.underWayBytes)
+        this.#count.reportProgress()
         if (this.#finished.isFull) await this.#finished.sync()
         // Too many files are missing: waits until the sender has sent some.
         while (this.#files.wanted >= limits.pendingFiles && !signal.aborted) await this.#changes.wait()

@@ -55,7 +55,7 @@ export class OpenDirectories implements Disposable {
       this.#open.set(next, fd)
       this.#closeOldest()
     }
-    if (node && this.#open.has(node)) this.#touch(node)
+    if (node) this.#touch(node)
     return fd
   }
 

@@ -8,7 +8,7 @@ import { type MissingFile, MissingFiles } from './missing-files.js'
 import { shown } from './names.js'
 import { FILE, PACK, resumeKey } from './offer.js'
 import type { OpenDirectories } from './open-directories.js'
-import { PACKED_HEAD_BYTES, PackRoom, packFailure, packHead, packMissing } from './pack.js'
+import { PACKED_HEAD_BYTES, packFailure, packHead, packMissing } from './pack.js'
 import { listedAnew, openListed, readListed } from './read-file.js'
 import type { TreeCount, TreeProgress } from './tree-report.js'
 import type { Turn } from './turn.js'
@@ -61,8 +61,8 @@ const TRIES = 3
 export class OutgoingFiles {
   readonly #environment: OutgoingFilesEnvironment
   readonly #wanted = new MissingFiles()
-  readonly #underWay = new Map<number, number>()
-  readonly #room = new PackRoom()
+  /** The memory of packs that were sent. Allocating fresh memory takes longer than filling it. */
+  readonly #free: Buffer[] = []
   #isPacking = false
   /** How many requested files have neither arrived nor been given up. */
   unsettled = 0
@@ -75,13 +75,6 @@ export class OutgoingFiles {
 
   get isBusy(): boolean {
     return this.#packs + this.#files > 0
-  }
-
-  /** How many bytes of incomplete large files have arrived. */
-  get underWayBytes(): number {
-    let bytes = 0
-    for (const one of this.#underWay.values()) bytes += one
-    return bytes
   }
 
   add(wanted: MissingFile): void {
@@ -143,7 +136,7 @@ export class OutgoingFiles {
     work()
       .then(() => {
         ended()
-        count.reportProgress(this.underWayBytes)
+        count.reportProgress()
         this.pump()
         settled()
       })
@@ -152,7 +145,9 @@ export class OutgoingFiles {
 
   async #readPack(wanted: readonly MissingFile[]): Promise<ReadPack> {
     const { sending, turn } = this.#environment
-    const memory = this.#room.take(wanted.reduce((sum, { sizeBytes }) => sum + PACKED_HEAD_BYTES + STATE_BYTES + sizeBytes, 0))
+    const neededBytes = wanted.reduce((sum, { sizeBytes }) => sum + PACKED_HEAD_BYTES + STATE_BYTES + sizeBytes, 0)
+    const found = this.#free.findIndex(({ byteLength }) => byteLength >= neededBytes)
+    const memory = this.#free.splice(found, found < 0 ? 0 : 1)[0] ?? Buffer.allocUnsafeSlow(neededBytes)
     const [read, answered, words]: [MissingFile[], MissingFile[], Buffer[]] = [[], [], []]
     let filled = 0
     for (const one of wanted) {
@@ -180,7 +175,7 @@ export class OutgoingFiles {
 
   async #sendPack({ memory, bytes, wanted, read }: ReadPack): Promise<void> {
     if (wanted.length > 0) await this.#sendBytes(bytes)
-    this.#room.giveBack(memory)
+    this.#free.push(memory)
     for (const { sizeBytes } of read) this.#environment.count.countFile(sizeBytes, true)
     this.unsettled -= wanted.length
   }
@@ -237,8 +232,8 @@ export class OutgoingFiles {
         signal,
         ...(resumes ? { resume: resumeKey(directory, file.path, sizeBytes, state.mtimeNs) } : {}),
         onProgress: ({ ackedBytes }) => {
-          this.#underWay.set(entry, ackedBytes)
-          count.reportProgress(this.underWayBytes)
+          count.underWay.set(entry, ackedBytes)
+          count.reportProgress()
         },
       })
       count.countFile(sizeBytes, true)
@@ -259,7 +254,7 @@ export class OutgoingFiles {
         count.countFailure(shown(file.path), 'ERR_AMST_CANCELLED')
       }
     } finally {
-      this.#underWay.delete(entry)
+      count.underWay.delete(entry)
       await opened.handle.close()
     }
     this.unsettled -= 1

@@ -194,7 +194,7 @@ export class OutgoingTree {
     for await (const records of recordsIn(transfer.stream)) {
       for (const record of records) this.#take(files, decodeAnswer(record))
       files.pump()
-      this.#count.reportProgress(files.underWayBytes)
+      this.#count.reportProgress()
     }
     transfer.complete()
   }

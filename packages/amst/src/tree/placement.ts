@@ -20,7 +20,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { codeOf } from '@dwcp/base'
+import { codeOf, ignoring } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { DIRECTORY_BITS, type FileEntry } from './entry.js'
 import { type DirectoryNode, O_PATH, type OpenDirectories } from './open-directories.js'
@@ -257,9 +257,7 @@ function secondsOf(mtimeNs: bigint): string {
 /** Rounds a time down to microseconds, also before 1970. */
 const unitsOf = (timeNs: bigint): bigint => (timeNs - (((timeNs % TIME_UNIT_NS) + TIME_UNIT_NS) % TIME_UNIT_NS)) / TIME_UNIT_NS
 
-function noneWhereRefused(error: unknown): undefined {
-  if (!['EACCES', 'EPERM'].includes(codeOf(error))) throw error
-}
+const noneWhereRefused = ignoring('EACCES', 'EPERM')
 
 const isSameTime = (a: bigint, b: bigint): boolean => unitsOf(a) === unitsOf(b)
 

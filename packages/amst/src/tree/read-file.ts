@@ -1,5 +1,6 @@
 import { type BigIntStats, closeSync, constants, fstatSync, lstatSync, openSync, readSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
+import { disposeOnError } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
 import { type BlockSource, fileSource, isUnchanged } from '../storage/sources.js'
@@ -34,13 +35,10 @@ export async function openListed(
   file: ListedFile,
 ): Promise<{ readonly source: BlockSource; readonly handle: FileHandle }> {
   const handle = await open(directories.path(file.node, file.name), HOW)
-  try {
+  return disposeOnError(handle, async () => {
     checkUnchanged(file, await handle.stat({ bigint: true }))
     return { source: await fileSource(`/proc/self/fd/${handle.fd}`), handle }
-  } catch (error) {
-    await handle.close()
-    throw error
-  }
+  })
 }
 
 /** Lists a file again, with its present attributes. @throws `ERR_AMST_SOURCE_CHANGED` if it is no file any more, or the system's error. */

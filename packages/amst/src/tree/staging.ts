@@ -1,7 +1,6 @@
-import { createHash } from 'node:crypto'
 import { lstat, mkdir, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { codeOf } from '@dwcp/base'
+import { disposeOnError, ignoring } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { openTransferJournal, type TransferJournal } from '../storage/transfer-journal.js'
 import { FileLocks } from './file-locks.js'
@@ -36,12 +35,7 @@ export async function openStaging(root: string, name: string): Promise<Staging> 
   const directory = join(above, name)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const journal = await openTransferJournal(join(directory, JOURNAL), { retentionMs: RETENTION_MS })
-  try {
-    await clear(directory)
-  } catch (error) {
-    await journal[Symbol.asyncDispose]()
-    throw error
-  }
+  await disposeOnError(journal, () => clear(directory))
   let count = 0
   return {
     directory,
@@ -61,9 +55,6 @@ export async function openStaging(root: string, name: string): Promise<Staging> 
   }
 }
 
-/** Returns the temporary name of a file that can be resumed. */
-export const stagedName = (peer: string, key: string): string => createHash('sha256').update(`${peer}\0${key}`).digest('hex').slice(0, 40)
-
 /** Chooses the folder. Other users may have created either one in a shared directory, so it is used only if nobody else can write to it. */
 async function ownFolder(root: string): Promise<string> {
   const shared = join(root, STAGING_NAME.toString())
@@ -71,9 +62,7 @@ async function ownFolder(root: string): Promise<string> {
   // If an interrupted run has used this user's own folder, it is used again to continue its files.
   const folders = (await isOurs(own)) ? [own] : [shared, own]
   for (const folder of folders) {
-    await mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {
-      if (codeOf(error) !== 'EEXIST') throw error
-    })
+    await mkdir(folder, { mode: 0o700 }).catch(ignoring('EEXIST'))
     // Checked after it exists: nobody else can take it over from then on.
     if (await isOurs(folder)) return folder
   }

@@ -1,4 +1,4 @@
-import { codeOf } from '@dwcp/base'
+import { ignoring } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import type { TreeAnswers } from './answer.js'
 import type { DirectoryNode } from './open-directories.js'
@@ -85,17 +85,9 @@ export class FinishedDirectories {
     this.#unsynced = []
     const next = async (): Promise<void> => {
       // Several of these loops take directories from the same list.
-      for (let node = nodes.pop(); node; node = nodes.pop()) await this.#syncOne(node)
+      // One that is unreadable even for its owner, as it is at the sender, cannot be opened.
+      for (let node = nodes.pop(); node; node = nodes.pop()) await this.#placement.sync(node).catch(ignoring('EACCES'))
     }
     await Promise.all(Array.from({ length: SYNCS_AT_ONCE }, next))
-  }
-
-  async #syncOne(node: DirectoryNode): Promise<void> {
-    try {
-      await this.#placement.sync(node)
-    } catch (error) {
-      // The directory is unreadable even for its owner, as it is at the sender, and cannot be opened.
-      if (codeOf(error) !== 'EACCES') throw error
-    }
   }
 }

@@ -52,6 +52,8 @@ export class TreeCount {
   bytesDone = 0
   isListed = false
   readonly failures: TreeFailure[] = []
+  /** How many bytes of each incomplete large file have arrived, by entry number. */
+  readonly underWay: Map<number, number> = new Map()
   readonly #onProgress: ((progress: TreeProgress) => void) | undefined
 
   constructor(onProgress: ((progress: TreeProgress) => void) | undefined) {
@@ -73,17 +75,10 @@ export class TreeCount {
     }
   }
 
-  /** Reports the progress. @param underWayBytes - Bytes of incomplete files that have arrived. */
-  reportProgress(underWayBytes = 0): void {
+  reportProgress(): void {
     const { files, filesDone, bytes, bytesDone, movedBytes, isListed } = this
-    this.#onProgress?.({
-      files,
-      filesDone,
-      bytes,
-      bytesDone: bytesDone + underWayBytes,
-      bytesMoved: movedBytes + underWayBytes,
-      isListed,
-    })
+    const partBytes = [...this.underWay.values()].reduce((sum, one) => sum + one, 0)
+    this.#onProgress?.({ files, filesDone, bytes, bytesDone: bytesDone + partBytes, bytesMoved: movedBytes + partBytes, isListed })
   }
 
   report(): TreeReport {

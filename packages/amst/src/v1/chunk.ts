@@ -1,4 +1,6 @@
+import { ByteWriter } from '@dwcp/base'
 import { amstError } from '../errors.js'
+import type { V1Limits } from './limits.js'
 
 /** The header of a chunk, which is v1's only frame: this header, then the bytes. See docs/wire/v1-amst.md. */
 export interface ChunkHeader {
@@ -10,26 +12,15 @@ export interface ChunkHeader {
   readonly totalBytes: number
 }
 
-/** The limits of a listener for transfers and chunks. */
-export interface ChunkBounds {
-  readonly transferBytes: number
-  readonly chunkBytesMin: number
-  readonly chunkBytesMax: number
-}
+type ChunkBounds = Pick<V1Limits, 'transferBytes' | 'chunkBytesMin' | 'chunkBytesMax'>
 
 /** What is read from a connection: the header of a chunk, then its bytes in pieces as they arrive. */
 export type ChunkPart = { readonly header: ChunkHeader } | { readonly offset: number; readonly bytes: Uint8Array }
 
 export const HEADER_BYTES = 16
 
-export function encodeChunkHeader({ id, offset, lengthBytes, totalBytes }: ChunkHeader): Buffer {
-  const header = Buffer.allocUnsafe(HEADER_BYTES)
-  header.writeUInt32BE(id, 0)
-  header.writeUInt32BE(offset, 4)
-  header.writeUInt32BE(lengthBytes, 8)
-  header.writeUInt32BE(totalBytes, 12)
-  return header
-}
+export const encodeChunkHeader = ({ id, offset, lengthBytes, totalBytes }: ChunkHeader): Uint8Array =>
+  new ByteWriter().u32(id).u32(offset).u32(lengthBytes).u32(totalBytes).finishPooled()
 
 /** @throws `ERR_AMST_PROTOCOL` for a header that no v1 node sends, `ERR_AMST_LIMIT` for one that exceeds the limits. */
 function decodeChunkHeader(header: Buffer, bounds: ChunkBounds): ChunkHeader {

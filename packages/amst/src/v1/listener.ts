@@ -28,14 +28,9 @@ class V1Listener implements V1Server {
   readonly #senders = new Map<string, Sender>()
   readonly #queue: AsyncQueue<V1Transfer> = new AsyncQueue()
   address: Address = { host: '', port: 0 }
-  #connections = 0
+  readonly #counts = { connections: 0, transfersOpen: 0, transfersStored: 0, transfersFailed: 0, connectionsRefused: 0, receivedBytes: 0 }
   #accepted = 0
   #batch = 0
-  #open = 0
-  #stored = 0
-  #failed = 0
-  #refused = 0
-  #receivedBytes = 0
   #isClosed = false
 
   constructor(options: V1ListenOptions) {
@@ -61,15 +56,7 @@ class V1Listener implements V1Server {
   }
 
   stats(): V1ServerStats {
-    return {
-      ...V1_TERMS,
-      connections: this.#connections,
-      transfersOpen: this.#open,
-      transfersStored: this.#stored,
-      transfersFailed: this.#failed,
-      connectionsRefused: this.#refused,
-      receivedBytes: this.#receivedBytes,
-    }
+    return { ...V1_TERMS, ...this.#counts }
   }
 
   [Symbol.asyncIterator](): AsyncIterator<V1Transfer> {
@@ -119,7 +106,7 @@ class V1Listener implements V1Server {
       this.#refuse(address, unwanted)
       return resetSocket(socket)
     }
-    this.#connections += 1
+    this.#counts.connections += 1
     this.#senders.set(address, sender)
     const connection = new Connection(socket, this.#batch, {
       limits: this.#limits,
@@ -128,13 +115,13 @@ class V1Listener implements V1Server {
       hasRead: () => sender.hasRead(),
       changed: () => sender.changed(),
       mayBeSilent: () => sender.hasSent,
-      received: (bytes) => (this.#receivedBytes += bytes),
+      received: (bytes) => (this.#counts.receivedBytes += bytes),
       refused: (reason) => this.#refuse(address, reason),
     })
     sender.add(connection)
     void this.#awaitPause()
     void connection.closed.then(() => {
-      this.#connections -= 1
+      this.#counts.connections -= 1
       sender.remove(connection)
       this.#forget(address)
     })
@@ -162,7 +149,7 @@ class V1Listener implements V1Server {
     if (this.#isClosed) return amstError('ERR_AMST_CLOSED', 'the v1 listener is closed')
     if (!this.#from.check(address, isIPv6(address) ? 'ipv6' : 'ipv4'))
       return amstError('ERR_AMST_REFUSED', `${address} is not among the addresses that v1 transfers are taken from`)
-    if (this.#connections >= most) return amstError('ERR_AMST_LIMIT', `${most} v1 connections are open`)
+    if (this.#counts.connections >= most) return amstError('ERR_AMST_LIMIT', `${most} v1 connections are open`)
     if (connections.size >= connectionsPerAddress)
       return amstError('ERR_AMST_LIMIT', `${connectionsPerAddress} v1 connections of one address are open`)
     return undefined
@@ -172,25 +159,26 @@ class V1Listener implements V1Server {
     return new Sender({
       clock: this.#clock,
       allAccepted: () => this.#allAccepted(),
-      isFull: () => this.#open >= this.#limits.transfers,
+      isFull: () => this.#counts.transfersOpen >= this.#limits.transfers,
       begin: (header) => this.#begin(address, header),
     })
   }
 
   #begin(address: string, header: ChunkHeader): Arrival {
     if (this.#isClosed) throw amstError('ERR_AMST_CLOSED', 'the v1 listener is closed')
-    if (this.#open >= this.#limits.transfers) throw amstError('ERR_AMST_LIMIT', `${this.#limits.transfers} v1 transfers are open`)
+    if (this.#counts.transfersOpen >= this.#limits.transfers)
+      throw amstError('ERR_AMST_LIMIT', `${this.#limits.transfers} v1 transfers are open`)
     const arrival = new Arrival(address, header, { limits: this.#limits, clock: this.#clock })
-    this.#open += 1
+    this.#counts.transfersOpen += 1
     this.#queue.push(arrival)
     void arrival.over.then((broken) => {
-      this.#open -= 1
+      this.#counts.transfersOpen -= 1
       this.#forget(address)
       if (broken === undefined) {
-        this.#stored += 1
+        this.#counts.transfersStored += 1
         return
       }
-      this.#failed += 1
+      this.#counts.transfersFailed += 1
       this.#logger.debug({ remote: address, error: broken.message }, 'a v1 transfer failed')
       if (this.#queue.drop(arrival)) this.#onRefused?.({ from: address, reason: broken })
     })
@@ -203,7 +191,7 @@ class V1Listener implements V1Server {
   }
 
   #refuse(from: string, reason: Error): void {
-    this.#refused += 1
+    this.#counts.connectionsRefused += 1
     this.#logger.debug({ remote: from, reason: reason.message }, 'a v1 connection was refused')
     this.#onRefused?.({ from, reason })
   }

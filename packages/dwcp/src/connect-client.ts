@@ -1,6 +1,16 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
 import { keyExchangeOptions } from '@dwcp/amst'
-import { checkArray, checkInteger, checkNumber, checkObject, checkOneOf, checkString, completeLogger, withoutUndefined } from '@dwcp/base'
+import {
+  checkArray,
+  checkInteger,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkString,
+  completeLogger,
+  credentialsOf,
+  withoutUndefined,
+} from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -134,6 +144,5 @@ function addressOf(node: Address | string): Address {
 }
 
 function certifiedName(tls: TlsCredentials | CredentialSource): string {
-  const { cert } = 'credentials' in tls ? tls.credentials() : tls
-  return /^CN=(.*)$/m.exec(new X509Certificate(cert).subject)?.[1] ?? ''
+  return /^CN=(.*)$/m.exec(new X509Certificate(credentialsOf(tls).cert).subject)?.[1] ?? ''
 }

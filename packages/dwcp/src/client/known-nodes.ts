@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import { asError } from '@dwcp/base'
+import { asError, SharedAbort } from '@dwcp/base'
 import type { Address, Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import { isLoopback } from '../links/advertised-address.js'
 import { formatAddress } from '../links/peer-directory.js'
@@ -122,7 +121,7 @@ export class KnownNode {
 export class KnownNodes {
   readonly #open: OpenLink
   readonly #parts: KnownNodeParts
-  readonly #closing = new AbortController()
+  readonly #closing = new SharedAbort()
   readonly #durable = new Set<WorkloadId>()
   #all: readonly KnownNode[]
 
@@ -130,7 +129,6 @@ export class KnownNodes {
     const { open, listener, clock } = parts
     const onReply = (node: KnownNode, reply: WorkloadReply | StandbyReply): void =>
       reply.kind === 'standbys' ? this.#learn(node, reply) : listener.onReply(node, reply)
-    setMaxListeners(0, this.#closing.signal)
     this.#open = open
     this.#parts = { dial: (node) => this.#dial(node), listener: { ...listener, onReply }, clock }
     this.#all = addresses.map((address) => new KnownNode({ address }, this.#parts))

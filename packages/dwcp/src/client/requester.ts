@@ -186,7 +186,8 @@ function checkRequest(workload: WorkloadId, payload: Uint8Array, options: Worklo
     throw new RangeError('traceparent must be a header of W3C Trace Context, such as 00-<32 hex>-<16 hex>-01')
 }
 
-export function checkName(what: string, name: string, maxLength: number = MAX_NAME_LENGTH): void {
+export function checkName(what: string, name: string): void {
   checkString(what, name)
-  if (name === '' || name.length > maxLength) throw new RangeError(`${what} must have 1 to ${maxLength} characters, not ${name.length}`)
+  if (name === '' || name.length > MAX_NAME_LENGTH)
+    throw new RangeError(`${what} must have 1 to ${MAX_NAME_LENGTH} characters, not ${name.length}`)
 }

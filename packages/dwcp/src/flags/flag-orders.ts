@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { Flags } from './flags.js'
+import { type Flags, Percentage, SWITCHES } from './flags.js'
 
 /** New values of some flags. With `null`, each node's own file decides that flag again. */
 export type FlagChanges = { readonly [Name in keyof Flags]?: Flags[Name] | null }
@@ -25,13 +25,8 @@ const Switch = v.exactOptional(v.nullable(v.boolean()))
 const Words = v.pipe(v.string(), v.maxLength(512))
 
 export const CHANGE_ENTRIES: { readonly [Name in keyof Flags]: v.ExactOptionalSchema<v.GenericSchema<Flags[Name] | null>, undefined> } = {
-  enableV3Transport: Switch,
-  enableV3Compression: Switch,
-  enableV3Prediction: Switch,
-  enableV3StateSync: Switch,
-  enableV3Consensus: Switch,
-  enableV3Placement: Switch,
-  v3RolloutPercentage: v.exactOptional(v.nullable(v.pipe(v.number(), v.minValue(0), v.maxValue(100)))),
+  ...v.entriesFromList(SWITCHES, Switch),
+  v3RolloutPercentage: v.exactOptional(v.nullable(Percentage)),
   forceV1Mode: Switch,
 }
 

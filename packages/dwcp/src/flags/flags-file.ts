@@ -28,26 +28,21 @@ interface FlagsFile extends Disposable {
  */
 export async function watchFlags(path: string | undefined, onChange: (status: FlagsStatus) => void, logger: Logger): Promise<FlagsFile> {
   if (path === undefined) return { status: { flags: FLAG_DEFAULTS, path, error: undefined }, [Symbol.dispose]: () => undefined }
-  let status: FlagsStatus = { flags: await readFlags(path), path, error: undefined }
+  const status: FlagsStatus = { flags: await readFlags(path), path, error: undefined }
+  const file = { status, [Symbol.dispose]: () => unwatchFile(path, listener) }
   const reload = async (): Promise<void> => {
     try {
-      status = { flags: await readFlags(path), path, error: undefined }
-      logger.info({ path, flags: status.flags }, 'flags changed')
+      file.status = { flags: await readFlags(path), path, error: undefined }
+      logger.info({ path, flags: file.status.flags }, 'flags changed')
     } catch (error) {
-      const message = messageOf(error)
-      status = { ...status, error: message }
+      file.status = { ...file.status, error: messageOf(error) }
       logger.error({ path, error }, 'the flags file cannot be used; the last valid flags stay in force')
     }
-    onChange(status)
+    onChange(file.status)
   }
   const listener = (): void => void reload()
   watchFile(path, { interval: POLL_MS, persistent: false }, listener)
-  return {
-    get status() {
-      return status
-    },
-    [Symbol.dispose]: () => unwatchFile(path, listener),
-  }
+  return file
 }
 
 async function readFlags(path: string): Promise<Flags> {

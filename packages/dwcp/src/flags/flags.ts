@@ -1,4 +1,4 @@
-import { nearestWord, parseJsonText } from '@dwcp/base'
+import { isRecord, nearestWord, parseJsonText } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 
@@ -34,7 +34,9 @@ export const FLAG_DEFAULTS: Flags = {
 /** A component's place in this list is its bit on the wire. */
 const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 
-const NAMES: Readonly<Record<FlaggedComponent, keyof Flags>> = {
+type Switch = `enableV3${Capitalize<FlaggedComponent>}`
+
+const NAMES: Readonly<Record<FlaggedComponent, Switch>> = {
   transport: 'enableV3Transport',
   compression: 'enableV3Compression',
   prediction: 'enableV3Prediction',
@@ -43,16 +45,14 @@ const NAMES: Readonly<Record<FlaggedComponent, keyof Flags>> = {
   placement: 'enableV3Placement',
 }
 
-const Percentage = v.pipe(v.number(), v.minValue(0), v.maxValue(100))
+export const SWITCHES: readonly Switch[] = Object.values(NAMES)
+
+export const Percentage: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0), v.maxValue(100))
+const OnOrOff = v.exactOptional(v.boolean())
 const FlagsSchema = v.strictObject({
-  enableV3Transport: v.exactOptional(v.boolean()),
-  enableV3Compression: v.exactOptional(v.boolean()),
-  enableV3Prediction: v.exactOptional(v.boolean()),
-  enableV3StateSync: v.exactOptional(v.boolean()),
-  enableV3Consensus: v.exactOptional(v.boolean()),
-  enableV3Placement: v.exactOptional(v.boolean()),
+  ...v.entriesFromList(SWITCHES, OnOrOff),
   v3RolloutPercentage: v.exactOptional(Percentage),
-  forceV1Mode: v.exactOptional(v.boolean()),
+  forceV1Mode: OnOrOff,
 })
 
 /**
@@ -64,14 +64,10 @@ const FlagsSchema = v.strictObject({
 export function parseFlags(text: string, source: string): Flags {
   const value = parseJsonText(text, (reason, cause) => new DwcpError('ERR_CORE_FLAGS', `${source} is not JSON: ${reason}`, { cause }))
   if (Array.isArray(value)) throw new DwcpError('ERR_CORE_FLAGS', `${source} holds a list; flags are one object`)
-  if (typeof value === 'object' && value !== null) {
-    for (const key of Object.keys(value)) {
-      if (!Object.hasOwn(FLAG_DEFAULTS, key))
-        throw new DwcpError(
-          'ERR_CORE_FLAGS',
-          `${source}: there is no flag "${key}"; did you mean "${nearestWord(key, Object.keys(FLAG_DEFAULTS))}"?`,
-        )
-    }
+  const unknown = Object.keys(isRecord(value) ? value : {}).find((key) => !Object.hasOwn(FLAG_DEFAULTS, key))
+  if (unknown !== undefined) {
+    const nearest = nearestWord(unknown, Object.keys(FLAG_DEFAULTS))
+    throw new DwcpError('ERR_CORE_FLAGS', `${source}: there is no flag "${unknown}"; did you mean "${nearest}"?`)
   }
   const result = v.safeParse(FlagsSchema, value)
   if (result.success) return { ...FLAG_DEFAULTS, ...result.output }

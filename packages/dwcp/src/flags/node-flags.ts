@@ -35,43 +35,36 @@ const MAX_STORED_BYTES = 1 << 20
 export async function openNodeFlags(options: NodeFlagsOptions): Promise<NodeFlags> {
   const { fleet, logger, onChange, path } = options
   const storePath = join(options.dataDirectory, 'fleet-flags.json')
-  let orders = await readOrders(storePath, options)
-  let digest = digestOf(orders)
+  const orders = await readOrders(storePath, options)
   let stored = Promise.resolve()
   const update = (): void => {
-    status = withOrders(file.status, orders)
-    onChange(status)
+    flags.status = withOrders(file.status, flags.orders)
+    onChange(flags.status)
   }
-  const file = await watchFlags(path, update, logger)
-  let status = withOrders(file.status, orders)
   const store = (): Promise<void> =>
-    replaceFile(storePath, (handle) => handle.writeFile(JSON.stringify({ fleet, orders }))).catch((error: unknown) =>
+    replaceFile(storePath, (handle) => handle.writeFile(JSON.stringify({ fleet, orders: flags.orders }))).catch((error: unknown) =>
       logger.warn({ error }, 'the flags of the fleet could not be stored; after a restart, this node must learn them from another'),
     )
-  return {
-    get status() {
-      return status
-    },
-    get orders() {
-      return orders
-    },
-    get digest() {
-      return digest
-    },
-    obey(heard) {
-      const merged = mergeOrders(orders, heard)
-      if (digestOf(merged) === digest) return stored
-      orders = merged
-      digest = digestOf(merged)
+  const file = await watchFlags(path, update, logger)
+  const flags = {
+    status: withOrders(file.status, orders),
+    orders,
+    digest: digestOf(orders),
+    obey(heard: readonly FlagOrder[]): Promise<void> {
+      const merged = mergeOrders(flags.orders, heard)
+      if (digestOf(merged) === flags.digest) return stored
+      flags.orders = merged
+      flags.digest = digestOf(merged)
       update()
       stored = stored.then(store)
       return stored
     },
-    [Symbol.asyncDispose]() {
+    [Symbol.asyncDispose](): Promise<void> {
       file[Symbol.dispose]()
       return stored
     },
   }
+  return flags
 }
 
 /** The fleet cannot undo the kill switch of a node's own file. */
@@ -83,7 +76,7 @@ function withOrders(own: FlagsStatus, orders: readonly FlagOrder[]): FlagsStatus
 
 async function readOrders(path: string, { fleet, formerFleet, logger }: NodeFlagsOptions): Promise<readonly FlagOrder[]> {
   try {
-    const bytes = await readFileLimited(path, { maxBytes: MAX_STORED_BYTES, refuse: (message) => new RangeError(message) })
+    const bytes = await readFileLimited(path, { maxBytes: MAX_STORED_BYTES })
     const stored = v.parse(Stored, JSON.parse(decodeText(bytes)))
     return stored.fleet === fleet || stored.fleet === formerFleet ? stored.orders : []
   } catch (error) {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { LinkedAbort } from '@dwcp/base'
-import { type Clock, DwcpError, type MessageTransport, type NodeId, type ObjectProgress, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { FleetCalls } from './fleet-calls.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
@@ -61,14 +61,9 @@ export class Checkpoints implements Disposable {
   async send(to: NodeId, workload: WorkloadId, ticket: string, signal: AbortSignal): Promise<void> {
     const { clock, durable, transport } = this.#parts
     using ending = new LinkedAbort(signal)
-    let furthestBytes = -1
-    // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
-    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
-      if (ackedBytes > furthestBytes) ending.abortAfter(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
-      furthestBytes = Math.max(furthestBytes, ackedBytes)
-    }
     const sink: CheckpointSink = async (bytes) => {
-      onProgress({ ackedBytes: 0 })
+      // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
+      const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
       const stream = joined(Buffer.from(ticket), bytes)
       await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
     }

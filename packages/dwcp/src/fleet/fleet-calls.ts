@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
-import { Deferred, isRecord, LinkedAbort, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -63,7 +62,7 @@ const parseEnvelope = messageParser<Envelope>(EnvelopeSchema)
 export class FleetCalls implements Disposable {
   readonly #parts: FleetCallParts
   readonly #receivers: readonly Disposable[]
-  readonly #closing = new AbortController()
+  readonly #closing = new SharedAbort()
   readonly #waiting = new Map<string, (reply: Envelope) => void>()
   readonly #working = new Map<string, AbortController>()
   readonly #answers = new Map<string, Envelope>()
@@ -72,7 +71,6 @@ export class FleetCalls implements Disposable {
   constructor(parts: FleetCallParts) {
     this.#parts = parts
     const { transport, maxModuleBytes } = parts
-    setMaxListeners(0, this.#closing.signal)
     this.#receivers = [
       transport.receive(CHANNEL, (from, bytes) => this.#receive(from, bytes)),
       transport.receiveObject(CHANNEL, async (from, { lengthBytes = Number.POSITIVE_INFINITY, stream }) => {
@@ -105,13 +103,7 @@ export class FleetCalls implements Disposable {
         retryable: true,
         details: { node: to, workload: request.workload },
       })
-    const heard = (): void => void ending.abortAfter(clock, silenceMs, unanswered)
-    let furthestBytes = 0
-    // Only new progress counts. Otherwise a module that never gets through would be sent for ever.
-    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
-      if (ackedBytes > furthestBytes) heard()
-      furthestBytes = Math.max(furthestBytes, ackedBytes)
-    }
+    const onProgress = ending.abortIfStalled(clock, silenceMs, unanswered)
     const result = new Deferred<unknown>()
     let isMissing = true
     this.#waiting.set(keyOf(to, id), (reply) => {
@@ -119,7 +111,7 @@ export class FleetCalls implements Disposable {
       else if (reply.kind === 'refusal')
         ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
       else if (reply.kind === 'unknown') isMissing = true
-      else if (!QUESTION_SILENCE_MS.has(request.kind)) heard()
+      else if (!QUESTION_SILENCE_MS.has(request.kind)) ending.abortAfter(clock, silenceMs, unanswered)
     })
     const repeat = async (): Promise<void> => {
       while (!ending.signal.aborted) {
@@ -130,7 +122,6 @@ export class FleetCalls implements Disposable {
         await sleep(clock, RETRY_MS, ending.signal)
       }
     }
-    heard()
     repeat().catch((error: unknown) => ending.abort(error))
     try {
       return await unlessAborted(ending.signal, result.promise)

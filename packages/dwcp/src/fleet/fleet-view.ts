@@ -1,10 +1,10 @@
 import type { Member, Membership } from '@dwcp/acp/swim'
 import type { OwnedMap } from '@dwcp/ass'
-import { LinkedAbort, Notifier, readAddress, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { Notifier, readAddress, withoutUndefined } from '@dwcp/base'
 import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
-import { type Broadcast, createBroadcast } from '../broadcast.js'
+import { Broadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
@@ -27,7 +27,7 @@ export interface FleetViewParts {
 
 /** Puts together what membership and the shared state say of the fleet. */
 export class FleetView implements Disposable {
-  readonly changes: Broadcast<FleetChange> = createBroadcast()
+  readonly changes: Broadcast<FleetChange> = new Broadcast()
   readonly #parts: FleetViewParts
   readonly #self: NodeId
   readonly #records = new Map<NodeId, Map<string, FleetRecord>>()
@@ -77,7 +77,7 @@ export class FleetView implements Disposable {
   }
 
   workloads(): readonly FleetWorkload[] {
-    const all = this.#liveRecords().flatMap(([node, record]) => ('workload' in record ? [{ ...record.workload, node }] : []))
+    const all = this.#liveRecords().flatMap(([node, record]) => workloadIn(record, node))
     // The target of a migration may be heard before its source.
     const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
     return all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch).sort(byId)
@@ -85,11 +85,7 @@ export class FleetView implements Disposable {
 
   /** What the nodes that are listed as gone have published last. */
   workloadsOfGone(): readonly FleetWorkload[] {
-    return [...this.#records].flatMap(([node, records]) => {
-      if (this.isMember(node)) return []
-      const isListed = this.#parts.membership.member(node) !== undefined
-      return [...records.values()].flatMap((record) => ('workload' in record && isListed ? [{ ...record.workload, node }] : []))
-    })
+    return this.#published().filter(({ node }) => this.#parts.membership.member(node)?.state === 'gone')
   }
 
   /** What the nodes that are not gone say is wrong with them. */
@@ -109,26 +105,17 @@ export class FleetView implements Disposable {
 
   /** What other nodes have published under the name of a workload. */
   holders(workload: WorkloadId): readonly FleetWorkload[] {
-    return [...this.#records].flatMap(([node, records]) => {
-      const record = records.get(`workloads/${workload}`)
-      return record && 'workload' in record && this.isMember(node) ? [{ ...record.workload, node }] : []
-    })
+    return this.#publishedAs(workload).filter(({ node }) => this.isMember(node))
   }
 
   /** The node, gone or not, that has published a workload of this name that would outlive it. */
   outlivingHolder(workload: WorkloadId): FleetWorkload | undefined {
-    for (const [node, records] of this.#records) {
-      const record = records.get(`workloads/${workload}`)
-      if (record && 'workload' in record && record.workload.outlivesNode) return { ...record.workload, node }
-    }
-    return undefined
+    return this.#publishedAs(workload).find(({ outlivesNode }) => outlivesNode)
   }
 
   /** The durable workloads that only nodes which are not alive have published, also before this node's start. */
   durableAway(): readonly WorkloadId[] {
-    const published = [...this.#records].flatMap(([node, records]) =>
-      [...records.values()].flatMap((record) => ('workload' in record ? [{ ...record.workload, node }] : [])),
-    )
+    const published = this.#published()
     const running = new Set(published.flatMap(({ id, node }) => (this.isAlive(node) ? [id] : [])))
     return published.flatMap(({ id, durable }) => (durable === undefined || running.has(id) ? [] : [id]))
   }
@@ -166,10 +153,8 @@ export class FleetView implements Disposable {
   }
 
   /** Resolves when the condition holds, or after `withinMs`. */
-  async until(condition: () => boolean, withinMs: number): Promise<void> {
-    using late = new LinkedAbort().abortAfter(this.#parts.clock, withinMs, () => undefined)
-    while (!condition() && !late.signal.aborted && !this.#isClosed)
-      await unlessAborted(late.signal, this.#changed.wait()).catch(() => undefined)
+  until(condition: () => boolean, withinMs: number): Promise<void> {
+    return this.#changed.until(() => condition() || this.#isClosed, this.#parts.clock, withinMs)
   }
 
   [Symbol.dispose](): void {
@@ -200,6 +185,15 @@ export class FleetView implements Disposable {
     if (left !== undefined && 'workload' in left && left.workload.epoch < arrived.workload.epoch) source?.delete(key)
   }
 
+  /** The workloads that other nodes have published, whether these are gone or not. */
+  #published(): readonly FleetWorkload[] {
+    return [...this.#records].flatMap(([node, records]) => [...records.values()].flatMap((record) => workloadIn(record, node)))
+  }
+
+  #publishedAs(workload: WorkloadId): readonly FleetWorkload[] {
+    return [...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node))
+  }
+
   #liveRecords(): readonly (readonly [NodeId, FleetRecord])[] {
     const live = [[this.#self, this.#parts.ownRecords()] as const, ...[...this.#records].filter(([node]) => this.isMember(node))]
     return live.flatMap(([node, records]) => [...records.values()].map((record) => [node, record] as const))
@@ -219,6 +213,9 @@ export class FleetView implements Disposable {
     }
   }
 }
+
+const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly FleetWorkload[] =>
+  record && 'workload' in record ? [{ ...record.workload, node }] : []
 
 function profileOf(
   metadata: NodeMetadata | undefined,

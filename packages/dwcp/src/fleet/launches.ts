@@ -9,7 +9,6 @@ import {
   isDwcpError,
   type MessageTransport,
   type NodeId,
-  type ObjectProgress,
   type Principal,
   type WorkloadId,
   type WorkloadImage,
@@ -142,12 +141,7 @@ export class Launches implements AsyncDisposable {
   async #sendImage(to: NodeId, channel: string, image: WorkloadImage, signal: AbortSignal): Promise<void> {
     const { clock, transport } = this.#parts
     using ending = new LinkedAbort(signal)
-    let furthestBytes = -1
-    const onProgress = ({ ackedBytes }: ObjectProgress): void => {
-      if (ackedBytes > furthestBytes) ending.abortAfter(clock, SILENCE_MS, () => new Error(`it took nothing for ${SILENCE_MS} ms`))
-      furthestBytes = Math.max(furthestBytes, ackedBytes)
-    }
-    onProgress({ ackedBytes: 0 })
+    const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`it took nothing for ${SILENCE_MS} ms`))
     const source = { lengthBytes: image.lengthBytes, stream: copiesOf(image.stream()) }
     await transport.sendObject(to, channel, source, { class: 'migration', signal: ending.signal, onProgress })
   }

@@ -17,19 +17,16 @@ export function createLastValueAdvisor(clock: Clock): RateAdvisor {
     },
     forecast(link, { horizonMs }): LinkForecast {
       const sample = last.get(link)
-      const common = { link, issuedAtMs: clock.monotonicMs(), horizonMs }
-      if (sample === undefined) {
-        const unknown = { capacityBytesPerSecond: exactly(0), shareBytesPerSecond: exactly(0), rttMs: exactly(0), lossRatio: 0 }
-        return { ...common, source: 'prior', ...unknown }
-      }
-      const rate = exactly(sample.deliveredBytesPerSecond)
+      const rate = exactly(sample?.deliveredBytesPerSecond ?? 0)
       return {
-        ...common,
-        source: 'last-value',
+        link,
+        issuedAtMs: clock.monotonicMs(),
+        horizonMs,
+        source: sample === undefined ? 'prior' : 'last-value',
         capacityBytesPerSecond: rate,
         shareBytesPerSecond: rate,
-        rttMs: exactly(sample.rttMs),
-        lossRatio: sample.lossRatio,
+        rttMs: exactly(sample?.rttMs ?? 0),
+        lossRatio: sample?.lossRatio ?? 0,
       }
     },
     demand: () => undefined,

@@ -58,13 +58,13 @@ export class LinkClassifier {
   }
 
   get averages(): LinkAverages {
-    return { rttMs: mean(this.#rtts), bytesPerSecond: this.#bytesPerSecond(), samples: this.#samples }
+    return { rttMs: mean(this.#rtts), bytesPerSecond: mean(this.#rates), samples: this.#samples }
   }
 
   observe(sample: Pick<LinkSample, 'rttMs' | 'deliveredBytesPerSecond' | 'limitedBy'>): NetworkMode {
     this.#samples++
     if (sample.rttMs > 0) push(this.#rtts, sample.rttMs)
-    const known = this.#bytesPerSecond()
+    const known = mean(this.#rates)
     if (
       sample.deliveredBytesPerSecond > 0 &&
       (sample.limitedBy === 'network' || (known !== undefined && sample.deliveredBytesPerSecond > known))
@@ -86,10 +86,6 @@ export class LinkClassifier {
       }
     }
     return this.#mode
-  }
-
-  #bytesPerSecond(): number | undefined {
-    return mean(this.#rates)
   }
 }
 

@@ -1,7 +1,6 @@
 import { randomFillSync } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
 import type { AmstTransport, SessionStats } from '@dwcp/amst'
-import { LinkedAbort, Notifier, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { Notifier, SharedAbort, withoutUndefined } from '@dwcp/base'
 import type { Clock, LinkSample, Logger, NetworkMode, NodeId } from '@dwcp/interface'
 import { isLoopback } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
@@ -81,8 +80,7 @@ export function createLinks(parts: {
   const used = new Map<NodeId, LinkPurpose>()
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
-  const closing = new AbortController()
-  setMaxListeners(0, closing.signal)
+  const closing = new SharedAbort()
   /** Notified when the class of a link has become certain. */
   const certainty = new Notifier()
   let watched: AmstTransport | undefined
@@ -188,8 +186,7 @@ export function createLinks(parts: {
     if (forced !== undefined || isInMemory(peer) || !needsProbe(peer)) return
     // Other traffic may have stopped the last probes early.
     if (watched !== undefined) void measure(watched, peer)
-    using late = new LinkedAbort().abortAfter(clock, withinMs, () => undefined)
-    while (isUncertain(peer) && !late.signal.aborted) await unlessAborted(late.signal, certainty.wait()).catch(() => undefined)
+    await certainty.until(() => !isUncertain(peer), clock, withinMs)
   }
 
   return {

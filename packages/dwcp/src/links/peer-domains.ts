@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { LinkedAbort, Notifier, unlessAborted } from '@dwcp/base'
+import { credentialsOf, Notifier } from '@dwcp/base'
 import type { Clock, CredentialSource, NodeId, PeerTrust, TlsCredentials, TrustDomain } from '@dwcp/interface'
 import { setBounded } from './bounded-map.js'
 import type { Network } from './network.js'
@@ -47,8 +47,7 @@ export class PeerDomains implements Disposable {
     if (this.#options.trust === undefined) return undefined
     const isKnown = (): boolean => node === this.#network.transport.self || this.#domains.has(node)
     if (!isKnown()) this.#network.greetings.dial(node)
-    using late = new LinkedAbort(this.#closing.signal).abortAfter(this.#clock, DIAL_MS, () => undefined)
-    while (!isKnown() && !late.signal.aborted) await unlessAborted(late.signal, this.#changed.wait()).catch(() => undefined)
+    await this.#changed.until(isKnown, this.#clock, DIAL_MS, this.#closing.signal)
     if (!isKnown()) return 'it does not answer'
     return this.isUntrusted(node) ? 'it is not in the trusted domain' : undefined
   }
@@ -67,7 +66,7 @@ export class PeerDomains implements Disposable {
   #ownDomain(): TrustDomain | undefined {
     const { tls, trust } = this.#options
     if (tls === undefined || trust === undefined) return undefined
-    const { cert } = 'credentials' in tls ? tls.credentials() : tls
+    const { cert } = credentialsOf(tls)
     if (this.#own?.cert === cert) return this.#own.domain
     try {
       const { domain } = trust.authenticate([new X509Certificate(cert).raw], this.#clock.nowMs())

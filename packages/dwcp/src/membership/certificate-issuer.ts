@@ -1,13 +1,10 @@
 import { KeyedSerialQueue } from '@dwcp/base'
-import type { Clock, KeyId, Logger, Principal } from '@dwcp/interface'
-import { enroll, type NodeTrust, openAuthority, requestedBy } from '@dwcp/security'
+import type { KeyId, Principal } from '@dwcp/interface'
+import { enroll, openAuthority, requestedBy } from '@dwcp/security'
+import type { MembershipContext } from './membership-transport.js'
 
-interface IssuerParts {
-  readonly directory: string
-  readonly trust: NodeTrust
+interface IssuerParts extends MembershipContext {
   readonly lifetimeMs: number
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 interface LastCertificate {

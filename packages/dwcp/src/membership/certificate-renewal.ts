@@ -1,6 +1,6 @@
 import { Deferred, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
-import type { Address, IncomingObject, NodeId, Principal } from '@dwcp/interface'
-import { hasAuthority, installBundle, type NodeIdentity, type NodeTrust } from '@dwcp/security'
+import type { IncomingObject, NodeId, Principal } from '@dwcp/interface'
+import { hasAuthority, installBundle } from '@dwcp/security'
 import type { CertificateIssuer } from './certificate-issuer.js'
 import { renewAt } from './direct-renewal.js'
 import { type MembershipContext, OBJECT_TIMEOUT_MS, readText } from './membership-transport.js'
@@ -23,12 +23,7 @@ const RETRY_MS = 2000
 const JITTER = 0.1
 
 interface RenewalParts extends MembershipContext {
-  readonly directory: string
-  readonly identity: NodeIdentity
-  readonly trust: NodeTrust
   readonly issuer: CertificateIssuer
-  readonly addresses: () => readonly Address[]
-  readonly postQuantum: 'require' | undefined
   readonly onOverdue: (notAfterMs: number) => void
 }
 

@@ -1,22 +1,16 @@
 // Renews a certificate over a connection of its own, on which the caller shows none. So it works after the certificate has expired. The
 // format is in docs/reference/security.md.
+
 import { X509Certificate } from 'node:crypto'
 import { type Enroll, requestEnrollment } from '@dwcp/amst'
 import { checkObject, checkSignal, LinkedAbort, messageOf, readAddress, writeAddress } from '@dwcp/base'
-import { type Address, type Clock, DwcpError, isDwcpError, type Logger, systemClock } from '@dwcp/interface'
-import {
-  hasAuthority,
-  type Installation,
-  installBundle,
-  type NodeIdentity,
-  type NodeTrust,
-  openIdentity,
-  openTrustStore,
-} from '@dwcp/security'
+import { type Address, type Clock, DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
+import { hasAuthority, type Installation, installBundle, type NodeTrust, openIdentity, openTrustStore } from '@dwcp/security'
 import * as v from 'valibot'
 import { isLoopback } from '../links/advertised-address.js'
 import { parseAddress } from '../links/peer-directory.js'
 import type { CertificateIssuer } from './certificate-issuer.js'
+import type { MembershipContext } from './membership-transport.js'
 
 /** The options of {@link renewCertificate}. */
 export interface RenewOptions {
@@ -26,22 +20,8 @@ export interface RenewOptions {
   readonly clock?: Clock
 }
 
-interface RequestParts {
-  readonly directory: string
-  readonly identity: NodeIdentity
-  readonly trust: NodeTrust
-  readonly clock: Clock
-  readonly postQuantum: 'require' | undefined
+interface RequestParts extends Pick<MembershipContext, 'clock' | 'directory' | 'identity' | 'postQuantum' | 'trust'> {
   readonly signal: AbortSignal | undefined
-}
-
-interface AnswerParts {
-  readonly directory: string
-  readonly trust: NodeTrust
-  readonly issuer: CertificateIssuer
-  readonly addresses: () => readonly Address[]
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 const PREFIX = 'dwcp-renew-1 '
@@ -82,14 +62,8 @@ export async function renewCertificate(directory: string, address: Address | str
   const { clock = systemClock, postQuantum, signal } = options
   using trust = await openTrustStore(directory, { clock })
   using identity = await openIdentity(directory, { clock })
-  return await renewAt(typeof address === 'string' ? address : writeAddress(address), {
-    directory,
-    identity,
-    trust,
-    clock,
-    postQuantum,
-    signal,
-  })
+  const text = typeof address === 'string' ? address : writeAddress(address)
+  return await renewAt(text, { directory, identity, trust, clock, postQuantum, signal })
 }
 
 /** @param onOthers - Gets the addresses that a member without the authority knows. */
@@ -130,7 +104,8 @@ export async function renewAt(
 }
 
 /** Makes the option `enroll` of a listener. A caller learns nothing before it has proved the key of a member. */
-export function answerRenewals({ addresses, clock, directory, issuer, logger, trust }: AnswerParts, otherwise: Enroll | undefined): Enroll {
+export function answerRenewals(context: MembershipContext, issuer: CertificateIssuer, otherwise: Enroll | undefined): Enroll {
+  const { addresses, clock, directory, logger, trust } = context
   return async (text, binding) => {
     if (!text.startsWith(PREFIX)) {
       if (otherwise === undefined) throw new DwcpError('ERR_AMST_TLS', 'this listener admits no new members')

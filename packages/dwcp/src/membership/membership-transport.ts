@@ -1,5 +1,6 @@
 import { untilAborted } from '@dwcp/base'
-import type { Clock, IncomingObject, Logger, MessageTransport } from '@dwcp/interface'
+import type { Address, Clock, IncomingObject, Logger, MessageTransport } from '@dwcp/interface'
+import type { NodeIdentity, NodeTrust } from '@dwcp/security'
 import type { PeerTasks } from './peer-tasks.js'
 
 /** The part of a transport that membership uses to reach the peers. */
@@ -7,6 +8,11 @@ export type MembershipTransport = Pick<MessageTransport, 'send' | 'receive' | 's
 
 /** What all parts of membership use. */
 export interface MembershipContext {
+  readonly directory: string
+  readonly identity: NodeIdentity
+  readonly trust: NodeTrust
+  readonly addresses: () => readonly Address[]
+  readonly postQuantum: 'require' | undefined
   readonly transport: MembershipTransport
   readonly tasks: PeerTasks
   readonly clock: Clock

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { TransportOptions } from '@dwcp/amst'
-import { ByteReader, ByteWriter, verifySignatureAsync } from '@dwcp/base'
+import { ByteReader, ByteWriter, credentialsOf, verifySignatureAsync } from '@dwcp/base'
 import {
   type Clock,
   type PeerTrust,
@@ -32,7 +32,7 @@ interface Keys {
  * members; without one, each signature carries the signer's certificates (docs/wire/swim.md).
  */
 export function nodeSigner({ tls, trust, clock = systemClock }: Pick<TransportOptions, 'tls' | 'trust' | 'clock'>): Signer | undefined {
-  return tls && new CertificateSigner(() => ('credentials' in tls ? tls.credentials() : tls), trust, clock)
+  return tls && new CertificateSigner(() => credentialsOf(tls), trust, clock)
 }
 
 class CertificateSigner implements Signer {

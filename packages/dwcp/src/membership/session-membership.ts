@@ -1,7 +1,7 @@
 import type { Enroll, Session } from '@dwcp/amst'
-import { LinkedAbort, registerOnce, unlessAborted } from '@dwcp/base'
+import { registerOnce, unlessLate } from '@dwcp/base'
 import { DwcpError, type IncomingObject, type NodeId, type PeerChange, type Principal, systemClock } from '@dwcp/interface'
-import { createBroadcast } from '../broadcast.js'
+import { Broadcast } from '../broadcast.js'
 import type { MembershipTransport } from './membership-transport.js'
 import { STATE_CHANNEL } from './statement-exchange.js'
 import { keepMembership, type MembershipOptions } from './sync-membership.js'
@@ -44,11 +44,8 @@ export async function keepSessionMembership(options: Omit<MembershipOptions, 'tr
   return {
     enroll: (otherwise) => membership.enroll(otherwise),
     join: (session) => sessions.add(session, () => membership.settled(session.peer.nodeId)),
-    async exchange(session) {
-      // The other end may not support membership, and then never answers.
-      using late = new LinkedAbort().abortAfter(clock, EXCHANGE_MS, () => undefined)
-      await unlessAborted(late.signal, untilBothHave(session)).catch(() => undefined)
-    },
+    // The other end may not support membership, and then never answers.
+    exchange: (session) => unlessLate(clock, EXCHANGE_MS, untilBothHave(session)),
     [Symbol.asyncDispose]: () => membership[Symbol.asyncDispose](),
   }
 }
@@ -61,7 +58,7 @@ class MemberSessions implements MembershipTransport {
   readonly #sessions = new Map<NodeId, readonly Session[]>()
   readonly #onMessage = new Map<string, OnMessage>()
   readonly #onObject = new Map<string, OnObject>()
-  readonly #changes = createBroadcast<PeerChange>()
+  readonly #changes = new Broadcast<PeerChange>()
 
   /** @param settled - Resolves when a request may be answered. */
   add(session: Session, settled: () => Promise<void>): void {

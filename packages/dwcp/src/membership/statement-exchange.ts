@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { untilRoom } from '@dwcp/base'
 import type { IncomingObject, NodeId } from '@dwcp/interface'
-import type { NodeTrust } from '@dwcp/security'
 import { type MembershipContext, readText } from './membership-transport.js'
 
 export const STATE_CHANNEL = 'trust-state'
@@ -18,7 +17,6 @@ const DIGEST_MS = 1000
  */
 export class StatementExchange {
   readonly #context: MembershipContext
-  readonly #trust: NodeTrust
   readonly #connected = new Set<NodeId>()
   /** The digest of the statements that each peer was last sent since it connected. The same statements are not sent twice. */
   readonly #lastSent = new Map<NodeId, string>()
@@ -26,8 +24,7 @@ export class StatementExchange {
   readonly #compared = new Map<NodeId, string>()
   #computed: { readonly digest: string; readonly atMs: number } | undefined
 
-  constructor(context: MembershipContext, trust: NodeTrust) {
-    this.#trust = trust
+  constructor(context: MembershipContext) {
     this.#context = context
   }
 
@@ -35,7 +32,7 @@ export class StatementExchange {
   get digest(): string {
     // The digest needs a sort of thousands of statements, so it is not computed for every message.
     if (this.#computed === undefined || this.#context.clock.monotonicMs() - this.#computed.atMs > DIGEST_MS) {
-      const text = [...this.#trust.statements()].sort().join('\n')
+      const text = [...this.#context.trust.statements()].sort().join('\n')
       this.#computed = { digest: createHash('sha256').update(text).digest('hex'), atMs: this.#context.clock.monotonicMs() }
     }
     return this.#computed.digest
@@ -73,7 +70,7 @@ export class StatementExchange {
     this.#announce([peer])
     if (this.#lastSent.get(peer) === mine) return
     this.#lastSent.set(peer, mine)
-    const text = Buffer.from(this.#trust.statements().join('\n'))
+    const text = Buffer.from(this.#context.trust.statements().join('\n'))
     await this.#context.tasks.add(
       peer,
       this.#context.transport.sendObject(peer, STATEMENTS_CHANNEL, text, { class: 'sync', signal: this.#context.signal }),
@@ -88,7 +85,7 @@ export class StatementExchange {
     const { logger, signal } = this.#context
     const onFull = (error: unknown): void => logger.error({ peer, error }, 'new members and revocations wait until the disk has room')
     // The peer sends the same statements only once.
-    const contradicting = await untilRoom(() => this.#trust.accept(statements), { signal, onFull })
+    const contradicting = await untilRoom(() => this.#context.trust.accept(statements), { signal, onFull })
     this.#computed = undefined
     for (const error of contradicting) logger.debug({ peer, error }, 'a statement contradicts what is known')
     if (this.digest !== before) this.#announce(this.#connected)

@@ -1,5 +1,5 @@
-import { setMaxListeners } from 'node:events'
 import type { Enroll } from '@dwcp/amst'
+import { SharedAbort } from '@dwcp/base'
 import { type Address, type Clock, type Logger, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { openIdentity, openTrustStore } from '@dwcp/security'
 import { CertificateIssuer } from './certificate-issuer.js'
@@ -65,14 +65,13 @@ export async function keepMembership({
 }: MembershipOptions): Promise<Membership> {
   const identity = await openIdentity(directory, { clock })
   const trust = await openTrustStore(directory, { clock, logger })
-  const closing = new AbortController()
+  const closing = new SharedAbort()
   const { signal } = closing
-  setMaxListeners(0, signal)
   const tasks = new PeerTasks()
-  const context = { transport, tasks, clock, logger, signal }
-  const exchange = new StatementExchange(context, trust)
-  const issuer = new CertificateIssuer({ directory, trust, lifetimeMs: certificateLifetimeMs, clock, logger })
-  const renewal = new CertificateRenewal({ ...context, directory, identity, trust, issuer, addresses, postQuantum, onOverdue })
+  const context = { directory, identity, trust, addresses, postQuantum, transport, tasks, clock, logger, signal }
+  const exchange = new StatementExchange(context)
+  const issuer = new CertificateIssuer({ ...context, lifetimeMs: certificateLifetimeMs })
+  const renewal = new CertificateRenewal({ ...context, issuer, onOverdue })
   const report = (error: unknown): void => {
     if (!signal.aborted) logger.warn({ error }, 'the membership data could not be exchanged with a peer')
   }
@@ -99,7 +98,7 @@ export async function keepMembership({
   const working = [followPeers(), followTrust(), renewal.keepValid()].map((work) => work.catch(report))
   await renewal.firstAttempt()
   return {
-    enroll: (otherwise) => answerRenewals({ directory, trust, issuer, addresses, clock, logger }, otherwise),
+    enroll: (otherwise) => answerRenewals(context, issuer, otherwise),
     state: () => Buffer.from(exchange.digest, 'hex'),
     settled: (peer) => tasks.idle(peer),
     async [Symbol.asyncDispose]() {

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import type { Kv } from '@dwcp/acp'
 import type { SystemState } from '@dwcp/ass'
-import { checkFunction, checkString, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
+import { asAdministrator } from '../membership/group-members.js'
 import type { BackupAccess, CheckpointReport } from './backup-types.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -22,7 +23,7 @@ export function backupAccess(
     directory: join(dataDirectory, 'backups'),
     identityDirectory: membership,
     restoringKey: RESTORING_KEY,
-    credentials: () => (tls && 'credentials' in tls ? tls.credentials() : tls),
+    credentials: () => tls && credentialsOf(tls),
     async copy(workload, sink, signal) {
       checkString('workload', workload)
       checkFunction('sink', sink)
@@ -47,9 +48,7 @@ export async function untilRestored({ clock, group }: NodeContext, signal: Abort
   if (group === undefined) return
   const kv = await unlessAborted(signal, group.kv)
   const read = (own: Kv): Promise<unknown> => own.get(RESTORING_KEY, { stale: true, signal })
-  // Only the question who the administrators are needs a majority.
-  const readWithRoles = async (): Promise<unknown> => read(kv.as((await kv.status({ signal })).settings?.administrators ?? []))
-  while (await read(kv).catch(readWithRoles)) await sleep(clock, RETRY_MS, signal)
+  while (await read(kv).catch(() => asAdministrator(group.kv, signal).then(read))) await sleep(clock, RETRY_MS, signal)
 }
 
 async function reportOf({ settings, ...digests }: CheckpointSummary): Promise<CheckpointReport> {

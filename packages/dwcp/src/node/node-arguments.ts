@@ -1,29 +1,25 @@
 // The checks of what callers give to a node. An option that is `null` counts as left out, and unknown options are ignored, as they always
 // were. Each part checks what only it can judge, such as the form of an address.
 import {
+  type Check,
   checkArray,
   checkBoolean,
   checkFunction,
   checkInteger,
-  checkNumber,
   checkObject,
-  checkOneOf,
   checkSignal,
   checkString,
+  integerIn,
+  numberIn,
+  oneOf,
+  withMethods,
 } from '@dwcp/base'
 import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
 import { resolveLimits } from '@dwcp/migration'
 import type { DrainOptions } from './drain-types.js'
 import type { DwcpNode, NodeOptions, RunOptions } from './node-options.js'
 
-type Check = (name: string, value: unknown) => void
-
-const oneOf =
-  (...allowed: readonly unknown[]): Check =>
-  (name, value) =>
-    checkOneOf(name, value, allowed)
-const amount: Check = (name, value) => checkNumber(name, value, { min: 0, max: Number.POSITIVE_INFINITY })
-const count: Check = (name, value) => checkInteger(name, value, { min: 0 })
+const amount = numberIn({ min: 0, max: Number.POSITIVE_INFINITY })
 const address: Check = (name, value) => {
   if (typeof value === 'string') return
   checkObject(name, value)
@@ -51,15 +47,15 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   advertise: address,
   capacity: checkObject,
   cluster: checkString,
-  mode: oneOf('auto', 'datacenter', 'hybrid', 'internet'),
+  mode: oneOf(['auto', 'datacenter', 'hybrid', 'internet']),
   carriers: checkArray,
   flags: checkName,
   tls: unlessOff(checkObject),
-  trust: unlessOff((name, value) => checkObject(name, value, 'authenticate', 'changes')),
+  trust: unlessOff(withMethods('authenticate', 'changes')),
   membership: checkName,
-  plaintext: oneOf(true, false, 'trusted-network'),
-  postQuantum: oneOf('require'),
-  encodingChoice: oneOf('learned', 'profile'),
+  plaintext: oneOf([true, false, 'trusted-network']),
+  postQuantum: oneOf(['require']),
+  encodingChoice: oneOf(['learned', 'profile']),
   sharedBaselines: amount,
   siblingBaselines: amount,
   baselineBytes: amount,
@@ -67,7 +63,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   stateBytes: amount,
   group: checkObject,
   libvirtSockets: checkName,
-  clock: (name, value) => checkObject(name, value, 'nowMs', 'monotonicMs', 'after'),
+  clock: withMethods('nowMs', 'monotonicMs', 'after'),
   logger: unlessOff(checkObject),
   signal: (name, value) => checkSignal(value, name),
   onDiskFull: checkFunction,
@@ -75,12 +71,12 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
 
 const RUN_OPTIONS: { readonly [Name in keyof RunOptions]?: Check } = {
   id: checkName,
-  seed: count,
+  seed: integerIn({ min: 0 }),
   // A number, also 0, has always made a workload durable with the default options.
   durable: (name, value) => typeof value === 'boolean' || typeof value === 'number' || checkObject(name, value),
   on: checkName,
   demand: checkObject,
-  domain: oneOf('trusted', 'any'),
+  domain: oneOf(['trusted', 'any']),
   signal: (name, value) => checkSignal(value, name),
 }
 
@@ -109,7 +105,7 @@ export function checkDrainOptions(options: DrainOptions): void {
 
 export function checkForecast(...[peer, options]: Parameters<DwcpNode['forecast']>): void {
   checkName('peer', peer)
-  checkEach(options, { class: oneOf(...TRAFFIC_CLASSES), horizonMs: amount })
+  checkEach(options, { class: oneOf(TRAFFIC_CLASSES), horizonMs: amount })
 }
 
 export const checkTarget = (to: NodeId | Address): void => (typeof to === 'string' ? checkName('to', to) : address('to', to))

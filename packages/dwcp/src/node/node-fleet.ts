@@ -1,8 +1,7 @@
-import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
-import { disposable, packageFolder, versionOfBuild, withoutUndefined } from '@dwcp/base'
+import { disposable, packageFolder, SharedAbort, versionOfBuild, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
@@ -17,9 +16,10 @@ import { Publisher, recordsOf } from '../fleet/publisher.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
-import type { WorkloadLocation } from '../workloads/request-server.js'
+import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { NodeOptions } from './node-options.js'
+import { warningsOf } from './node-warnings.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import { Scheduler } from './scheduler.js'
 
@@ -176,9 +176,7 @@ function durableOf({ durable, reason }: WorkloadStatus, program: string | undefi
 
 function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {
   const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
-  return [...Object.entries(problems), ...warnings.list().map(({ kind, message }) => [kind, message] as const)].flatMap(
-    ([kind, message]) => (message === undefined ? [] : [{ kind, message: message.slice(0, TEXT_LENGTH_MAX) }]),
-  )
+  return [...warningsOf(problems), ...warnings.list()].map(({ kind, message }) => ({ kind, message: message.slice(0, TEXT_LENGTH_MAX) }))
 }
 
 /** A leader sends nothing to a member that it has removed, so that one learns of it only from what the leader publishes. */
@@ -199,8 +197,7 @@ async function joinFleet(
   formerContacts: readonly NodeId[],
 ): Promise<void> {
   const { fleet, greetings, seeds } = network
-  const closing = new AbortController()
-  setMaxListeners(0, closing.signal)
+  const closing = new SharedAbort()
   own(disposable(() => closing.abort()))
   const parts = { network, isAlive: (peer: NodeId) => view.isAlive(peer), clock, logger, signal: closing.signal }
   const isOther = (peer: NodeId): boolean => peer !== options.id

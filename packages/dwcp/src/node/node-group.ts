@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } from '@dwcp/acp'
-import { sleep, unlessAborted } from '@dwcp/base'
+import { credentialsOf, sleep, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type CredentialSource,
@@ -118,8 +118,7 @@ export async function reportEvidence(group: Group, sink: EvidenceSink): Promise<
 }
 
 function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {
-  const credentials = tls && 'credentials' in tls ? tls.credentials() : tls
-  const certificates = String(credentials?.ca).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+  const certificates = String(tls && credentialsOf(tls).ca).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
   return certificates.slice(0, AUTHORITIES_MAX)
 }
 

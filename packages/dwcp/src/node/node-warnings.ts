@@ -1,18 +1,11 @@
 import { credentialWarnings } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
+import type { Warning } from '../fleet/fleet-messages.js'
 import type { Network } from '../links/network.js'
 import type { NodeOptions } from './node-options.js'
 
-/** Something about a node that its operator should mend. */
-interface NodeWarning {
-  /** `certificate` and `authority` are about their dates, `address` about the one that the node announces, and `membership` about its group. */
-  readonly kind: 'certificate' | 'authority' | 'address' | 'membership'
-  /** A sentence for people, with the remedy. */
-  readonly message: string
-}
-
 export interface NodeWarnings extends Disposable {
-  list(): readonly NodeWarning[]
+  list(): readonly Warning[]
   /** Takes the function that says why this node is not in its group, and looks at once. */
   askOfMembership(whyOutside: () => string | undefined): void
 }
@@ -28,12 +21,11 @@ export function watchWarnings(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): NodeWarnings {
   let whyOutside: (() => string | undefined) | undefined
-  const find = (): readonly NodeWarning[] => [
+  const find = (): readonly Warning[] => [
     ...credentialWarnings(options, clock.nowMs()),
-    ...warningOf('address', network.doubt()),
-    ...warningOf('membership', whyOutside?.()),
+    ...warningsOf({ address: network.doubt(), membership: whyOutside?.() }),
   ]
-  let logged: readonly NodeWarning[] = []
+  let logged: readonly Warning[] = []
   let timer: Disposable | undefined
   const look = (): void => {
     const warnings = find()
@@ -54,6 +46,6 @@ export function watchWarnings(
   }
 }
 
-function warningOf(kind: NodeWarning['kind'], message: string | undefined): readonly NodeWarning[] {
-  return message === undefined ? [] : [{ kind, message }]
-}
+/** Makes a warning of each kind that has a message. */
+export const warningsOf = (messages: Readonly<Record<string, string | undefined>>): readonly Warning[] =>
+  Object.entries(messages).flatMap(([kind, message]) => (message === undefined ? [] : [{ kind, message }]))

@@ -22,7 +22,7 @@ import {
   type MigrationProgress,
   type Migrator,
 } from '@dwcp/migration'
-import { type Broadcast, createBroadcast } from '../broadcast.js'
+import { Broadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
@@ -116,7 +116,7 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
   const codec = await openCodec(context)
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
-  const phases: Runtime['phases'] = createBroadcast()
+  const phases: Runtime['phases'] = new Broadcast()
   phases.follow(({ workload, phase }) => table.follow(workload, phase))
   const migrator = createMigrator({
     transport,

@@ -1,12 +1,11 @@
-import { setMaxListeners } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { completeLogger, disposable, untilRoom, withoutUndefined } from '@dwcp/base'
+import { completeLogger, disposable, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
-import { createBroadcast } from '../broadcast.js'
+import { Broadcast } from '../broadcast.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
@@ -71,8 +70,7 @@ export async function startNode(options: NodeOptions): Promise<DwcpNode> {
 async function startOnce(options: NodeOptions): Promise<DwcpNode> {
   checkEffectOptions(options)
   const owned = new Owned()
-  const closing = new AbortController()
-  setMaxListeners(0, closing.signal)
+  const closing = new SharedAbort()
   let closed: Promise<void> | undefined
   const close = (): Promise<void> => {
     closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${options.id} is closed`))
@@ -97,7 +95,7 @@ async function openParts(
   const name = fleetNameOf(options)
   checkRights(options.rights, trust !== undefined)
   const Dispatcher = await loadDispatcher()
-  const changes = createBroadcast<NodeChange>()
+  const changes = new Broadcast<NodeChange>()
   own(disposable(() => changes.close()))
   const rules = new Rulebook(closing)
   const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf }, own)

@@ -26,6 +26,13 @@ const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.opti
 /** These arguments only name things. All others may hold a secret or a payload. */
 const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
 
+interface Call {
+  readonly name: string
+  readonly entry: Operation
+  readonly args: unknown
+  readonly caller: OperationCaller
+}
+
 /** Carries out the operations of one node, whichever way they arrive: it checks the right, then the arguments, and then finds the owner. */
 export class Dispatcher implements NodeOperations {
   readonly #parts: () => OperationParts
@@ -101,15 +108,7 @@ export class Dispatcher implements NodeOperations {
     return openControl(directory, this)
   }
 
-  #run(
-    {
-      name,
-      entry,
-      args,
-      caller,
-    }: { readonly name: string; readonly entry: Operation; readonly args: unknown; readonly caller: OperationCaller },
-    carryOut: Operation['handle'],
-  ): Promise<unknown> {
+  #run({ name, entry, args, caller }: Call, carryOut: Operation['handle']): Promise<unknown> {
     const parts = this.#parts()
     const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user, role } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined

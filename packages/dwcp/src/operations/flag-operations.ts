@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { CHANGE_ENTRIES, type FlagChanges } from '../flags/flag-orders.js'
 import type { FleetFlags } from '../fleet/flag-exchange.js'
-import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './operation.js'
 import { Described, Flag, Text } from './schemas.js'
 
 const Reason = v.object({ reason: v.optional(v.pipe(v.string(), v.maxLength(512))) })
@@ -12,14 +12,13 @@ const Result = v.object({
   nodes: v.array(v.object({ id: Text, state: v.picklist(['obeys', 'silent', 'older']), v1: v.optional(v.array(Text)) })),
 })
 /** The audit log follows the orders themselves, so that it also gets those that were given outside the group. */
-const ORDER = { right: 'administer', role: 'admin', isChange: false, result: Result } as const
+const ORDER = { ...ADMINISTER, isChange: false, result: Result } as const
 
 /** The operations on the flags of a fleet. None needs a group or a majority. */
 export const FLAG_OPERATIONS: Operations = {
   flags: operation({
     summary: 'Gives the flags of the fleet, and what each node does. With `withCounts`, it asks each node for its requests and migrations.',
-    right: 'view',
-    role: 'viewer',
+    ...VIEW,
     args: v.object({ withCounts: Flag }),
     result: Result,
     handle: ({ withCounts = false }, { fleet }) => fleet.flagExchange.survey(withCounts),

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import * as v from 'valibot'
 import { HEALTH_FIELDS, healthOf } from './health.js'
-import { type OperationParts, type Operations, operation } from './operation.js'
+import { type OperationParts, type Operations, operation, VIEW } from './operation.js'
 import { Described, NoArguments, NoResult, Text } from './schemas.js'
 
 /** Changes often come in bursts, for which one view is sent. */
@@ -23,8 +23,7 @@ const View = v.object({
 export const FLEET_OPERATIONS: Operations = {
   fleet: operation({
     summary: 'Describes the fleet as this node sees it, and what is wrong with it.',
-    right: 'view',
-    role: 'viewer',
+    ...VIEW,
     args: NoArguments,
     result: View,
     handle: (_args, context) => viewOf(context),
@@ -32,8 +31,7 @@ export const FLEET_OPERATIONS: Operations = {
 
   'fleet-watch': operation({
     summary: 'Sends the result of `fleet` as an event, at once and after each change.',
-    right: 'view',
-    role: 'viewer',
+    ...VIEW,
     args: NoArguments,
     result: NoResult,
     async handle(_args, context) {

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import type { DwcpNode } from '../node/node-options.js'
 import { checkDeparture } from './departure-check.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
-import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LINK_MS = 5000
@@ -19,8 +19,7 @@ const Order = v.object({ order: v.optional(Base64) })
 export const GROUP_OPERATIONS: Operations = {
   'group.status': operation({
     summary: 'Describes the group as this member sees it, with all fields of `GroupStatus`.',
-    right: 'view',
-    role: 'viewer',
+    ...VIEW,
     args: NoArguments,
     result: v.object({
       id: Text,
@@ -43,8 +42,7 @@ export const GROUP_OPERATIONS: Operations = {
   'group.reconfigure': operation({
     summary:
       'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ add: Names, learn: Names, remove: Names, force: Flag, ...Signing.entries }),
     result: Order,
     async handle({ add, learn, remove, force, ...signing }, context) {
@@ -65,8 +63,7 @@ export const GROUP_OPERATIONS: Operations = {
 
   'group.switch': operation({
     summary: 'Changes the protocol. It is signed like `group.reconfigure`.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ protocol: v.picklist(['raft', 'pbft']), ...Signing.entries }),
     result: v.object({ ...Order.entries, warning: v.optional(Text) }),
     async handle({ protocol, ...signing }, context) {
@@ -79,8 +76,7 @@ export const GROUP_OPERATIONS: Operations = {
 
   'group.bury': operation({
     summary: 'Declares a node dead. `force` gives up the only copies that it has, and its machines.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ node: Text, force: Flag }),
     result: NoResult,
     async handle({ node: name, force }, context) {

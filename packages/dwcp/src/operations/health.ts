@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { withoutUndefined } from '@dwcp/base'
+import { credentialsOf, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
@@ -76,7 +76,7 @@ export async function contactOf(node: DwcpNode): Promise<'in touch' | 'cut off'>
 /** When the node's certificate ends. Undefined without TLS, and for a certificate that cannot be read, which is among the problems. */
 export function certificateEndOf({ tls }: NodeOptions): number | undefined {
   try {
-    return tls && Date.parse(new X509Certificate(('credentials' in tls ? tls.credentials() : tls).cert).validTo)
+    return tls && Date.parse(new X509Certificate(credentialsOf(tls).cert).validTo)
   } catch {
     return undefined
   }

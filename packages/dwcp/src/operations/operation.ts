@@ -33,6 +33,15 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
 
 export type Operations = Readonly<Record<string, Operation>>
 
+type Access = Pick<Operation, 'right' | 'role'> & { readonly isChange?: false }
+
+// Who may call an operation: the right that a peer needs, and the least role of a caller from afar.
+export const VIEW: Access = { right: 'view', role: 'viewer' }
+export const DEPLOY: Access = { right: 'deploy', role: 'deployer' }
+export const ADMINISTER: Access = { right: 'administer', role: 'admin' }
+/** Only an administrator may see what it gives, but it changes nothing that the audit log would record. */
+export const INSPECT: Access = { ...ADMINISTER, isChange: false }
+
 /** Has the compiler check a handler against its schemas. */
 export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
   return entry

@@ -3,7 +3,7 @@ import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/inte
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
-import { type Operations, operation } from './operation.js'
+import { DEPLOY, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Flag, NoResult, Status, Text } from './schemas.js'
 
@@ -15,8 +15,7 @@ const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.opti
 export const OWNER_OPERATIONS: Operations = {
   'fleet-migrate': operation({
     summary: 'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
     result: ReportSchema,
     forwarding: {
@@ -46,8 +45,7 @@ export const OWNER_OPERATIONS: Operations = {
 
   revive: operation({
     summary: 'Lets a durable workload go on after its program has failed.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: v.object(Subject),
     result: Status,
     forwarding: {
@@ -63,8 +61,7 @@ export const OWNER_OPERATIONS: Operations = {
 
   upgrade: operation({
     summary: 'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: Upgrade,
     result: Status,
     forwarding: {
@@ -85,8 +82,7 @@ export const OWNER_OPERATIONS: Operations = {
 
   end: operation({
     summary: 'Ends a workload and deletes its state.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
-import { type Operation, type OperationContext, type Operations, operation } from './operation.js'
+import { INSPECT, type Operation, type OperationContext, type Operations, operation } from './operation.js'
 import { Count, Described, NoArguments, Text } from './schemas.js'
 
 const NAMED_LINKS = 20
@@ -27,9 +27,7 @@ export const PEER_SECURITY: Operation = operation({
 export const SECURITY_OPERATIONS: Operations = {
   'fleet-security': operation({
     summary: "Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`.",
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: NoArguments,
     result: v.object({
       nodes: v.array(v.object({ id: Text, security: v.optional(Security), whyUnknown: v.optional(Text) })),

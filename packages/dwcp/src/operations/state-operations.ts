@@ -2,7 +2,7 @@ import { isUint8Array } from 'node:util/types'
 import { isRecord } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type Operations, operation } from './operation.js'
+import { ADMINISTER, INSPECT, type Operations, operation } from './operation.js'
 import { Count, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const Consistency = v.picklist(['eventual', 'strong'])
@@ -12,8 +12,7 @@ const Value = v.optional(v.unknown())
 export const STATE_OPERATIONS: Operations = {
   'state.write': operation({
     summary: 'Writes a key of a map, or deletes it if there is no `value`.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ map: Text, key: v.string(), value: Value, strong: Flag }),
     result: v.object({ consistency: Consistency, copies: v.optional(Count) }),
     async handle({ map: name, key, value, strong }, { node: { state }, signal }) {
@@ -31,9 +30,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.get': operation({
     summary: 'Reads a key of a map. Bytes in a value become `{ hex }`.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: v.object({ map: Text, key: v.string(), strong: Flag }),
     result: v.object({ key: v.string(), value: Value }),
     async handle({ map: name, key, strong }, { node, signal }) {
@@ -44,9 +41,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.maps': operation({
     summary: 'Lists the maps, with all fields of `StateStatus`.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: NoArguments,
     result: v.object({ storedBytes: Count, maps: v.array(v.object({ name: Text, keys: Count, consistency: Consistency })) }),
     handle: async (_args, { node: { state } }) => ({
@@ -57,9 +52,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.list': operation({
     summary: 'Sends each key of a map as an event.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: v.object({ map: Text, strong: Flag }),
     result: v.object({ keys: Count }),
     async handle({ map: name, strong }, { node, send, signal }) {
@@ -72,9 +65,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.watch': operation({
     summary: 'Sends each change of a map as an event, until it is cancelled.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: v.object({ map: Text }),
     result: NoResult,
     async handle({ map }, { node, send, signal }) {
@@ -88,9 +79,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.conflicts': operation({
     summary: 'Lists the concurrent writes of a key.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: v.object({ map: Text, key: v.string() }),
     result: v.object({ conflicts: v.array(v.unknown()) }),
     handle: async ({ map, key }, { node }) => ({ conflicts: node.state.map(map).conflicts(key).map(toJson) }),
@@ -98,8 +87,7 @@ export const STATE_OPERATIONS: Operations = {
 
   'state.consistency': operation({
     summary: 'Says which consistency a map has, or changes it.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     isChange: ({ to }) => to !== undefined,
     args: v.object({ map: Text, to: v.optional(Consistency) }),
     result: v.object({ consistency: Consistency }),

@@ -1,10 +1,11 @@
 import { createReadStream } from 'node:fs'
 import type { Kv, Selection } from '@dwcp/acp'
-import { unlessAborted, withoutUndefined, writeWholeFile } from '@dwcp/base'
+import { withoutUndefined, writeWholeFile } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import { asAdministrator } from '../membership/group-members.js'
 import { holdLock } from './hold-lock.js'
-import { type OperationContext, type Operations, operation, operationError } from './operation.js'
+import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './operation.js'
 import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LOCK_TTL_MS = 10_000
@@ -28,10 +29,8 @@ const StoreStatus = v.object({ revision: Count, keptRevision: v.optional(Count),
 export const STORE_OPERATIONS: Operations = {
   'kv.range': operation({
     summary: 'Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one.',
-    right: 'administer',
-    role: 'admin',
+    ...INSPECT,
     tenants: 'confined',
-    isChange: false,
     args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
     result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
     async handle({ after, revision, ...keys }, context) {
@@ -53,8 +52,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.put': operation({
     summary: 'Writes a key.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     tenants: 'confined',
     args: v.object({ key: v.string(), value: v.optional(Base64, '') }),
     result: v.object({ revision: Count }),
@@ -72,8 +70,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.delete': operation({
     summary: 'Deletes a `key`, or the keys with a `prefix`.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     tenants: 'confined',
     args: Keys,
     result: v.object({ deleted: Count }),
@@ -94,10 +91,8 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.changes': operation({
     summary: 'Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision.',
-    right: 'administer',
-    role: 'admin',
+    ...INSPECT,
     tenants: 'confined',
-    isChange: false,
     args: v.object({ ...Keys.entries, from: v.optional(Count) }),
     result: v.object({ revision: Count, changes: v.array(Described('change')) }),
     async handle({ from, ...keys }, context) {
@@ -113,8 +108,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.settings': operation({
     summary: 'Changes the given limits of the store, and says how full it is.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     isChange: (limits) => Object.keys(withoutUndefined(limits)).length > 0,
     audited: Object.keys(Limits.entries),
     args: Limits,
@@ -129,8 +123,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.compact': operation({
     summary: 'Forgets the history before a revision.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ revision: Count }),
     result: StoreStatus,
     async handle({ revision }, context) {
@@ -143,13 +136,11 @@ export const STORE_OPERATIONS: Operations = {
   'kv.lock': operation({
     summary:
       'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
-    right: 'administer',
-    role: 'admin',
-    isChange: false,
+    ...INSPECT,
     args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
     result: NoResult,
-    async handle(lock, context) {
-      await holdLock(await storeOf(context), lock, { caller: context.signal, emit: context.emit, ending: context.context.closing })
+    async handle({ name, ttlMs }, context) {
+      await holdLock(await storeOf(context), name, ttlMs, context)
       return null
     },
   }),
@@ -168,8 +159,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.export': operation({
     summary: 'Sends a backup of the store as events `{ bytes }` in base64.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: NoArguments,
     result: NoResult,
     async handle(_args, context) {
@@ -181,8 +171,7 @@ export const STORE_OPERATIONS: Operations = {
 
   'kv.import': operation({
     summary: 'Replaces the store by a backup.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ bytes: Base64 }),
     result: NoResult,
     async handle({ bytes }, context) {
@@ -212,10 +201,7 @@ function requireLocal({ role }: OperationContext, refusal: string): void {
 }
 
 /** Whoever may administer the node may also administer its store. */
-async function storeOf({ node, signal }: OperationContext): Promise<Kv> {
-  const kv = await unlessAborted(signal, node.kv)
-  return kv.as((await kv.status({ signal })).settings?.administrators ?? [])
-}
+const storeOf = async ({ node, signal }: OperationContext): Promise<Kv> => asAdministrator(node.kv, signal)
 
 async function statusOf(kv: Kv): Promise<v.InferOutput<typeof StoreStatus>> {
   const { keptRevision, revision, settings, storeBytes } = await kv.status()

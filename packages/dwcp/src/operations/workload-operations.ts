@@ -5,7 +5,7 @@ import { parseAddress } from '../links/peer-directory.js'
 import type { StartedWorkload } from '../node/node-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
-import { type OperationContext, type Operations, operation } from './operation.js'
+import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
 
@@ -36,8 +36,7 @@ const Run = v.object({
 export const WORKLOAD_OPERATIONS: Operations = {
   status: operation({
     summary: 'Describes the node, its workloads, its links, its flags, and what is wrong with it or its group.',
-    right: 'view',
-    role: 'viewer',
+    ...VIEW,
     args: NoArguments,
     result: v.object({
       id: Text,
@@ -69,8 +68,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   run: operation({
     summary: 'Starts `program`, which is bundled or a file of this node, or `module`.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: Run,
     result: Status,
     handle: (args, context) => run(args, context),
@@ -78,8 +76,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   'run-durable': operation({
     summary: 'Starts a durable workload, unless it exists.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: v.object({
       ...Run.entries,
       replicas: v.optional(Count),
@@ -93,8 +90,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   'run-machine': operation({
     summary: 'Starts a virtual machine from a definition that its node has.',
-    right: 'deploy',
-    role: 'deployer',
+    ...DEPLOY,
     args: v.object({ machine: Text, ...Placement.entries }),
     result: Status,
     handle: ({ machine, ...options }, { node, principal }) =>
@@ -103,8 +99,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   migrate: operation({
     summary: 'Moves a workload of this node to a name, an address or `auto`. Events tell the progress.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
     result: Described('NodeMigrationReport'),
     async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
@@ -139,8 +134,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   prefetch: operation({
     summary: 'Gives a node a baseline of a workload of this node. Events tell the progress.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ workload: Text, to: Text }),
     result: Described('PrefetchReport'),
     handle: async ({ workload, to }, { emit, node, signal }) =>
@@ -149,8 +143,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   drain: operation({
     summary: 'Moves all workloads and copies away. Events tell the progress.',
-    right: 'administer',
-    role: 'admin',
+    ...ADMINISTER,
     args: v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag }),
     result: Described('DrainReport'),
     handle: (options, { emit, node, signal }) =>

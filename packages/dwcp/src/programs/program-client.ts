@@ -1,8 +1,18 @@
-import { types } from 'node:util'
-import { checkArray, checkNumber, checkObject, checkOneOf, checkSignal, checkString, LinkedAbort, withoutUndefined } from '@dwcp/base'
-import type { Clock, WorkloadId } from '@dwcp/interface'
+import {
+  checkArray,
+  checkNumber,
+  checkObject,
+  checkOneOf,
+  checkSignal,
+  checkString,
+  LinkedAbort,
+  sleep,
+  withoutUndefined,
+} from '@dwcp/base'
+import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { decodeFeedEvents, decodeHttpResponse, decodeResult, encodeCall, encodeFeedRead, encodeHttpRequest } from '@dwcp/program/wire'
 import { checkName } from '../client/requester.js'
-import type { ClassCalls } from './class-calls.js'
+import { RETRY_MS } from '../limits.js'
 import type { FeedEntry, FeedOptions, ProgramCalls, ProgramClient, ProgramTarget, Remote, RemoteOptions } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
 
@@ -12,46 +22,70 @@ const NO_MEMBERS: readonly string[] = ['then', 'toJSON']
 const ORIGIN = 'http://localhost'
 const WITHOUT_BODY: readonly number[] = [204, 205, 304]
 
-/** Makes the part of a client or a node that calls classes. The code that encodes calls is loaded at the first one. */
+/** Makes the part of a client or a node that calls classes. */
 export function createProgramClient(router: ShardRouter, clock: Clock): ProgramClient {
-  let loaded: ClassCalls | undefined
-  let loading: Promise<ClassCalls> | undefined
-  /** How many calls wait for the code. No later call may overtake them. */
-  let waiting = 0
-  function use<Input, Result>(input: Input, work: (calls: ClassCalls, input: Input) => Promise<Result>): Promise<Result> {
-    if (loaded !== undefined && waiting === 0) return work(loaded, input)
-    const copy = copyOf(input)
-    waiting++
-    loading ??= import('./class-calls.js').then(({ ClassCalls }) => (loaded = new ClassCalls(router, clock)))
-    return loading.then((calls) => {
-      waiting--
-      return work(calls, copy)
-    })
-  }
   const programs: ProgramCalls = {
     async call(target, method, args, options = {}) {
       checkMember(target, method, options)
       checkArray('args', args)
-      if (options.encoding !== undefined) checkOneOf('encoding', options.encoding, ['typed', 'json'])
-      return use(args, (calls, given) => calls.call(target, method, given, options))
+      const { encoding } = options
+      if (encoding !== undefined) checkOneOf('encoding', encoding, ['typed', 'json'])
+      return decodeResult(await router.send(target, encodeCall({ object: target.object, method, args, encoding }), options))
     },
     async fetch(target, request, options = {}) {
       checkMember(target, 'fetch', options)
       checkObject('request', request)
-      return use(request, (calls, given) => calls.fetch(target, given, options))
+      return decodeHttpResponse(await router.send(target, encodeHttpRequest({ ...request, object: target.object }), options))
     },
     async bounds(target, feed, options = {}) {
       checkMember(target, feed, options)
-      return use(undefined, (calls) => calls.bounds(target, feed, options))
+      // The refusal of a position that no feed reaches names both ends, and brings no events along.
+      const answer = await router.send(target, encodeFeedRead({ object: target.object, feed, from: Number.MAX_SAFE_INTEGER }), options)
+      try {
+        const { from } = decodeFeedEvents(answer)
+        return { oldest: from, next: from }
+      } catch (error) {
+        if (!isDwcpError(error, 'ERR_PROGRAM_FEED_GAP')) throw error
+        return { oldest: Number(error.details['oldest']), next: Number(error.details['next']) }
+      }
     },
     follow(target, feed, options = {}) {
       checkMember(target, feed, options)
       checkFeedOptions(options)
-      return stoppable(options.signal, async function* (signal) {
-        yield* await use(undefined, async (calls) => calls.follow(target, feed, { ...options, signal }))
-      })
+      return stoppable(options.signal, (signal) => follow(target, feed, { ...options, signal }))
     },
   }
+
+  async function* follow(target: ProgramTarget, feed: string, options: FeedOptions & { signal: AbortSignal }): AsyncGenerator<FeedEntry> {
+    const { from = 'oldest', signal } = options
+    // A position may be held for long, and so would not show in time whether the program is there.
+    if (typeof from === 'number') await programs.bounds(target, feed, options)
+    let position = from
+    // Ends when the reader stops, or with an error.
+    for (;;) {
+      const read = encodeFeedRead({ object: target.object, feed, from: position })
+      const answer = await (typeof position === 'number' ? awaitEvents(target, read, signal) : router.send(target, read, options))
+      if (answer.length === 0) continue
+      const { from: first, events } = decodeFeedEvents(answer)
+      position = first
+      for (const event of events) {
+        signal.throwIfAborted()
+        yield { position: position++, event }
+      }
+    }
+  }
+
+  /** Gives no bytes if the reader should ask again, as an upgrade does. Reading changes nothing, so it outlasts a program's troubles. */
+  async function awaitEvents(target: ProgramTarget, read: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    try {
+      return await router.send(target, read, { signal, timeoutMs: Infinity })
+    } catch (error) {
+      if (!isDwcpError(error) || !(error.retryable || error.code.startsWith('ERR_WORKLOAD_'))) throw error
+      await sleep(clock, RETRY_MS, signal)
+      return new Uint8Array(0)
+    }
+  }
+
   function program<Class>(workload: WorkloadId, object?: string | RemoteOptions, options?: RemoteOptions): Remote<Class>
   function program(workload: WorkloadId, object?: string | RemoteOptions, options: RemoteOptions = {}): object {
     if (typeof object === 'object') return program(workload, undefined, object)
@@ -109,29 +143,6 @@ function stoppable<Value>(given: AbortSignal | undefined, generate: (signal: Abo
       return { next: () => values.next(), return: end }
     },
   }
-}
-
-/** Copies the data of a call that has to wait, since its caller may change it. `structuredClone` would turn a URL into `{}`. */
-function copyOf<Value>(value: Value, copies?: Map<unknown, unknown>): Value
-function copyOf(value: unknown, copies = new Map<unknown, unknown>()): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  if (copies.has(value)) return copies.get(value)
-  if (types.isDate(value) || types.isAnyArrayBuffer(value) || ArrayBuffer.isView(value)) return structuredClone(value)
-  const isPlain = Object.getPrototypeOf(value) === Object.prototype
-  const copy = types.isMap(value)
-    ? new Map()
-    : types.isSet(value)
-      ? new Set()
-      : Array.isArray(value)
-        ? [...value]
-        : isPlain
-          ? { ...value }
-          : value
-  copies.set(value, copy)
-  if (types.isMap(value) && types.isMap(copy)) for (const [key, item] of value) copy.set(copyOf(key, copies), copyOf(item, copies))
-  else if (types.isSet(value) && types.isSet(copy)) for (const item of value) copy.add(copyOf(item, copies))
-  else if (copy !== value) for (const [key, item] of Object.entries(value)) Reflect.set(copy, key, copyOf(item, copies))
-  return copy
 }
 
 function checkMember(target: ProgramTarget, name: string, options: object): void {

@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import { unlessAborted } from '@dwcp/base'
+import { SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { Requester, WorkloadRequestOptions } from '../client/requester.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -79,10 +78,9 @@ export class ShardRouter {
     options: WorkloadRequestOptions,
     go: (count: number) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
-    const lookup = this.#lookups.get(workload) ?? { waiting: new Set(), over: new AbortController() }
+    const lookup = this.#lookups.get(workload) ?? { waiting: new Set(), over: new SharedAbort() }
     this.#lookups.set(workload, lookup)
     const { waiting, over } = lookup
-    setMaxListeners(0, over.signal)
     const end = (): void => {
       if (!over.signal.aborted) this.#lookups.delete(workload)
       over.abort()

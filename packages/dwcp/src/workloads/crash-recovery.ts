@@ -1,4 +1,4 @@
-import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { sleep, unlessLate } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { Journal, OwnershipRecord } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
@@ -89,9 +89,7 @@ export async function recoverFromCrash(parts: {
     },
     async nameSettled(workload) {
       const settled = settling.get(workload)
-      if (settled === undefined) return
-      using late = new LinkedAbort().abortAfter(clock, NAME_TIMEOUT_MS, () => undefined)
-      await unlessAborted(late.signal, settled).catch(() => undefined)
+      if (settled !== undefined) await unlessLate(clock, NAME_TIMEOUT_MS, settled)
     },
     [Symbol.dispose]: () => closing.abort(),
   }

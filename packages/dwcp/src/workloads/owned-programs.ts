@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
-import { codeOf, disposable, sleep } from '@dwcp/base'
+import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
 
@@ -72,7 +71,7 @@ class NodeCaller implements OwnedProgram {
   readonly signal: AbortSignal
   readonly workload: HostedWorkload
   readonly #clock: Clock
-  readonly #ending = new AbortController()
+  readonly #ending = new SharedAbort()
   /** No client can guess it, and so get the answers. */
   readonly #name = `!node-${randomBytes(12).toString('base64url')}`
   readonly #freeLanes: number[] = []
@@ -84,7 +83,6 @@ class NodeCaller implements OwnedProgram {
     this.signal = this.#ending.signal
     this.workload = workload
     this.#clock = clock
-    setMaxListeners(0, this.signal)
   }
 
   end(): void {

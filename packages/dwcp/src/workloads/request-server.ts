@@ -8,8 +8,6 @@ import { RequestHandler, type RequestHandlerParts } from './request-handler.js'
 import { parseQuestion, refuseObjects, WORKLOAD_CHANNEL } from './request-messages.js'
 import { Whereabouts, type WhereaboutsParts } from './whereabouts.js'
 
-export type { WorkloadLocation } from './whereabouts.js'
-
 /** Answers the requests of clients to the workloads of this node. */
 export interface RequestServer extends Disposable {
   /** Serves a client that has a session of its own. */

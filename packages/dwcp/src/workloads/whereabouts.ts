@@ -1,5 +1,6 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { Address, Grant, NodeId, Ownership, WorkloadId } from '@dwcp/interface'
+import { setBounded } from '../links/bounded-map.js'
 import type { Caller } from './caller.js'
 import { isLoss } from './crash-recovery.js'
 import { type Fate, MAX_STANDBYS } from './request-messages.js'
@@ -101,11 +102,7 @@ export class Whereabouts {
     const names = this.#parts.standbys(workload)
     if (names === undefined) return
     this.#tellStandbys(caller, workload, names)
-    const followed = this.#followers.get(caller) ?? new Set()
-    this.#followers.delete(caller)
-    this.#followers.set(caller, followed.add(workload))
-    const [oldest = caller] = this.#followers.keys()
-    if (this.#followers.size > MAX_WAITING) this.#followers.delete(oldest)
+    setBounded(this.#followers, caller, (this.#followers.get(caller) ?? new Set<WorkloadId>()).add(workload))
   }
 
   /** Forgets a client that has gone. */

@@ -1,4 +1,4 @@
-import { LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -17,7 +17,7 @@ import { RETRY_MS } from '../limits.js'
 import type { DurableStatus } from './durable-types.js'
 import type { Answering } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
-import type { WorkloadLocation } from './request-server.js'
+import type { WorkloadLocation } from './whereabouts.js'
 
 /**
  * The state of a workload, as far as this node knows:
@@ -258,7 +258,11 @@ export class WorkloadTable {
     const ending = here.filter(({ workload }) => workload.detach === undefined)
     const stopped = await Promise.allSettled(here.map((entry) => (ending.includes(entry) ? this.#free(entry) : this.#detach(entry))))
     const reasonOf = (workload: HostedWorkload): string => (this.#finished.has(workload) ? FINISHED : 'ended with its node')
-    await this.#unlessLate(Promise.all(ending.map(({ workload }) => this.#recordEndInBackground(workload.id, reasonOf(workload)))))
+    await unlessLate(
+      this.#parts.clock,
+      CLOSE_TIMEOUT_MS,
+      Promise.all(ending.map(({ workload }) => this.#recordEndInBackground(workload.id, reasonOf(workload)))),
+    )
     this.#closed.abort(new Error('the node is closed'))
     for (const each of stopped) if (each.status === 'rejected') throw each.reason
   }
@@ -280,7 +284,7 @@ export class WorkloadTable {
       const recordEnd = (): Promise<void> => this.#recordEndInBackground(workload.id, `could not begin: ${messageOf(error)}`)
       const recorded = Promise.resolve(creating?.then(recordEnd, () => undefined))
       // Otherwise this is not awaited, since it may take long to reach a group.
-      if (closing.aborted) await this.#unlessLate(recorded)
+      if (closing.aborted) await unlessLate(this.#parts.clock, CLOSE_TIMEOUT_MS, recorded)
       throw error
     }
   }
@@ -327,16 +331,10 @@ export class WorkloadTable {
     const { logger, ownership } = this.#parts
     const { isCut, workload } = entry
     this.#remove(entry)
-    const grant = isCut ? await this.#unlessLate(ownership.current(workload.id)) : undefined
+    const grant = isCut ? await unlessLate(this.#parts.clock, CLOSE_TIMEOUT_MS, ownership.current(workload.id)) : undefined
     const report = (error: unknown): void => logger.error({ workload: workload.id, error }, 'a workload stays paused until its node starts')
     if (grant?.active && this.#isOwn(grant)) await workload.resume().catch(report)
     await workload.detach?.()
-  }
-
-  /** Resolves to undefined if `work` fails or takes longer than a closing node waits. */
-  async #unlessLate<T>(work: Promise<T>): Promise<T | undefined> {
-    using late = new LinkedAbort().abortAfter(this.#parts.clock, CLOSE_TIMEOUT_MS, () => undefined)
-    return await unlessAborted(late.signal, work).catch(() => undefined)
   }
 
   #describe(grant: Grant): WorkloadStatus {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
-import { Deferred, disposable, KeyedSerialQueue, messageOf, sleep, unlessAborted } from '@dwcp/base'
+import { join } from 'node:path'
+import { openWal } from '@dwcp/acp'
+import { Deferred, disposable, KeyedSerialQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
@@ -9,6 +10,7 @@ import {
   type DurableStore,
   type DurableWorkload,
   Keepers,
+  openDurableStore,
   type StoredWorkload,
 } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
@@ -21,6 +23,7 @@ import { Holds } from './holds.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
 import { RollBack } from './roll-back.js'
 import { needsIn, settingsFor } from './settings.js'
+import { storeCluster } from './stored-cluster.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
 interface Origin {
@@ -28,6 +31,23 @@ interface Origin {
   readonly found?: DiskContent | undefined
   /** A workload that is new or has migrated is never held. */
   readonly mayBeHeld?: boolean
+}
+
+/** Opens the store in `durable` of the data directory. Nothing runs before `start`. */
+export async function openDurable(parts: DurableParts): Promise<DurableWorkloads> {
+  const { dataDirectory, logger, rules, wasm } = parts
+  const directory = join(dataDirectory, 'durable')
+  const wal = await openWal(join(directory, 'wal'), { shortRecords: true })
+  const store = await openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal })
+  try {
+    await storeCluster(dataDirectory, parts.groupNames)
+    const workloads = new DurableWorkloads(parts, store)
+    await workloads.repairRollBack()
+    return workloads
+  } catch (error) {
+    await store.close()
+    throw error
+  }
 }
 
 /**
@@ -47,7 +67,7 @@ export class DurableWorkloads implements AsyncDisposable {
   /** Whatever loads a workload or changes its files takes a turn here. */
   readonly #queue = new KeyedSerialQueue<WorkloadId>()
   readonly #busy = new Map<WorkloadId, Promise<void>>()
-  readonly #closing = new AbortController()
+  readonly #closing = new SharedAbort()
   #started: Promise<void> = Promise.resolve()
 
   constructor(parts: DurableParts, store: DurableStore) {
@@ -57,7 +77,6 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#marks = new WorkloadMarks(parts)
     this.holds = new Holds(parts, this.#closing.signal)
     this.loaded = new LoadedWorkloads(parts, store, (id) => this.holds.has(id))
-    setMaxListeners(0, this.#closing.signal)
   }
 
   /** Takes back what an older version has given up on this directory. Call this before `start`. */
@@ -211,8 +230,9 @@ export class DurableWorkloads implements AsyncDisposable {
     })
   }
 
-  upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
-    return this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
+  async upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
+    await this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
+    this.#parts.table.changed(id)
   }
 
   /** Ends a workload, and then deletes its files. @param only - Another workload of that name is left alone. */

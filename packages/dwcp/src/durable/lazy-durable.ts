@@ -14,7 +14,7 @@ type LazyParts = Omit<DurableParts, 'candidates' | 'wasm'> & { readonly options:
 /** Loads the code and opens the store of durable workloads when a node first needs them. */
 export class LazyDurable implements AsyncDisposable {
   /** Undefined while this node has had nothing to do with durable workloads. */
-  #current: DurableWorkloads | undefined
+  current: DurableWorkloads | undefined
   readonly #parts: LazyParts
   readonly #closing = new AbortController()
   #opening: Promise<DurableWorkloads> | undefined
@@ -38,7 +38,7 @@ export class LazyDurable implements AsyncDisposable {
     const onFull = (error: unknown): void =>
       logger.warn({ error }, 'this node keeps no copies of durable workloads until its disk has room')
     this.#candidates = candidates
-    this.#current?.start()
+    this.current?.start()
     group?.ownership
       .durableInUse({ signal })
       .then(() => untilRoom(() => this.open(), { signal, onFull }))
@@ -68,46 +68,24 @@ export class LazyDurable implements AsyncDisposable {
     return true
   }
 
-  /** How many copies a workload wants on other nodes than its owner, if this node has one. */
-  replicas(id: WorkloadId): number {
-    return this.#current?.stored(id)?.settings?.replicas ?? 0
-  }
-
-  markOf(id: WorkloadId): string | undefined {
-    return this.#current?.markOf(id)
-  }
-
-  showMark(id: WorkloadId, mark: string): void {
-    this.#current?.showMark(id, mark)
-  }
-
-  /** Asks the owners of the copies on this node to keep them elsewhere. */
-  async drainCopies(signal: AbortSignal): Promise<void> {
-    await this.#current?.keepers?.drain(signal)
-  }
-
-  stopDraining(): void {
-    this.#current?.keepers?.stopDraining()
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
     await this.#opening?.catch(() => undefined)
-    await this.#current?.[Symbol.asyncDispose]()
+    await this.current?.[Symbol.asyncDispose]()
   }
 
   async #open(): Promise<DurableWorkloads> {
     try {
-      const { openDurable } = await import('./open-durable.js')
+      const { openDurable } = await import('./durable-workloads.js')
       const candidates = (workload: WorkloadId): readonly NodeId[] => this.#candidates?.(workload) ?? []
-      this.#current = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates })
+      this.current = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates })
     } catch (error) {
       this.#opening = undefined
       throw error
     }
-    this.#parts.table.answerFor(this.#current)
-    if (this.#candidates !== undefined) this.#current.start()
-    return this.#current
+    this.#parts.table.answerFor(this.current)
+    if (this.#candidates !== undefined) this.current.start()
+    return this.current
   }
 }

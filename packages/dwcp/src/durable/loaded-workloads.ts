@@ -118,6 +118,6 @@ export class LoadedWorkloads {
 
   #remove(id: WorkloadId): void {
     this.#workloads.delete(id)
-    this.#parts.table.removeDurable(id)
+    this.#parts.table.changed(id)
   }
 }

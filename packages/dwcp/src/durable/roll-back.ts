@@ -1,15 +1,9 @@
-import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
-import { join } from 'node:path'
-import { readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration'
 import type { StoredWorkload } from '@dwcp/migration/durable'
 import { LOST } from '../workloads/crash-recovery.js'
 import type { DurableParts } from './durable-parts.js'
-
-type Note = 'set aside' | 'arriving over'
+import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 
 /** How many former lineages a record of the journal may have. */
 const MAX_FORMER = 16
@@ -21,9 +15,11 @@ const MAX_FORMER = 16
  */
 export class RollBack {
   readonly #parts: DurableParts
+  readonly #notes: WorkloadNotes
 
   constructor(parts: DurableParts) {
     this.#parts = parts
+    this.#notes = workloadNotes(parts.dataDirectory, 'note', 1 << 20)
   }
 
   /**
@@ -36,9 +32,9 @@ export class RollBack {
     const found = journal.get(id)
     if (found === undefined || found.state === 'none') return undefined
     if (!isDurable(found)) {
-      if (await this.#hasNote(found, 'arriving over')) return undefined
+      if (await this.#notes.says(id, `arriving over ${found.lineage}`)) return undefined
       const record = reclaimed(found, stored)
-      await this.#writeNote(record, 'set aside')
+      await this.#notes.write(id, `set aside ${record.lineage}`)
       await journal.write(record)
       return setAside(id)
     }
@@ -47,33 +43,18 @@ export class RollBack {
       // The epoch is new, because the number of offers in the old one is forgotten.
       await journal.write({ ...carried, state: 'held', epoch: epoch + 1, active: true, attempts: 0 })
     }
-    return journal.get(id)?.state === 'held' && (await this.#hasNote(found, 'set aside')) ? setAside(id) : undefined
+    return journal.get(id)?.state === 'held' && (await this.#notes.says(id, `set aside ${found.lineage}`)) ? setAside(id) : undefined
   }
 
   /** Call this before a migration writes files. If it fails, they must not be taken for the state from before a roll-back. */
   async beforeArrival(id: WorkloadId): Promise<void> {
     const record = this.#parts.journal.get(id)
-    if (record !== undefined && !isDurable(record)) await this.#writeNote(record, 'arriving over')
+    if (record !== undefined && !isDurable(record)) await this.#notes.write(id, `arriving over ${record.lineage}`)
   }
 
   /** Call this when the operator has revived or ended a workload. */
-  async forget(id: WorkloadId): Promise<void> {
-    if (!existsSync(this.#fileOf(id))) return
-    await rm(this.#fileOf(id))
-    await syncDirectory(join(this.#parts.dataDirectory, 'durable'))
-  }
-
-  async #hasNote({ workload, lineage }: OwnershipRecord, note: Note): Promise<boolean> {
-    const file = this.#fileOf(workload)
-    return existsSync(file) && String(await readFileLimited(file, { maxBytes: 1 << 20 })) === `${note} ${lineage}`
-  }
-
-  async #writeNote({ workload, lineage }: OwnershipRecord, note: Note): Promise<void> {
-    await replaceFile(this.#fileOf(workload), (file) => file.writeFile(`${note} ${lineage}`))
-  }
-
-  #fileOf(id: WorkloadId): string {
-    return join(this.#parts.dataDirectory, 'durable', `${createHash('sha256').update(id).digest('hex')}.note`)
+  forget(id: WorkloadId): Promise<void> {
+    return this.#notes.remove(id)
   }
 }
 

@@ -1,13 +1,11 @@
 import { hash, randomBytes } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import type { Kv } from '@dwcp/acp'
-import { LinkedAbort, readFileLimited, replaceFile, sleepUntilAborted, syncDirectory, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, sleepUntilAborted } from '@dwcp/base'
 import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
 import type { DiskContent, DurableWorkload } from '@dwcp/migration/durable'
-import { membersOf } from '../membership/group-members.js'
+import { asAdministrator, membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
+import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 
 /** One time that a workload is loaded on this node. */
 interface Run {
@@ -36,6 +34,7 @@ const LAST_STORE_MS = 1_000
  */
 export class WorkloadMarks {
   readonly #parts: DurableParts
+  readonly #notes: WorkloadNotes
   readonly #runs = new WeakMap<DurableWorkload, Run>()
   /** The highest marks that clients have shown for workloads that were not loaded. */
   readonly #shown = new Map<WorkloadId, Mark & { readonly life: string }>()
@@ -44,14 +43,14 @@ export class WorkloadMarks {
 
   constructor(parts: DurableParts) {
     this.#parts = parts
+    this.#notes = workloadNotes(parts.dataDirectory, 'old', 1024)
   }
 
   /** Call this before a copy is loaded. @throws `ERR_CORE_STORED_WORKLOAD` if it is an old one */
   async check(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
     const end = content?.ends.at(-1)
     if (content === undefined || end === undefined || this.#accepted.has(id)) return
-    const note = this.#noteOf(id)
-    if (existsSync(note) && String(await readFileLimited(note, { maxBytes: 1024 })) === content.life) throw oldCopy(id, 'a client')
+    if (await this.#notes.says(id, content.life)) throw oldCopy(id, 'a client')
     const entry = await (await groupStore(this.#parts, signal))?.get(KEY_PREFIX + id, { signal })
     const [life, epoch, index] = Buffer.from(entry?.value ?? [])
       .toString()
@@ -99,13 +98,13 @@ export class WorkloadMarks {
 
   /** Notes on the disk what a client has shown, since that client may be gone after the next start. */
   async keepFailed({ id, position }: DurableWorkload): Promise<void> {
-    await replaceFile(this.#noteOf(id), (file) => file.writeFile(position?.life ?? ''))
+    await this.#notes.write(id, position?.life ?? '')
   }
 
   /** Lets an old copy go on. */
   async accept(id: WorkloadId, signal: AbortSignal): Promise<void> {
     await (await groupStore(this.#parts, signal))?.delete(KEY_PREFIX + id, { signal })
-    await this.#removeNote(id)
+    await this.#notes.remove(id)
     this.#accepted.add(id)
   }
 
@@ -117,7 +116,7 @@ export class WorkloadMarks {
       groupStore(this.#parts, signal)
         .then((kv) => kv?.delete(KEY_PREFIX + id, { signal }))
         .catch(() => undefined)
-    await this.#removeNote(id)
+    await this.#notes.remove(id)
   }
 
   /** Stores the marks of the loaded workloads in the group from time to time, until `signal` aborts. */
@@ -131,8 +130,7 @@ export class WorkloadMarks {
   /** Stores the last marks of workloads that were closed. */
   async storeLast(workloads: readonly DurableWorkload[]): Promise<void> {
     if (this.#parts.group?.group.status().leader === undefined) return
-    using limit = new LinkedAbort()
-    using _timer = this.#parts.clock.after(LAST_STORE_MS, () => limit.abort())
+    using limit = new LinkedAbort().abortAfter(this.#parts.clock, LAST_STORE_MS, () => undefined)
     await this.#storeMarks(workloads, 0, limit.signal)
   }
 
@@ -166,22 +164,11 @@ export class WorkloadMarks {
       if (!signal.aborted) this.#parts.logger.warn({ error }, 'the group could not note how far the durable workloads have come')
     }
   }
-
-  async #removeNote(id: WorkloadId): Promise<void> {
-    if (!existsSync(this.#noteOf(id))) return
-    await rm(this.#noteOf(id))
-    await syncDirectory(join(this.#parts.dataDirectory, 'durable'))
-  }
-
-  #noteOf(id: WorkloadId): string {
-    return join(this.#parts.dataDirectory, 'durable', `${hash('sha256', id)}.old`)
-  }
 }
 
 /** The group's store, with the roles of its administrators. */
 export async function groupStore({ group }: DurableParts, signal: AbortSignal): Promise<Kv | undefined> {
-  const kv = group && (await unlessAborted(signal, group.kv))
-  return kv?.as((await kv.status({ signal })).settings?.administrators ?? [])
+  return group && asAdministrator(group.kv, signal)
 }
 
 /** Whether an error says that the copy of a workload is an old one. */

@@ -34,9 +34,7 @@ export const FLAG_DEFAULTS: Flags = {
 /** A component's place in this list is its bit on the wire. */
 const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 
-type Switch = `enableV3${Capitalize<FlaggedComponent>}`
-
-const NAMES: Readonly<Record<FlaggedComponent, Switch>> = {
+const NAMES: Readonly<Record<FlaggedComponent, keyof Flags>> = {
   transport: 'enableV3Transport',
   compression: 'enableV3Compression',
   prediction: 'enableV3Prediction',
@@ -45,7 +43,7 @@ const NAMES: Readonly<Record<FlaggedComponent, Switch>> = {
   placement: 'enableV3Placement',
 }
 
-export const SWITCHES: readonly Switch[] = Object.values(NAMES)
+export const SWITCHES: readonly (keyof Flags)[] = Object.values(NAMES)
 
 export const Percentage: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0), v.maxValue(100))
 const OnOrOff = v.exactOptional(v.boolean())

@@ -64,9 +64,9 @@ export class Drain {
   }
 
   async #move(workload: WorkloadId, signal: AbortSignal): Promise<void> {
-    const { migrator, table } = this.#parts
+    const { durable, migrator, table } = this.#parts
     try {
-      await unlessAborted(signal, Promise.all([migrator.settled(workload), table.busy(workload)]))
+      await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
       if (table.find(workload)) this.#moved.push(await this.#migrate(workload, signal))
       else if (table.isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
       else this.#seen.delete(workload)
@@ -112,13 +112,13 @@ export class Drain {
     const canMove = (workload: WorkloadId): boolean => {
       const { keepers = [], owner = '' } = ownership.known(workload) ?? {}
       const candidates = scheduler.keeperCandidates(workload)
-      const wanted = 1 + durable.replicas(workload)
+      const wanted = 1 + (durable.current?.stored(workload)?.settings?.replicas ?? 0)
       return candidates.includes(owner) && (keepers.length > wanted || candidates.some((node) => !keepers.includes(node)))
     }
     if (signal.aborted || !this.#copies().some(canMove)) return
     // This only asks the owners. It is not awaited, since one of them may be gone.
     using asking = new LinkedAbort(signal)
-    durable.drainCopies(asking.signal).catch(() => undefined)
+    durable.current?.keepers?.drain(asking.signal).catch(() => undefined)
     while (!signal.aborted && this.#copies().some(canMove)) await sleepUntilAborted(clock, POLL_MS, signal)
     asking.abort()
   }
@@ -132,7 +132,7 @@ export class Drain {
 
   #isComing(id: WorkloadId): boolean {
     if (this.#seen.has(id) || this.#parts.table.find(id)) return false
-    return this.#options.only === undefined || this.#parts.table.busy(id) !== undefined
+    return this.#options.only === undefined || this.#parts.durable.current?.busy(id) !== undefined
   }
 
   #copies(): readonly WorkloadId[] {

@@ -60,12 +60,12 @@ async function findExisting(parts: Parts, run: DurableRun): Promise<WorkloadStat
   const { clock, closing, durable, group, options, table } = parts
   const { workload } = run.launch
   await group?.ownership.current(workload)
-  await table.busy(workload)
+  await durable.current?.busy(workload)
   const isRecovering = (): boolean => table.isDurable(workload) && table.status(workload).durable?.condition === 'recovering'
   // In a group, the keepers load it. `open` ends the wait when the node closes.
   while (group !== undefined && (await durable.open()) && isRecovering()) await sleep(clock, POLL_MS, run.signal)
   if (table.isDurable(workload)) {
-    await requireProgram(run.launch, options.id, table.program(workload), closing)
+    await requireProgram(run.launch, options.id, durable.current?.program(workload), closing)
     return table.status(workload)
   }
   await table.endIfFinished(workload)
@@ -95,7 +95,7 @@ async function locate(
 }
 
 async function askOwner(
-  { calls, closing, network, table }: Parts,
+  { calls, closing, durable, network }: Parts,
   { launch, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {
@@ -110,7 +110,7 @@ async function askOwner(
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CORE_NO_ANSWER')) throw error
     // A start script must work while the owner is down, and must not start a second workload.
-    if (keepers?.includes(network.transport.self)) await requireProgram(launch, owner, table.program(workload), closing)
+    if (keepers?.includes(network.transport.self)) await requireProgram(launch, owner, durable.current?.program(workload), closing)
     return { ...status, state: 'moved', epoch, reason: `${owner} does not answer` }
   }
 }

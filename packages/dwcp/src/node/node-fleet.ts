@@ -144,7 +144,7 @@ export function metadataOf({ flags, group, kinds, options, room }: NodeContext):
 
 function workloadsHere(
   { room, survivors }: NodeContext,
-  { migrator, ownership, progress, sources, table }: Runtime,
+  { durable: { current }, migrator, ownership, progress, sources, table }: Runtime,
 ): readonly Omit<FleetWorkload, 'node'>[] {
   return table.names().map((id) => {
     const workload = table.find(id)
@@ -155,7 +155,7 @@ function workloadsHere(
         ? undefined
         : { to, phase, round, ackedBytes, ...(pendingBytes !== undefined && { rawBytes, pendingBytes }) }
     const from = workload && sources.get(workload)
-    const durable = table.isDurable(id) ? durableOf(table.status(id), table.program(id)) : undefined
+    const durable = table.isDurable(id) ? durableOf(table.status(id), current?.program(id)) : undefined
     const { demand, kind } = room.needsOf(id)
     const outlivesNode = survivors.outlivesNode(id) || undefined
     return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode, durable }) }

@@ -12,7 +12,7 @@ export function serveRequests(
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
-  const { migrator, ownership, phases, table } = runtime
+  const { durable, migrator, ownership, phases, table } = runtime
   const { peers, transport } = network
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
   const isOutdated = (workload: WorkloadId, owner: NodeId): boolean =>
@@ -25,8 +25,8 @@ export function serveRequests(
       counter,
       authorize: (from) => rights.require(from, 'request'),
       onReply: (from, message) => client.onReply(from, message),
-      markOf: (workload) => runtime.durable.markOf(workload),
-      showMark: (workload, mark) => runtime.durable.showMark(workload, mark),
+      markOf: (workload) => durable.current?.markOf(workload),
+      showMark: (workload, mark) => durable.current?.showMark(workload, mark),
       find: (workload) => table.answering(workload),
       location: (workload) => {
         const there = table.location(workload)

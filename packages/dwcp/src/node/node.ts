@@ -56,7 +56,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const setDraining = (isDraining: boolean): void => {
     checkBoolean('isDraining', isDraining)
     room.isDraining = isDraining
-    if (!isDraining) durable.stopDraining()
+    if (!isDraining) durable.current?.keepers?.stopDraining()
     publisher.publish()
   }
   /** Lets a call fail with `ERR_CORE_CLOSED` if the node is closed already. */
@@ -149,7 +149,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     async revive(workload) {
       closing.throwIfAborted()
       requireDurable(workload, 'durable')
-      await table.revive(workload)
+      await durable.current?.revive(workload)
       return table.status(workload)
     },
     async upgrade(workload, module) {
@@ -158,7 +158,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
-      await table.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
+      await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
       if (!isLaterShard(workload)) await shards.upgradeLater(workload, count, bytes)
       return table.status(workload)
     },

@@ -22,12 +22,12 @@ export const PEER_OPERATIONS: Operations = {
     right: 'view',
     args: v.object({ workload: Name }),
     result: v.optional(ProgramSchema),
-    async handle({ workload }, { runtime: { ownership, table } }) {
+    async handle({ workload }, { runtime: { durable, ownership, table } }) {
       const grant = table.has(workload) ? ownership.known(workload) : undefined
       const isDurable = table.isDurable(workload)
       // A durable workload that is being created has no program yet.
       if (grant === undefined || (isDurable && !grant.active)) return undefined
-      return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? table.program(workload) : undefined }) }
+      return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? durable.current?.program(workload) : undefined }) }
     },
   }),
 

@@ -56,15 +56,13 @@ export interface WorkloadStatus {
 export interface DurableSide {
   /** The grant of a durable workload that this node owns, whether it is loaded or not. */
   owned(id: WorkloadId): Grant | undefined
-  busy(id: WorkloadId): Promise<void> | undefined
-  program(id: WorkloadId): string | undefined
   review(id: WorkloadId): void
   end(id: WorkloadId, reason: string): Promise<void>
-  revive(id: WorkloadId): Promise<void>
-  upgrade(id: WorkloadId, module: Uint8Array): Promise<void>
   readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined } | undefined
   readonly loaded: {
     readonly failures: ReadonlyMap<WorkloadId, unknown>
+    get(id: WorkloadId): HostedWorkload | undefined
+    all(): readonly HostedWorkload[]
     require(id: WorkloadId): HostedWorkload
     describe(grant: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>>
     releaseIfLost(id: WorkloadId): void
@@ -106,7 +104,6 @@ export class WorkloadTable {
   readonly programs: OwnedPrograms
   readonly #parts: TableParts
   readonly #local = new Map<WorkloadId, Entry>()
-  readonly #loaded = new Map<WorkloadId, HostedWorkload>()
   readonly #finished = new WeakSet<HostedWorkload>()
   /** Why workloads have ended whose migration had to be settled before that could be recorded. */
   readonly #unrecorded = new Map<WorkloadId, string>()
@@ -135,27 +132,27 @@ export class WorkloadTable {
     this.#local.set(workload.id, entry)
     if (grant !== undefined) this.#watchGrant(entry, grant)
     void workload.finished.then((end) => this.#onEnd(entry, end))
-    this.#changed(workload.id)
+    this.changed(workload.id)
   }
 
   addDurable(workload: HostedWorkload): void {
-    this.#loaded.set(workload.id, workload)
     void workload.finished.then(({ kind }) => {
       if (kind !== 'finished') return
       this.#finished.add(workload)
       this.#parts.onChange(workload.id)
     })
-    this.#changed(workload.id)
+    this.changed(workload.id)
   }
 
-  removeDurable(id: WorkloadId): void {
-    this.#loaded.delete(id)
-    this.#changed(id)
+  /** Call this when a durable workload was upgraded, or is no longer loaded. */
+  changed(id: WorkloadId): void {
+    this.programs.update(id, this.find(id))
+    this.#parts.onChange(id)
   }
 
   /** The workload, if it is in this node's memory. */
   find(id: WorkloadId): HostedWorkload | undefined {
-    return this.#local.get(id)?.workload ?? this.#loaded.get(id)
+    return this.#local.get(id)?.workload ?? this.#durable?.loaded.get(id)
   }
 
   /** As `find`. @throws why a durable workload of this node is not loaded */
@@ -171,16 +168,6 @@ export class WorkloadTable {
   /** Whether it is a durable workload that this node owns. */
   isDurable(id: WorkloadId): boolean {
     return this.#durable?.owned(id) !== undefined
-  }
-
-  /** Resolves when a durable workload is no longer being started, recovered, received or ended. Undefined if it is not. */
-  busy(id: WorkloadId): Promise<void> | undefined {
-    return this.#durable?.busy(id)
-  }
-
-  /** The digest of a durable workload's module, if this node has a readable copy. */
-  program(id: WorkloadId): string | undefined {
-    return this.#durable?.program(id)
   }
 
   /** Returns what answers the requests to a workload that is here, if only with the reason why it cannot. */
@@ -206,15 +193,6 @@ export class WorkloadTable {
     if (phase === undefined) this.#durable?.review(id)
   }
 
-  async revive(id: WorkloadId): Promise<void> {
-    await this.#durable?.revive(id)
-  }
-
-  async upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
-    await this.#durable?.upgrade(id, module)
-    this.#changed(id)
-  }
-
   /** Ends a workload that has finished and is not durable, so that its name is free. */
   async endIfFinished(id: WorkloadId): Promise<void> {
     const entry = this.#local.get(id)
@@ -238,7 +216,7 @@ export class WorkloadTable {
   }
 
   names(): readonly WorkloadId[] {
-    return [...this.#local.keys(), ...this.#loaded.keys()]
+    return [...this.#local.keys(), ...(this.#durable?.loaded.all() ?? []).map(({ id }) => id)]
   }
 
   status(id: WorkloadId): WorkloadStatus {
@@ -353,11 +331,6 @@ export class WorkloadTable {
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
     return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode }), ...kept }
-  }
-
-  #changed(id: WorkloadId): void {
-    this.programs.update(id, this.find(id))
-    this.#parts.onChange(id)
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { PEER_COLUMNS, peerCells } from '../src/specs/peer-text.js'
 import { api } from './connection.js'
 import { clockTime } from './rate-chart.js'
+import { Table } from './table.js'
 
 interface Polled<T> {
   readonly value?: T
@@ -76,32 +77,21 @@ export function Declared({ isLive }: { readonly isLive: boolean }): VNode {
   return (
     <>
       <Panel title="Specs" note={note} failure={failure} empty={specs.length === 0 && 'Nothing is declared. Try: dwcp apply'}>
-        <table>
-          <thead>
-            <tr>
-              <th>Name</th>
-              <th>Kind</th>
-              <th>State</th>
-              <th>Node</th>
-              <th>Why</th>
+        <Table columns={['Name', 'Kind', 'State', 'Node', 'Why']}>
+          {shown.map(({ kind, name, state, node, why }) => (
+            <tr key={`${kind}/${name}`}>
+              <td>
+                <b>{name}</b>
+              </td>
+              <td>{kind}</td>
+              <td>
+                <span class={`badge ${TONES[state] ?? 'suspect'}`}>{state}</span>
+              </td>
+              <td>{node}</td>
+              <td class="muted prose">{why}</td>
             </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ kind, name, state, node, why }) => (
-              <tr key={`${kind}/${name}`}>
-                <td>
-                  <b>{name}</b>
-                </td>
-                <td>{kind}</td>
-                <td>
-                  <span class={`badge ${TONES[state] ?? 'suspect'}`}>{state}</span>
-                </td>
-                <td>{node}</td>
-                <td class="muted prose">{why}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+          ))}
+        </Table>
       </Panel>
       <Panel title="Decisions" failure={failure} empty={records.length === 0 && 'Nothing was decided or changed yet.'}>
         {records.toReversed().map(({ serial, time, who, what, subject, why, error }) => (
@@ -124,31 +114,22 @@ function Peers({ isLive }: { readonly isLive: boolean }): VNode {
   const { value, failure } = usePolled((options) => api.call('peer.list', {}, options), isLive)
   return (
     <Panel title="Peers" failure={failure} empty={value === undefined && ''}>
-      <table>
-        <thead>
-          <tr>
-            {['Cluster', 'State', ...PEER_COLUMNS, 'Link'].map((title) => (
-              <th key={title}>{title}</th>
+      <Table columns={['Cluster', 'State', ...PEER_COLUMNS, 'Link']}>
+        {value?.peers.map((peer) => (
+          <tr key={peer.name}>
+            <td>
+              <b>{peer.name}</b>
+            </td>
+            <td>
+              <span class={`badge ${peer.isLinked ? 'alive' : 'gone'}`}>{peer.isLinked ? 'linked' : 'unlinked'}</span>
+            </td>
+            {peerCells(peer).map((cell, index) => (
+              <td key={PEER_COLUMNS[index]}>{cell}</td>
             ))}
+            <td class="muted prose">{peer.why}</td>
           </tr>
-        </thead>
-        <tbody>
-          {value?.peers.map((peer) => (
-            <tr key={peer.name}>
-              <td>
-                <b>{peer.name}</b>
-              </td>
-              <td>
-                <span class={`badge ${peer.isLinked ? 'alive' : 'gone'}`}>{peer.isLinked ? 'linked' : 'unlinked'}</span>
-              </td>
-              {peerCells(peer).map((cell, index) => (
-                <td key={PEER_COLUMNS[index]}>{cell}</td>
-              ))}
-              <td class="muted prose">{peer.why}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+        ))}
+      </Table>
     </Panel>
   )
 }

@@ -1,8 +1,10 @@
 import type { FleetLinkStatus } from '@dwcp/core'
 import type { VNode } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
+import { right } from '../src/table.js'
 import { formatByteRate, formatDuration } from '../src/units.js'
 import { RateChart, type RateSample } from './rate-chart.js'
+import { Table } from './table.js'
 
 interface LinksProps {
   readonly links: readonly FleetLinkStatus[]
@@ -40,30 +42,20 @@ export function Links({ links, node, isLive, isDark }: LinksProps): VNode {
         <>
           <RateChart name={nameOf(shown)} samples={histories.get(nameOf(shown)) ?? []} isDark={isDark} />
           <div class="scroll fill">
-            <table>
-              <thead>
-                <tr>
-                  <th>Link</th>
-                  <th class="number">Round trip</th>
-                  <th class="number">Measured</th>
-                  <th class="number">Next 10 s</th>
+            <Table columns={['Link', right('Round trip'), right('Measured'), right('Next 10 s')]}>
+              {own.map((link) => (
+                <tr key={nameOf(link)}>
+                  <td>
+                    <label title={link.mode}>
+                      <input type="radio" name="link" checked={link === shown} onChange={() => choose(nameOf(link))} /> {nameOf(link)}
+                    </label>
+                  </td>
+                  <td class="number">{link.rttMs === undefined ? '—' : formatDuration(link.rttMs)}</td>
+                  <td class="number">{rateText(link.bytesPerSecond)}</td>
+                  <td class="number">{rateText(link.forecastBytesPerSecond?.p50)}</td>
                 </tr>
-              </thead>
-              <tbody>
-                {own.map((link) => (
-                  <tr key={nameOf(link)}>
-                    <td>
-                      <label title={link.mode}>
-                        <input type="radio" name="link" checked={link === shown} onChange={() => choose(nameOf(link))} /> {nameOf(link)}
-                      </label>
-                    </td>
-                    <td class="number">{link.rttMs === undefined ? '—' : formatDuration(link.rttMs)}</td>
-                    <td class="number">{rateText(link.bytesPerSecond)}</td>
-                    <td class="number">{rateText(link.forecastBytesPerSecond?.p50)}</td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
+              ))}
+            </Table>
           </div>
         </>
       )}

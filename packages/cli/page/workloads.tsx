@@ -3,9 +3,11 @@ import type { VNode } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import type { FleetView } from '../src/fleet/fleet-view.js'
 import { copiesText } from '../src/node/workload-text.js'
+import { right } from '../src/table.js'
 import { formatBytes } from '../src/units.js'
 import { MoveDialog } from './move-dialog.js'
 import { formatCores } from './node-details.js'
+import { Table } from './table.js'
 
 const MAX_ROWS = 200
 const TONES: Readonly<Record<string, string>> = { running: 'alive', failed: 'gone' }
@@ -40,63 +42,51 @@ export function Workloads({ fleet, isLive }: { readonly fleet: FleetView; readon
         <p class="empty">{filter === '' ? 'Nothing runs yet. Try: dwcp start hash-chain' : 'No workload matches the filter.'}</p>
       ) : (
         <div class="scroll">
-          <table>
-            <thead>
-              <tr>
-                <th>Name</th>
-                <th>Node</th>
-                <th>State</th>
-                <th class="number">Cores</th>
-                <th class="number">Memory</th>
-                <th aria-label="Actions" />
+          <Table columns={['Name', 'Node', 'State', right('Cores'), right('Memory'), '']}>
+            {down.slice(0, MAX_ROWS).map(({ id, node }) => (
+              <tr key={`down/${node}/${id}`}>
+                <td>
+                  <b>{id}</b>
+                </td>
+                <td>{node}</td>
+                <td colSpan={4}>
+                  <span class="badge gone">down</span>
+                </td>
               </tr>
-            </thead>
-            <tbody>
-              {down.slice(0, MAX_ROWS).map(({ id, node }) => (
-                <tr key={`down/${node}/${id}`}>
+            ))}
+            {matches.slice(0, MAX_ROWS).map((workload, index) => {
+              const { id, node, demand, durable, migration } = workload
+              const condition = durable?.condition ?? 'running'
+              const canMove = isLive && migration === undefined
+              return (
+                <tr key={matches[index - 1]?.id === id ? `${node}/${id}` : id}>
                   <td>
                     <b>{id}</b>
                   </td>
-                  <td>{node}</td>
-                  <td colSpan={4}>
-                    <span class="badge gone">down</span>
+                  <td>
+                    {node} {migration && <span class="badge migration">→ {migration.to}</span>}
+                  </td>
+                  <td>
+                    <span class={`badge ${TONES[condition] ?? 'suspect'}`}>{condition}</span>{' '}
+                    {durable && <span class="muted">copies {copiesText(durable)}</span>}
+                  </td>
+                  <td class="number">{formatCores(demand.cpuMilli)}</td>
+                  <td class="number">{formatBytes(demand.memoryBytes)}</td>
+                  <td class="number">
+                    <button
+                      type="button"
+                      value={id}
+                      aria-label={`Move ${id}`}
+                      aria-disabled={!canMove}
+                      onClick={() => canMove && setMoving(workload)}
+                    >
+                      Move…
+                    </button>
                   </td>
                 </tr>
-              ))}
-              {matches.slice(0, MAX_ROWS).map((workload, index) => {
-                const { id, node, demand, durable, migration } = workload
-                const condition = durable?.condition ?? 'running'
-                const canMove = isLive && migration === undefined
-                return (
-                  <tr key={matches[index - 1]?.id === id ? `${node}/${id}` : id}>
-                    <td>
-                      <b>{id}</b>
-                    </td>
-                    <td>
-                      {node} {migration && <span class="badge migration">→ {migration.to}</span>}
-                    </td>
-                    <td>
-                      <span class={`badge ${TONES[condition] ?? 'suspect'}`}>{condition}</span>{' '}
-                      {durable && <span class="muted">copies {copiesText(durable)}</span>}
-                    </td>
-                    <td class="number">{formatCores(demand.cpuMilli)}</td>
-                    <td class="number">{formatBytes(demand.memoryBytes)}</td>
-                    <td class="number">
-                      <button
-                        type="button"
-                        value={id}
-                        aria-label={`Move ${id}`}
-                        aria-disabled={!canMove}
-                        onClick={() => canMove && setMoving(workload)}
-                      >
-                        Move…
-                      </button>
-                    </td>
-                  </tr>
-                )
-              })}
-            </tbody>
-          </table>
+              )
+            })}
+          </Table>
           {matches.length > MAX_ROWS && <p class="empty">The filter finds the other {matches.length - MAX_ROWS}.</p>}
         </div>
       )}

@@ -47,3 +47,8 @@ export const versionMismatch = (): DwcpError<CliErrorCode> =>
 export function exitCodeOf(error: unknown): number {
   return (isDwcpError(error) ? EXIT_BY_CODE[error.code] : undefined) ?? EXIT.failed
 }
+
+/** Throws the error again, as a usage error if a library has refused the value of an option. */
+export function asUsageError(error: unknown): never {
+  throw error instanceof RangeError ? usageError(error.message, error) : error
+}

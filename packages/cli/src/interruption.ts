@@ -1,3 +1,4 @@
+import { disposable } from '@dwcp/base'
 import { cliError } from './errors.js'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -8,11 +9,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
  *
  * @param isWatching - The command only prints changes, so it is also interrupted when its output is no longer read, as after `| head -1`.
  */
-export function listenForInterruption({
-  isWatching = false,
-}: {
-  readonly isWatching?: boolean
-} = {}): Disposable & { readonly signal: AbortSignal } {
+export function listenForInterruption({ isWatching }: { readonly isWatching?: boolean } = {}): AbortSignal & Disposable {
   const controller = new AbortController()
   const stopListening = (): void => {
     for (const name of SIGNALS) process.off(name, interrupt)
@@ -25,5 +22,5 @@ export function listenForInterruption({
   const loseReader = (): void => interrupt('SIGPIPE')
   for (const name of SIGNALS) process.on(name, interrupt)
   if (isWatching) process.stdout.on('error', loseReader)
-  return { signal: controller.signal, [Symbol.dispose]: stopListening }
+  return Object.assign(controller.signal, disposable(stopListening))
 }

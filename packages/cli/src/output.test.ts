@@ -79,9 +79,9 @@ test('no command writes past the output', () => {
   )
   // The others write bytes and messages for programs, such as those of --raw.
   expect(writers.sort()).toEqual([
-    'delta/whole-file.ts',
+    'delta/delta.ts',
     'group/kv-command.ts',
-    'node/request-command.ts',
+    'node/client-commands.ts',
     'output.ts',
     'telemetry-command.ts',
     'transfer/ssh/agent.ts',

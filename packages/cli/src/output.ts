@@ -23,6 +23,9 @@ export interface Output {
   readonly clear: () => void
   /** Writes an object for a program. Without `--json` it does nothing. */
   readonly record: (record: object) => void
+  lines(texts: readonly string[], indent?: string): void
+  /** Says one thing in both forms. */
+  tell(text: string | readonly string[], record: object): void
 }
 
 interface Screen {
@@ -55,6 +58,13 @@ export function createOutput(options: { readonly json: boolean; readonly screen:
     },
     record(record) {
       if (json) screen.write(`${harmless(JSON.stringify(record))}\n`)
+    },
+    lines(texts, indent = '') {
+      for (const text of texts) this.line(indent + text)
+    },
+    tell(text, record) {
+      this.lines([text].flat())
+      this.record(record)
     },
   }
 }

@@ -1,5 +1,5 @@
-import { Command } from 'commander'
 import { addCostCommand } from './cloud/cost-command.js'
+import { Command } from './command.js'
 import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
@@ -12,17 +12,13 @@ import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
-import { addBuildCommand } from './node/build-command.js'
-import { addCallCommand } from './node/call-command.js'
+import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
-import { addDurableCommands } from './node/durable-commands.js'
-import { addEndCommand } from './node/end-command.js'
-import { addMigrateCommand } from './node/migrate-command.js'
-import { addPrefetchCommand } from './node/prefetch-command.js'
+import { addMoveCommands } from './node/move-commands.js'
+import { addOrderCommands } from './node/order-commands.js'
 import { addPsCommand } from './node/ps-command.js'
-import { addRequestCommand } from './node/request-command.js'
-import { addStartCommand } from './node/start-command.js'
+import { addStartCommands } from './node/start-commands.js'
 import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
@@ -52,15 +48,11 @@ export function createProgram(version: string): Command {
   addDoctorCommand(program)
   program.commandsGroup('Run workloads:')
   addNodeCommands(program)
-  addStartCommand(program)
-  addBuildCommand(program)
-  addCallCommand(program)
-  addRequestCommand(program)
-  addDurableCommands(program)
-  addEndCommand(program)
+  addStartCommands(program)
+  addClientCommands(program)
+  addOrderCommands(program)
   program.commandsGroup('Move workloads:')
-  addMigrateCommand(program)
-  addPrefetchCommand(program)
+  addMoveCommands(program)
   addDrainCommand(program)
   program.commandsGroup('Watch the fleet:')
   addPsCommand(program)

@@ -1,16 +1,16 @@
 import { X509Certificate } from 'node:crypto'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { CredentialSource, PeerTrust, TlsCredentials } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
+import type { Command } from './command.js'
 import { usageError } from './errors.js'
 import { readText } from './security/text-files.js'
+import { stateRoot } from './state-directory.js'
 
 export interface PostQuantumFlag {
   readonly postQuantum?: 'require'
 }
 
-export interface SecurityFlags extends PostQuantumFlag {
-  readonly identity?: string
+export interface SecurityFlags extends PostQuantumFlag, IdentityFlag {
   readonly tlsKey?: string
   readonly tlsCert?: string
   readonly tlsCa?: string
@@ -24,6 +24,10 @@ type Credentials =
   | { readonly tls: CredentialSource & { readonly nodeId: string }; readonly trust: PeerTrust }
   | { readonly plaintext: true | 'trusted-network' }
 
+export interface IdentityFlag {
+  readonly identity?: string
+}
+
 export function addSecurityFlags(command: Command): Command {
   return addPostQuantumFlag(command)
     .option('--identity <directory>', 'mutual TLS 1.3 with the key, the certificate and the trust store in this directory')
@@ -35,8 +39,8 @@ export function addSecurityFlags(command: Command): Command {
 
 /** The flag also sets the default of `node:tls`, so that it holds for the HTTPS that this process serves and fetches. */
 export function addPostQuantumFlag(command: Command): Command {
-  const option = new Option('--post-quantum <policy>', 'allow only the key exchange X25519MLKEM768, in all TLS; needs OpenSSL 3.5')
-  return command.addOption(option.choices(['require'])).hook('preAction', async () => {
+  const description = 'allow only the key exchange X25519MLKEM768, in all TLS; needs OpenSSL 3.5'
+  return command.choice('--post-quantum <policy>', description, ['require']).hook('preAction', async () => {
     const { postQuantum } = command.opts<PostQuantumFlag>()
     if (postQuantum === undefined) return
     const [{ keyExchangeOptions }, { default: tls }] = await Promise.all([import('@dwcp/core/transfer'), import('node:tls')])
@@ -102,4 +106,16 @@ function commonName(cert: string): string {
     throw usageError('--tls-cert: this is no certificate in PEM', cause)
   }
   throw usageError('--tls-cert: the certificate has no common name (CN)')
+}
+
+/** Adds `--identity`, the directory of a node's key, certificate and trust store. */
+export function addIdentityFlag(command: Command): Command {
+  return command.option(
+    '--identity <directory>',
+    'the directory with the key, the certificate and the trust store (default: ${XDG_STATE_HOME:-~/.local/state}/dwcp-identity)',
+  )
+}
+
+export function identityDirectory({ identity }: IdentityFlag): string {
+  return identity === undefined ? join(stateRoot(), '..', 'dwcp-identity') : resolve(identity)
 }

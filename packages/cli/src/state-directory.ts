@@ -26,33 +26,52 @@ export function checkNodeId(nodeId: string): string {
   throw usageError(`--node-id ${nodeId}: write up to 64 letters, digits, dots, dashes or underscores, the first a letter or digit`)
 }
 
-export interface ReachedNode {
+/** A connection to a running node, which disposal closes. */
+export interface ReachedNode extends Disposable {
   readonly directory: string
   readonly caller: ControlCaller
 }
 
-/** Connects to the nodes in `directories`, or to all running nodes of this user. Close each caller afterwards. */
+export async function reachNode(directory: string): Promise<ReachedNode> {
+  const caller = await callNode(directory)
+  return { directory, caller, [Symbol.dispose]: () => caller.close() }
+}
+
+/** Connects to the nodes in `directories`, or to all running nodes of this user. Close each afterwards. */
 export async function reachNodes(directories: readonly string[]): Promise<readonly ReachedNode[]> {
-  if (directories.length > 0) return Promise.all(directories.map(async (directory) => ({ directory, caller: await callNode(directory) })))
+  if (directories.length > 0) return Promise.all(directories.map(reachNode))
   const root = stateRoot()
   const names = await readdir(root).catch(() => [])
   const found: ReachedNode[] = []
   for (const name of names.slice(0, MAX_FOLDERS)) {
-    const directory = join(root, name)
     // The socket of a dead node refuses the connection. Such a node is skipped.
-    const caller = await callNode(directory).catch(() => undefined)
-    if (caller !== undefined) found.push({ directory, caller })
+    const node = await reachNode(join(root, name)).catch(() => undefined)
+    if (node !== undefined) found.push(node)
   }
   return found
 }
 
-/** Waits for an answer that a running node gives at once. @throws `ERR_CLI_NO_ANSWER` */
-export async function unlessSilent<T>({ directory }: ReachedNode, answer: Promise<T>): Promise<T> {
-  const late = AbortSignal.timeout(SILENCE_MS)
-  try {
-    return await unlessAborted(late, answer)
-  } catch (error) {
-    if (!late.aborted) throw error
-    throw cliError('ERR_CLI_NO_ANSWER', `the node in ${directory} does not answer: is its process paused?`, error)
+export const noNode = (advice = 'start one with dwcp node, or say where it is with --dir'): Error =>
+  cliError('ERR_CLI_NO_NODE', `no node of this user runs: ${advice}`)
+
+export function closeAll(nodes: readonly ReachedNode[], ...kept: readonly (ReachedNode | undefined)[]): void {
+  for (const { caller } of nodes) if (!kept.some((node) => node?.caller === caller)) caller.close()
+}
+
+/** Asks all nodes something that a running node answers at once. One that stays silent fails with `ERR_CLI_NO_ANSWER`. */
+export async function askEach<Answer>(
+  nodes: readonly ReachedNode[],
+  ask: (node: ReachedNode) => Promise<Answer>,
+): Promise<{ answers: (ReachedNode & { answer: Answer })[]; failures: (ReachedNode & { error: unknown })[] }> {
+  const settle = async (node: ReachedNode) => {
+    const late = AbortSignal.timeout(SILENCE_MS)
+    try {
+      return { ...node, answer: await unlessAborted(late, ask(node)) }
+    } catch (error) {
+      const silence = `the node in ${node.directory} does not answer: is its process paused?`
+      return { ...node, error: late.aborted ? cliError('ERR_CLI_NO_ANSWER', silence, error) : error }
+    }
   }
+  const settled = await Promise.all(nodes.map(settle))
+  return { answers: settled.filter((one) => 'answer' in one), failures: settled.filter((one) => 'error' in one) }
 }

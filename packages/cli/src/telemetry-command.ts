@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import type { Command } from './command.js'
 
 export function addTelemetryCommand(program: Command): void {
   const telemetry = program

@@ -10,3 +10,7 @@ export function asText(bytes: Uint8Array): string | undefined {
     return undefined
   }
 }
+
+export const bytesText = (bytes: Buffer): string => asText(bytes) ?? bytes.toString('hex')
+
+export const bytesRecord = (bytes: Buffer): object => ({ hex: bytes.toString('hex'), text: asText(bytes) ?? null })

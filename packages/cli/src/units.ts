@@ -75,8 +75,8 @@ export function parseRatio(text: string, name: string): number {
 }
 
 /** Returns the parser of an option that takes a whole number. It throws `ERR_CLI_USAGE`. */
-export function wholeNumber(name: string, min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
-  return (text) => {
+export function wholeNumber(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string, name: string) => number {
+  return (text, name) => {
     if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
     throw unreadable(text, name, `a whole number from ${min} to ${max}`)
   }
@@ -96,6 +96,9 @@ export function formatBytes(bytes: number): string {
 export function formatByteRate(bytesPerSecond: number): string {
   return `${formatBytes(bytesPerSecond)}/s`
 }
+
+/** Formats how long some bytes have taken, such as `2 s, 5 MiB/s`. */
+export const formatSpeed = (bytes: number, ms: number): string => `${formatDuration(ms)}, ${formatByteRate((bytes * 1000) / ms)}`
 
 /** Formats a rate in bits, such as `500 Mbit/s`. */
 export function formatBitRate(bitsPerSecond: number): string {

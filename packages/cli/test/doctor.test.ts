@@ -2,11 +2,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { checkRdma } from '../src/doctor/carrier-checks.ts'
+import { checkRdma } from '../src/doctor/addon-checks.ts'
 import { runCheck } from '../src/doctor/check.ts'
 import { hasEverythingNeeded } from '../src/doctor/doctor.ts'
-import { storageCheck } from '../src/doctor/host-checks.ts'
-import { checkKvm, checkQemu } from '../src/doctor/machine-checks.ts'
+import { checkKvm, checkQemu, checkStorage } from '../src/doctor/host-checks.ts'
 import { lastObject, run } from './command-line.ts'
 
 const IDS = [
@@ -61,7 +60,7 @@ test('a check that throws counts as missing, with the reason', async () => {
 test('a data directory that is not there yet is measured where it will be, and nothing is left behind', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-doctor-test-'))
   try {
-    expect((await runCheck(storageCheck(join(folder, 'a', 'b')))).detail).toMatch(/a\/b: .* free, fdatasync /)
+    expect((await checkStorage(join(folder, 'a', 'b'))).detail).toMatch(/a\/b: .* free, fdatasync /)
     expect(await readdir(folder)).toEqual([])
   } finally {
     await rm(folder, { recursive: true })

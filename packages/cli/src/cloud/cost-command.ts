@@ -1,9 +1,9 @@
 import type { CostReport } from '@dwcp/cloud'
-import type { Command } from 'commander'
-import { answerWith } from '../control/call.js'
+import type { Command } from '../command.js'
+import { answerWith, type ControlCaller } from '../control/call.js'
+import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
-import { type ControlFlags, withControl } from '../specs/reach-control.js'
-import { addControlFlags } from '../specs/spec-commands.js'
+import { addControlFlags, withControl } from '../specs/reach-control.js'
 import { formatTable, right } from '../table.js'
 
 export function addCostCommand(program: Command): void {
@@ -12,14 +12,17 @@ export function addCostCommand(program: Command): void {
     .description(
       'Estimates what the machines of each pool cost, by tenant. The prices are those of the specs; disks, traffic and taxes are not in it.',
     )
-    .action((flags: ControlFlags) =>
+    .action((flags: DirectoryFlags) =>
       withControl(flags, async (_control, output, caller) => {
-        const report = answerWith<CostReport>(await caller.call('cost', {}), 'pools', 'machines')
+        const report = await costOf(caller)
         printCost(report, output)
         output.record(report)
       }),
     )
 }
+
+export const costOf = async (caller: ControlCaller): Promise<CostReport> =>
+  answerWith<CostReport>(await caller.call('cost', {}), 'pools', 'machines')
 
 export function printCost({ machines, pools }: CostReport, output: Output): void {
   const usd = (amount: number): string => amount.toFixed(4)
@@ -34,6 +37,6 @@ export function printCost({ machines, pools }: CostReport, output: Output): void
       : formatTable(['POOL', 'TENANT', right('USD/HOUR'), right('USD SO FAR'), 'SINCE'], costs)),
     ...(rented.length === 0 ? [] : ['', ...formatTable(['MACHINE', 'POOL', 'TYPE', 'STATE', right('USD/HOUR')], rented)]),
   ]
-  for (const line of lines) output.line(line)
+  output.lines(lines)
   if (costs.length > 0) output.line(output.palette.dim('This is an estimate from the prices in the specs.'))
 }

@@ -1,5 +1,5 @@
 import type { Readable, Writable } from 'node:stream'
-import { asError, type ControlArguments, disposable, isRecord, onAbort, readJsonLines } from '@dwcp/base'
+import { asError, type ControlArguments, isRecord, onAbort, readJsonLines } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
 
@@ -30,9 +30,6 @@ interface PendingCall {
   resolve(result: unknown): void
   reject(error: Error): void
 }
-
-/** Closes the caller of a node at the end of a block. */
-export const closing = (caller: ControlCaller): Disposable => disposable(() => caller.close())
 
 /** Whether a node has refused a call because it lacks the operation, as one of a former version may. */
 export const isUnknownOperation = (error: unknown): boolean => isDwcpError(error) && error.message.includes('there is no operation "')

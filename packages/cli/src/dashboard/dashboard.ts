@@ -43,8 +43,7 @@ export async function runDashboard({ directories, listen, trustsNetwork, output,
   function printLink(sentence: string): void {
     const url = `http://${writeAddress({ host, port })}${access.loginPath}`
     output.line(sentence)
-    output.line(`  ${output.palette.cyan(url)}`)
-    output.record({ event: 'login', url })
+    output.tell(`  ${output.palette.cyan(url)}`, { event: 'login', url })
   }
   printLink(`The dashboard of node ${feed.state.fleet.self} runs until Ctrl-C. This link logs in once:`)
   await feed.follow(signal)

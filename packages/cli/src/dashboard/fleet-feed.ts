@@ -1,10 +1,10 @@
 import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
-import { answerWith, type ControlCaller, closing } from '../control/call.js'
-import { callNode } from '../control/control-socket.js'
+import { answerWith, type ControlCaller } from '../control/call.js'
 import { cliError } from '../errors.js'
 import type { FleetView } from '../fleet/fleet-view.js'
+import { reachNode } from '../state-directory.js'
 import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
 
 const POLL_MS = 1000
@@ -49,9 +49,8 @@ export class FleetFeed {
 
   /** Calls an operation of the node, and notes the migration if it is one. */
   async call(name: string, args: ControlArguments, signal: AbortSignal | undefined): Promise<unknown> {
-    const caller = await callNode(this.#directory)
-    using _caller = closing(caller)
-    const answer = await unlessAborted(signal, caller.call(name, args, withoutUndefined({ signal })))
+    using node = await reachNode(this.#directory)
+    const answer = await unlessAborted(signal, node.caller.call(name, args, withoutUndefined({ signal })))
     if (name !== 'fleet-migrate') return answer
     const report = answerWith<FleetMigrationReport>(answer, 'from', 'to', 'epoch')
     const { workload, from, to, epoch } = report
@@ -60,16 +59,15 @@ export class FleetFeed {
   }
 
   async #watch(signal: AbortSignal): Promise<never> {
-    const caller = await callNode(this.#directory)
-    using _caller = closing(caller)
+    using node = await reachNode(this.#directory)
     using lost = new LinkedAbort(signal)
     const show = (fleet: FleetView): void => this.#set(withFleet(this.#state, fleet, Date.now()))
-    caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
+    node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
     // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.
     for (;;) {
       await sleep(systemClock, POLL_MS, lost.signal)
       const asked = this.#state
-      const fleet = await askForFleet(caller, lost.signal)
+      const fleet = await askForFleet(node.caller, lost.signal)
       if (this.#state === asked) show(fleet)
     }
   }

@@ -6,14 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type CostReport, localProvider } from '@dwcp/cloud'
 import { ControlClient, type PoolSpec } from '@dwcp/control'
 import { connectClient, foundCluster, kv } from '@dwcp/core'
-import { printCost } from '../cloud/cost-command.js'
-import { answerWith } from '../control/call.js'
+import { costOf, printCost } from '../cloud/cost-command.js'
 import { cliError } from '../errors.js'
 import { statusOf } from '../node/running-node.js'
 import type { Output } from '../output.js'
 import { readSecurity } from '../security-flags.js'
 import { ownCommand, startNodeProcess } from './child.js'
-import { type Later, withCleanUp } from './clean-up.js'
+import { type CleanUp, withCleanUp } from './demo-stage.js'
 
 interface BurstReport {
   readonly event: 'report'
@@ -41,14 +40,14 @@ const POLL_MS = 50
 
 /** Fills a node, so that the group rents a machine for the next workload. Then it makes room, so that the machine is given back. */
 export function showBurst(signal: AbortSignal, output: Output): Promise<BurstReport> {
-  return withCleanUp({ keep: false, signal }, (later) => runSteps(signal, output, later))
+  return withCleanUp({ signal }, (cleanUp) => runSteps(signal, output, cleanUp))
 }
 
-async function runSteps(signal: AbortSignal, output: Output, later: Later): Promise<BurstReport> {
+async function runSteps(signal: AbortSignal, output: Output, cleanUp: CleanUp): Promise<BurstReport> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-burst-'))
   const [directory, identity, rented] = [join(root, 'home'), join(root, 'identity'), join(root, 'home', 'rented')]
   const provider = localProvider({ cluster: 'demo', directory: rented, command: ownCommand() })
-  later(async () => {
+  cleanUp.defer(async () => {
     const late = AbortSignal.timeout(STEP_MS)
     for (const { id } of await provider.list(late)) await provider.destroy(id, late)
     await rm(root, { recursive: true, force: true })
@@ -57,12 +56,11 @@ async function runSteps(signal: AbortSignal, output: Output, later: Later): Prom
   await foundCluster(identity, { cluster: 'demo', nodeId: 'home' })
   const flags = ['--dir', directory, '--listen', '127.0.0.1:0', '--capacity', 'cpu=1', '--drain-timeout', '0s', '--attached']
   const command = ownCommand('node', '--identity', identity, '--invite', '--group', 'home', ...flags)
-  const home = await startNodeProcess({ command, directory, signal, stay: false })
-  later(() => home[Symbol.asyncDispose]())
+  const home = cleanUp.use(await startNodeProcess(command, { directory, signal }))
   const control = new ControlClient((...call) => home.caller.call(...call))
-  const cost = async (): Promise<CostReport> => answerWith<CostReport>(await home.caller.call('cost', {}), 'pools', 'machines')
+  const cost = (): Promise<CostReport> => costOf(home.caller)
   const client = await connectClient({ nodes: [(await statusOf(home)).address], ...(await readSecurity({ identity })) })
-  later(() => client.close())
+  cleanUp.use(client)
   const ask = async (payload: Uint8Array): Promise<Uint8Array> => (await client.request('shop/report', payload, { signal })).payload
   let [shown, orderedMs] = [0, Number.NaN]
   /** Prints the decisions of the loop until a condition holds. */

@@ -1,8 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Readable, Writable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type ControlCaller, createCaller } from '../control/call.js'
 import { callNode } from '../control/control-socket.js'
@@ -11,18 +10,14 @@ import { packageFolder } from '../package-folder.js'
 
 /** Another process of this command. It ends when this process ends in whatever way, unless it was started to stay. */
 export interface Child extends AsyncDisposable {
-  readonly pid: number
   readonly caller: ControlCaller
 }
 
-export interface ChildOptions {
-  /**
-   * The whole command line: {@link ownCommand} with its arguments, and before it the command that runs it in a network namespace, if any.
-   */
-  readonly command: readonly string[]
-  /** The directory for the process's log. */
+interface NodeProcessOptions {
+  /** The node's directory, which also gets the process's log. */
   readonly directory: string
   readonly signal: AbortSignal
+  readonly stay?: boolean
 }
 
 const START_TIMEOUT_MS = 20_000
@@ -35,74 +30,57 @@ export function ownCommand(...words: readonly string[]): readonly string[] {
 }
 
 /** Starts `dwcp node` and resolves when it answers at the control socket in `directory`. @throws `ERR_CLI_CHILD` with the node's output. */
-export async function startNodeProcess(options: ChildOptions & { readonly stay: boolean }): Promise<Child> {
-  const { directory, signal, stay } = options
-  const log = await open(join(directory, 'log'), 'a')
-  const child = launch(options.command, [stay ? 'ignore' : 'pipe', log.fd, log.fd])
-  await log.close()
-  const ended = endOf(child)
+export async function startNodeProcess(command: readonly string[], { directory, signal, stay }: NodeProcessOptions): Promise<Child> {
+  const log = join(directory, 'log')
+  const child = await launch(command, log, (file) => [stay ? 'ignore' : 'pipe', file, file])
   try {
-    const deadlineMs = performance.now() + START_TIMEOUT_MS
-    while (performance.now() < deadlineMs) {
+    for (const deadlineMs = performance.now() + START_TIMEOUT_MS; performance.now() < deadlineMs; await delay(START_POLL_MS)) {
       signal.throwIfAborted()
-      if (child.exitCode !== null || child.signalCode !== null) break
+      if (hasEnded(child)) break
       const caller = await callNode(directory).catch(() => undefined)
-      if (caller !== undefined) {
-        if (stay) child.unref()
-        return childFrom(child, ended, caller)
-      }
-      await delay(START_POLL_MS)
+      if (caller === undefined) continue
+      if (stay) child.unref()
+      return childFrom(child, caller)
     }
-    throw cliError(
-      'ERR_CLI_CHILD',
-      `a node did not start: ${(await readFile(join(directory, 'log'), 'utf8')).trim() || 'it printed nothing'}`,
-    )
+    throw cliError('ERR_CLI_CHILD', `a node did not start: ${(await readFile(log, 'utf8')).trim() || 'it printed nothing'}`)
   } catch (error) {
-    await end(child, ended)
+    await end(child)
     throw error
   }
 }
 
 /** Starts the demo's client, which is controlled over its standard streams. */
-export async function startClientProcess({ command, directory }: ChildOptions): Promise<Child> {
-  const log = await open(join(directory, 'client.log'), 'a')
-  const child = launch(command, ['pipe', 'pipe', log.fd])
-  await log.close()
-  return childFrom(child, endOf(child), createCaller(streamsOf(child), 'the client'))
+export async function startClientProcess(command: readonly string[], directory: string): Promise<Child> {
+  const child = await launch(command, join(directory, 'client.log'), (file) => ['pipe', 'pipe', file])
+  const { stdin: output, stdout: input } = child
+  if (output === null || input === null) throw new TypeError('the client was started without pipes')
+  return childFrom(child, createCaller({ input, output }, 'the client'))
 }
 
 /** The process gets a process group of its own. Ctrl-C at the terminal then reaches only this process, which ends the others in order. */
-function launch([file = '', ...words]: readonly string[], stdio: readonly ('pipe' | 'ignore' | number)[]): ChildProcess {
-  return spawn(file, words, { stdio: [...stdio], detached: true })
+async function launch([file = '', ...words]: readonly string[], log: string, stdio: (log: number) => StdioOptions): Promise<ChildProcess> {
+  await using opened = await open(log, 'a')
+  const child = spawn(file, words, { stdio: stdio(opened.fd), detached: true })
+  // Errors of starting a process, or of writing to an ended one, are ignored, since its end is noticed anyway.
+  child.on('error', () => undefined).stdin?.on('error', () => undefined)
+  return child
 }
 
-function streamsOf({ stdin, stdout }: ChildProcess): { readonly input: Readable; readonly output: Writable } {
-  if (stdin === null || stdout === null) throw new TypeError('the client was started without pipes')
-  return { input: stdout, output: stdin }
-}
-
-function childFrom(child: ChildProcess, ended: Promise<void>, caller: ControlCaller): Child {
+function childFrom(child: ChildProcess, caller: ControlCaller): Child {
   return {
-    pid: child.pid ?? 0,
     caller,
     async [Symbol.asyncDispose]() {
       caller.close()
-      await end(child, ended)
+      await end(child)
     },
   }
 }
 
-function endOf(child: ChildProcess): Promise<void> {
-  // Errors of writing to an ended process are ignored, since its exit is noticed anyway.
-  child.stdin?.on('error', () => undefined)
-  return once(child, 'exit').then(
-    () => undefined,
-    () => undefined,
-  )
-}
+const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode !== null || signalCode !== null
 
-async function end(child: ChildProcess, ended: Promise<void>): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return
+async function end(child: ChildProcess): Promise<void> {
+  if (hasEnded(child)) return
+  const ended = once(child, 'exit').catch(() => undefined)
   child.stdin?.end()
   child.kill('SIGTERM')
   const inTime = await Promise.race([ended.then(() => true), delay(END_TIMEOUT_MS, false, { ref: false })])

@@ -5,13 +5,17 @@ import { connectClient, type WorkloadClient } from '@dwcp/core'
 import { hasFields } from '../control/call.js'
 import { cliError } from '../errors.js'
 import type { BundledProgram } from '../program-source.js'
-import { createChainTester } from './chain-tester.js'
 import { createDemoClient, type DemoClient } from './demo-client.js'
-import { createLedgerTester } from './ledger-tester.js'
-import { createMemoryTester, type MemoryShape } from './memory-tester.js'
-import { createRoomTester } from './room-tester.js'
 import { Tally } from './tally.js'
-import type { WorkloadTester } from './workload-tester.js'
+import {
+  createChainTester,
+  createLedgerTester,
+  createMemoryTester,
+  createRoomTester,
+  type MemoryShape,
+  type OnProgress,
+  type WorkloadTester,
+} from './testers.js'
 
 export interface ClientOrder {
   readonly id: string
@@ -78,7 +82,7 @@ function testerFor({ program, memory, ledgerBytes }: ClientOrder): WorkloadTeste
   return program === 'kv' ? createLedgerTester(ledgerBytes) : createMemoryTester(memory)
 }
 
-function throttleProgress(emit: (event: object) => void): (done: number, of: number) => void {
+function throttleProgress(emit: (event: object) => void): OnProgress {
   let lastMs = 0
   return (done, of) => {
     const nowMs = performance.now()

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { SerialQueue } from '@dwcp/base'
+import { Deferred, SerialQueue } from '@dwcp/base'
 import type { WorkloadClient } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Conversation, Proof } from './demo-options.js'
 import { Tally } from './tally.js'
-import type { Ask, WorkloadTester } from './workload-tester.js'
+import type { Ask, OnProgress, WorkloadTester } from './testers.js'
 
 /** The pause between an answer and the next request. It leaves time on two cores for the migrations while three clients run. */
 const PAUSE_MS = 1
@@ -13,13 +13,13 @@ const ANSWER_TIMEOUT_MS = 30_000
 /** A client that sends requests to one workload without pause, one after the other. */
 export interface DemoClient {
   /** Prepares the workload's state, then starts to send requests. */
-  begin(onProgress: (done: number, of: number) => void): Promise<void>
+  begin(onProgress: OnProgress): Promise<void>
   readonly answered: number
   /** Returns the statistics since the last call, and starts new ones. */
   turn(): Conversation
   /** Resolves after this many further answers, or after `maxMs`. */
   settle(answers: number, maxMs: number): Promise<void>
-  verify(onProgress: (done: number, of: number) => void): Promise<Proof>
+  verify(onProgress: OnProgress): Promise<Proof>
   /** Stops sending requests, and resolves to the statistics of the whole time. */
   end(): Promise<Tally>
 }
@@ -78,10 +78,9 @@ export function createDemoClient(client: WorkloadClient, workload: string, teste
     },
     async settle(answers, maxMs) {
       const until = total.answered + answers
-      const enough = new Promise<void>((resolve) => {
-        onAnswer = () => total.answered >= until && resolve()
-      })
-      await Promise.race([enough, requesting, delay(maxMs, undefined, { ref: false })])
+      const enough = new Deferred()
+      onAnswer = () => total.answered >= until && enough.resolve()
+      await Promise.race([enough.promise, requesting, delay(maxMs, undefined, { ref: false })])
     },
     verify: (onProgress) =>
       turns.run(() => {

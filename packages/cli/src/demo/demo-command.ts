@@ -1,16 +1,16 @@
 import { withoutUndefined } from '@dwcp/base'
-import { type Command, Option } from 'commander'
+import type { Command } from '../command.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
+import type { Output } from '../output.js'
 import { BUNDLED } from '../program-source.js'
 import { createProgressDisplay, type ProgressDisplay } from '../progress-display.js'
 import { formatCount, parseBitRate, parseByteRate, parseBytes, parseDuration, parseRatio } from '../units.js'
 import type { DemoLink, DemoOptions, DemoReport, DemoStep } from './demo-options.js'
-import { directionLines, summaryLines } from './demo-report.js'
+import { directionLines, placeLines, summaryLines } from './demo-report.js'
 
 interface DemoFlags {
-  readonly workload: string
+  readonly workload: NonNullable<DemoOptions['workload']>
   readonly bytes?: number
   readonly dirtyRate?: number
   readonly link: string
@@ -21,7 +21,6 @@ interface DemoFlags {
   readonly keep?: boolean
   readonly vm?: boolean
   readonly burst?: boolean
-  readonly json?: boolean
 }
 
 /** The default properties of the emulated links: a quiet local network, and a path across a continent. */
@@ -29,7 +28,6 @@ const LINKS: Readonly<Record<'lan' | 'wan', Exclude<DemoLink, { kind: 'loopback'
   lan: { kind: 'lan', rttMs: 1, rateBitsPerSecond: 1e9, lossRatio: 0 },
   wan: { kind: 'wan', rttMs: 60, rateBitsPerSecond: 500e6, lossRatio: 0.0001 },
 }
-const WORKLOADS = [...BUNDLED, 'room'] as const
 /** The hand-over alone takes several round trips, so a shorter downtime is not possible on such a path. */
 const WAN_DOWNTIME_MS = 500
 
@@ -40,64 +38,40 @@ export function addDemoCommand(program: Command): void {
     .description(
       'Starts two nodes and a client that keeps sending requests. Moves running workloads from one node to the other and back, and checks every answer and the final state. All numbers are measured in this run.',
     )
-    .addOption(
-      new Option('--workload <name>', 'the workload')
-        .choices(['all', ...WORKLOADS])
-        .default('all', 'all four: simulation, hash-chain, kv and the class room'),
+    .choice(
+      '--workload <name>',
+      'the workload',
+      ['all', ...BUNDLED, 'room'],
+      'all',
+      'all four: simulation, hash-chain, kv and the class room',
     )
-    .option('--bytes <amount>', 'the memory of the simulation, or the content of the kv store (default: 64MiB; kv: 8MiB)', (text) =>
-      parseBytes(text, '--bytes'),
-    )
-    .option('--dirty-rate <rate>', 'how much memory the simulation rewrites (default: 20MiB/s)', (text) =>
-      parseByteRate(text, '--dirty-rate'),
-    )
-    .option(
+    .parsed('--bytes <amount>', 'the memory of the simulation, or the content of the kv store (default: 64MiB; kv: 8MiB)', parseBytes)
+    .parsed('--dirty-rate <rate>', 'how much memory the simulation rewrites (default: 20MiB/s)', parseByteRate)
+    .parsed(
       '--downtime <duration>',
       `the longest time that a workload should be stopped (default: 100ms; --vm: that of machines; --link wan: ${WAN_DOWNTIME_MS}ms)`,
-      (text) => parseDuration(text, '--downtime'),
+      parseDuration,
     )
-    .addOption(
-      new Option('--link <kind>', 'loopback, or an emulated network (needs root and the repository)')
-        .choices(['loopback', 'lan', 'wan'])
-        .default('loopback'),
-    )
-    .option('--rtt <duration>', 'the round trip of the emulated network (lan: 1ms, wan: 60ms)', (text) => parseDuration(text, '--rtt'))
-    .option('--rate <bits>', 'the rate of the emulated network (lan: 1gbit, wan: 500mbit)', (text) => parseBitRate(text, '--rate'))
-    .option('--loss <share>', 'the share of packets that the emulated network loses (lan: 0, wan: 0.01%)', (text) =>
-      parseRatio(text, '--loss'),
-    )
-    .addOption(
-      new Option('--vm', 'move a virtual machine instead: Linux with Redis and a disk (needs QEMU)').conflicts([
-        'workload',
-        'bytes',
-        'dirtyRate',
-        'keep',
-      ]),
-    )
-    .addOption(
-      new Option('--burst', 'show instead how a full group rents a machine and gives it back; it needs no account').conflicts([
-        'workload',
-        'bytes',
-        'dirtyRate',
-        'downtime',
-        'link',
-        'vm',
-        'keep',
-      ]),
-    )
+    .choice('--link <kind>', 'loopback, or an emulated network (needs root and the repository)', ['loopback', 'lan', 'wan'], 'loopback')
+    .parsed('--rtt <duration>', 'the round trip of the emulated network (lan: 1ms, wan: 60ms)', parseDuration)
+    .parsed('--rate <bits>', 'the rate of the emulated network (lan: 1gbit, wan: 500mbit)', parseBitRate)
+    .parsed('--loss <share>', 'the share of packets that the emulated network loses (lan: 0, wan: 0.01%)', parseRatio)
+    .option('--vm', 'move a virtual machine instead: Linux with Redis and a disk (needs QEMU)')
+    .conflicts('workload', 'bytes', 'dirtyRate', 'keep')
+    .option('--burst', 'show instead how a full group rents a machine and gives it back; it needs no account')
+    .conflicts('workload', 'bytes', 'dirtyRate', 'downtime', 'link', 'vm', 'keep')
     .option('--keep', 'keep the nodes running, and print how to use them')
-    .option('--json', 'print one JSON object on each line; the last one is the report')
-    .action(async (flags: DemoFlags) => {
-      using interruption = listenForInterruption()
-      const output = outputFor(flags.json)
+    .json('print one JSON object on each line; the last one is the report')
+    .action(async (flags: DemoFlags, { output }: Command) => {
+      using signal = listenForInterruption()
       const options = readOptions(flags)
-      const { warnAboutMissingAddon: tellMissingAddon } = await import('../missing-addon.js')
-      tellMissingAddon()
+      const { warnAboutMissingAddon } = await import('../missing-addon.js')
+      warnAboutMissingAddon()
       using display = await createProgressDisplay(output)
       const show = flags.vm ? (await import('./machine-demo.js')).showMachine : showPrograms
       const report = flags.burst
-        ? await (await import('./burst-demo.js')).showBurst(interruption.signal, output)
-        : await show({ ...options, signal: interruption.signal }, output, display)
+        ? await (await import('./burst-demo.js')).showBurst(signal, output)
+        : await show({ ...options, signal, output, display })
       output.record(report)
       if (!report.verified) throw cliError('ERR_CLI_NOT_VERIFIED', 'the state or an answer is not right; the report says which')
     })
@@ -107,10 +81,14 @@ export function addDemoCommand(program: Command): void {
   })
 }
 
-async function showPrograms(options: DemoOptions, output: Output, display: ProgressDisplay): Promise<DemoReport> {
+async function showPrograms({
+  output,
+  display,
+  ...options
+}: DemoOptions & { output: Output; display: ProgressDisplay }): Promise<DemoReport> {
   const { runDemo } = await import('./demo.js')
   const report = await runDemo({ ...options, onStep: createStepPrinter(output, display) })
-  for (const line of summaryLines(report, output.palette)) output.line(line)
+  output.lines(summaryLines(report, output.palette))
   if (report.cleanUp !== undefined) printNextCommands(report, output)
   output.line()
   output.line('To see a virtual machine move: dwcp demo --vm, or in a clone npm start -- --vm')
@@ -118,7 +96,7 @@ async function showPrograms(options: DemoOptions, output: Output, display: Progr
 }
 
 function readOptions(flags: DemoFlags): DemoOptions {
-  const { workload, bytes, dirtyRate, keep } = flags
+  const { workload, bytes, dirtyRate, keep = false } = flags
   const link = readLink(flags)
   const downtimeMs = flags.downtime ?? (link.kind === 'wan' ? WAN_DOWNTIME_MS : undefined)
   if (workload === 'hash-chain' && bytes !== undefined)
@@ -128,32 +106,18 @@ function readOptions(flags: DemoFlags): DemoOptions {
   if (workload !== 'all' && workload !== 'simulation' && dirtyRate !== undefined) {
     throw usageError(`--dirty-rate: ${workload} has no adjustable rate; use it with simulation or all`)
   }
-  return {
-    workload: WORKLOADS.find((name) => name === workload) ?? 'all',
-    link,
-    keep: keep ?? false,
-    ...withoutUndefined({ bytes, dirtyBytesPerSecond: dirtyRate, downtimeMs }),
-  }
+  return { workload, link, keep, ...withoutUndefined({ bytes, dirtyBytesPerSecond: dirtyRate, downtimeMs }) }
 }
 
 function readLink({ link, rtt, rate, loss }: DemoFlags): DemoLink {
-  if (link === 'lan' || link === 'wan') {
-    const preset = LINKS[link]
-    return {
-      ...preset,
-      rttMs: rtt ?? preset.rttMs,
-      rateBitsPerSecond: rate ?? preset.rateBitsPerSecond,
-      lossRatio: loss ?? preset.lossRatio,
-    }
-  }
-  if (rtt !== undefined || rate !== undefined || loss !== undefined)
-    throw usageError('--rtt, --rate and --loss shape an emulated path: add --link lan or --link wan')
+  const shape = withoutUndefined({ rttMs: rtt, rateBitsPerSecond: rate, lossRatio: loss })
+  if (link === 'lan' || link === 'wan') return { ...LINKS[link], ...shape }
+  if (Object.keys(shape).length > 0) throw usageError('--rtt, --rate and --loss shape an emulated path: add --link lan or --link wan')
   return { kind: 'loopback' }
 }
 
 /** Prints each step, and shows a progress line in between. */
 function createStepPrinter(output: Output, display: ProgressDisplay): (step: DemoStep) => void {
-  const { bold, cyan, dim } = output.palette
   let title = ''
   const under = (next: string): void => {
     if (title === next) return
@@ -164,10 +128,9 @@ function createStepPrinter(output: Output, display: ProgressDisplay): (step: Dem
   return (step) => {
     output.record({ event: step.kind, ...step })
     if (step.kind === 'place') {
-      output.line(`${bold('dwcp demo')} over ${step.place}`)
-      for (const { id, address, pid } of step.nodes) output.line(`  ${id}  ${cyan(address)}  ${dim(`process ${pid}`)}`)
-    } else if (step.kind === 'filling') {
-      under(`filling ${step.workload}`)
+      output.lines(placeLines('dwcp demo', step.place, step.nodes, output.palette))
+    } else if (step.kind === 'filling' || step.kind === 'verifying') {
+      under(`${step.kind === 'filling' ? 'filling' : 'checking'} ${step.workload}`)
       display.amount(step.done, step.of)
     } else if (step.kind === 'ready') {
       display.end()
@@ -180,15 +143,12 @@ function createStepPrinter(output: Output, display: ProgressDisplay): (step: Dem
       under(`${step.workload} → ${step.to}`)
     } else if (step.kind === 'progress') {
       display.migration(step.progress)
-    } else if (step.kind === 'verifying') {
-      under(`checking ${step.workload}`)
-      display.amount(step.done, step.of)
     } else if (step.kind === 'answered') {
       display.note(`${formatCount(step.answered)} answers`)
     } else {
       display.end()
       title = ''
-      for (const line of directionLines(step.from, step.to, step.migrations, output.palette)) output.line(line)
+      output.lines(directionLines(step.from, step.to, step.migrations, output.palette))
       output.line()
     }
   }
@@ -205,5 +165,5 @@ function printNextCommands({ nodes, workloads, classes = [], cleanUp = [] }: Dem
   if (workloads[0]) output.line(`  dwcp request ${workloads[0].id} --hex 00 --nodes ${a.address},${b.address}`)
   if (classes[0]) output.line(`  dwcp call ${classes[0].id} say ann hello --nodes ${a.address},${b.address}`)
   output.line('and end them:')
-  for (const line of cleanUp) output.line(`  ${line}`)
+  output.lines(cleanUp, '  ')
 }

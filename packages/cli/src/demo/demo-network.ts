@@ -22,11 +22,6 @@ const run = promisify(execFile)
 /** The length of the queue at the bottleneck. It is a fraction of a long path's round trip, but enough for a burst. */
 const QUEUE_MS = 50
 
-/** @throws `ERR_CLI_NO_LAB` if the link needs the WAN lab, which is not available here. */
-export async function openDemoNetwork(link: DemoLink, keep: boolean): Promise<DemoNetwork> {
-  return link.kind === 'loopback' ? loopback : openLab(link, keep)
-}
-
 const loopback: DemoNetwork = {
   about: 'loopback of this host',
   plaintext: true,
@@ -36,20 +31,14 @@ const loopback: DemoNetwork = {
   [Symbol.asyncDispose]: () => Promise.resolve(),
 }
 
-async function openLab(link: Exclude<DemoLink, { kind: 'loopback' }>, keep: boolean): Promise<DemoNetwork> {
+/** @throws `ERR_CLI_NO_LAB` if the link needs the WAN lab, which is not available here. */
+export async function openDemoNetwork(link: DemoLink, keep: boolean): Promise<DemoNetwork> {
+  if (link.kind === 'loopback') return loopback
   const wanlab = join(dirname(dirname(packageFolder())), 'benchmarks', 'wanlab', 'wanlab')
-  if (!existsSync(wanlab)) {
-    throw cliError(
-      'ERR_CLI_NO_LAB',
-      `--link ${link.kind} needs the WAN lab, which is in the repository and not in the package: clone it, npm start, and run it there`,
-    )
-  }
-  if (process.geteuid?.() !== 0) {
-    throw cliError(
-      'ERR_CLI_NO_LAB',
-      `--link ${link.kind} makes network namespaces, which needs root: run it as root, or without --link on loopback`,
-    )
-  }
+  const refuse = (why: string): Error => cliError('ERR_CLI_NO_LAB', `--link ${link.kind} ${why}`)
+  if (!existsSync(wanlab))
+    throw refuse('needs the WAN lab, which is in the repository and not in the package: clone it, npm start, and run it there')
+  if (process.geteuid?.() !== 0) throw refuse('makes network namespaces, which needs root: run it as root, or without --link on loopback')
   const prefix = `d${process.pid.toString(36)}`.slice(0, 9)
   const network = `10.${64 + (process.pid % 64)}`
   // If the demo is killed, the next start of a lab removes this one.

@@ -1,25 +1,34 @@
 import { migrationLines, roundLines } from '../migration-text.js'
 import type { Palette } from '../output.js'
 import { formatBytes, formatCount, formatDuration } from '../units.js'
-import type { Conversation, DemoMigration, DemoReport } from './demo-options.js'
+import type { Conversation, DemoMigration, DemoNode, DemoReport } from './demo-options.js'
+
+export type Totals = Pick<DemoReport, 'downtimeMs' | 'totalMs' | 'rawBytes' | 'wireBytes'>
 
 export function summarize(
   migrations: readonly DemoMigration[],
   client: Conversation,
   facts: Pick<DemoReport, 'place' | 'nodes' | 'workloads' | 'classes' | 'cleanUp'>,
 ): DemoReport {
-  const sum = (of: (migration: DemoMigration) => number): number => migrations.reduce((total, each) => total + of(each), 0)
   return {
     verified: migrations.every(({ proof }) => proof.verified) && client.lost === 0 && client.repeated === 0 && client.wrong === 0,
-    downtimeMs: Math.max(...migrations.map(({ downtimeMs }) => downtimeMs)),
-    totalMs: sum(({ totalMs }) => totalMs),
-    rawBytes: sum(({ rawBytes }) => rawBytes),
-    wireBytes: sum(({ wireBytes }) => wireBytes),
-    rounds: sum(({ rounds }) => rounds.length),
+    ...totalsOf(migrations),
+    rounds: migrations.flatMap(({ rounds }) => rounds).length,
     ...facts,
     migrations,
     client,
   }
+}
+
+/** The downtime is the longest of the migrations, and the other figures are sums. */
+export function totalsOf(migrations: readonly Totals[]): Totals {
+  const sum = (figure: keyof Totals): number => migrations.reduce((total, each) => total + each[figure], 0)
+  const downtimeMs = Math.max(...migrations.map((each) => each.downtimeMs))
+  return { downtimeMs, totalMs: sum('totalMs'), rawBytes: sum('rawBytes'), wireBytes: sum('wireBytes') }
+}
+
+export function placeLines(command: string, place: string, nodes: readonly DemoNode[], { bold, cyan, dim }: Palette): readonly string[] {
+  return [`${bold(command)} over ${place}`, ...nodes.map(({ id, address, pid }) => `  ${id}  ${cyan(address)}  ${dim(`process ${pid}`)}`)]
 }
 
 /** The lines about all migrations in one direction: the first in full, the others in short. */
@@ -58,7 +67,7 @@ function waitText({ downtimeMs, during, before }: DemoMigration, { bold, dim }: 
   return `its client waited ${bold(formatDuration(downtimeMs))} ${dim(`(${how})`)}`
 }
 
-function proofText({ proof }: DemoMigration): string {
+export function proofText({ proof }: Pick<DemoMigration, 'proof'>): string {
   return `${proof.verified ? 'proved' : 'NOT RIGHT'}: ${proof.text}`
 }
 

@@ -1,15 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { ControlArguments } from '@dwcp/base'
 import { answerWith, type ControlCaller } from '../control/call.js'
 import { callMigrate } from '../node/running-node.js'
 import { programArguments } from '../program-source.js'
 import { ownCommand, startClientProcess } from './child.js'
-import { withCleanUp } from './clean-up.js'
-import { type DemoNetwork, openDemoNetwork } from './demo-network.js'
-import { type DemoNodeProcess, type NodeSetup, nodeOf, startDemoNode } from './demo-node.js'
-import type { Conversation, DemoLink, DemoMigration, DemoOptions, DemoReport, DemoStep, Proof } from './demo-options.js'
+import type { Conversation, DemoMigration, DemoOptions, DemoReport, DemoStep, Proof } from './demo-options.js'
 import { summarize } from './demo-report.js'
+import { type CleanUp, openStage, type Stage, type StagedNode, withCleanUp } from './demo-stage.js'
 import { type PlannedWorkload, planWorkloads } from './workload-plan.js'
 
 /**
@@ -38,36 +37,35 @@ const SEED = 2024
  * @public
  */
 export async function runDemo(options: DemoOptions = {}): Promise<DemoReport> {
-  const { keep = false, link = { kind: 'loopback' }, downtimeMs = DEFAULT_DOWNTIME_MS, onStep = () => undefined } = options
-  const signal = options.signal ?? new AbortController().signal
-  const plan = planWorkloads(options)
-  return withCleanUp({ keep, signal }, (later) => runSteps({ keep, link, downtimeMs, signal, onStep, plan, later }))
+  const { signal = new AbortController().signal, downtimeMs = DEFAULT_DOWNTIME_MS, onStep = () => undefined } = options
+  const setup = { ...options, downtimeMs, signal, onStep, plan: planWorkloads(options) }
+  return withCleanUp(setup, (cleanUp) => runSteps(setup, cleanUp))
 }
 
-interface DemoSetup extends NodeSetup {
-  readonly link: DemoLink
+interface DemoSetup extends DemoOptions {
   readonly downtimeMs: number
+  readonly signal: AbortSignal
   readonly onStep: (step: DemoStep) => void
   readonly plan: readonly PlannedWorkload[]
 }
 
-async function runSteps(setup: DemoSetup): Promise<DemoReport> {
-  const { keep, link, downtimeMs, signal, onStep, plan, later } = setup
+interface RunningDemo extends DemoSetup, Stage {
+  readonly client: ControlCaller
+}
+
+async function runSteps(setup: DemoSetup, cleanUp: CleanUp): Promise<DemoReport> {
+  const { keep, onStep, plan } = setup
   // The class is built while the nodes start.
   const programs = Promise.all(plan.map((each) => programArguments('file' in each ? each.file : each.program, '')))
   programs.catch(() => undefined)
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-demo-'))
-  later(() => rm(directory, { recursive: true, force: true }))
-  const network = await openDemoNetwork(link, keep)
-  later(() => network[Symbol.asyncDispose]())
-  const a = await startDemoNode('a', network, directory, setup)
-  const b = await startDemoNode('b', network, directory, setup)
-  const nodes = [nodeOf(a), nodeOf(b)]
+  cleanUp.defer(() => rm(directory, { recursive: true, force: true }))
+  const stage = await openStage(directory, setup, cleanUp)
+  const { a, b, network, nodes } = stage
   onStep({ kind: 'place', place: network.about, nodes })
-  const client = await startClientProcess({ command: network.command('a', ownCommand('demo-client')), directory, signal })
-  later(() => client[Symbol.asyncDispose]())
-  const demo: RunningDemo = { a, b, client: client.caller, plan, downtimeMs, signal, onStep }
-  await startWorkloads(demo, network, await programs)
+  const client = cleanUp.use(await startClientProcess(network.command('a', ownCommand('demo-client')), directory))
+  const demo: RunningDemo = { ...setup, ...stage, client: client.caller }
+  await startWorkloads(demo, await programs)
   const watching = new AbortController()
   const onEvent = ({ answered }: Readonly<Record<string, unknown>>): void => onStep({ kind: 'answered', answered: Number(answered) })
   const watched = client.caller.call('watch', {}, { signal: watching.signal, onEvent })
@@ -80,7 +78,7 @@ async function runSteps(setup: DemoSetup): Promise<DemoReport> {
   const conversation = await readConversation(demo, 'end')
   if (keep) {
     await client[Symbol.asyncDispose]()
-    for (const side of [a, b]) side.child.caller.close()
+    for (const side of [a, b]) side.caller.close()
   }
   return summarize([...migrationsToB, ...migrationsToA], conversation, {
     place: network.about,
@@ -91,31 +89,18 @@ async function runSteps(setup: DemoSetup): Promise<DemoReport> {
   })
 }
 
-interface RunningDemo extends Pick<DemoSetup, 'plan' | 'downtimeMs' | 'signal' | 'onStep'> {
-  readonly a: DemoNodeProcess
-  readonly b: DemoNodeProcess
-  readonly client: ControlCaller
-}
-
 /** Starts the workloads on the first node, and lets the client prepare their state and begin to send requests. */
-async function startWorkloads(
-  { a, b, client, plan, signal, onStep }: RunningDemo,
-  network: DemoNetwork,
-  programs: readonly object[],
-): Promise<void> {
+async function startWorkloads({ a, b, client, network, plan, signal, onStep }: RunningDemo, programs: readonly object[]): Promise<void> {
   for (const [at, { id, order }] of plan.entries()) {
-    await a.child.caller.call('run', { ...programs[at], id, seed: SEED }, { signal })
-    await client.call(
-      'begin',
-      { nodes: [a.address, b.address], plaintext: network.plaintext, order },
-      { signal, onEvent: ({ done, of }) => onStep({ kind: 'filling', workload: id, done: Number(done), of: Number(of) }) },
-    )
+    await a.caller.call('run', { ...programs[at], id, seed: SEED }, { signal })
+    const args = { nodes: [a.address, b.address], plaintext: network.plaintext, order }
+    await client.call('begin', args, { signal, onEvent: progressOf('filling', id, onStep) })
     signal.throwIfAborted()
   }
   onStep({ kind: 'ready', workloads: plan.filter((each) => 'program' in each), classes: plan.filter((each) => 'file' in each) })
 }
 
-async function moveAll(demo: RunningDemo, from: DemoNodeProcess, to: DemoNodeProcess): Promise<readonly DemoMigration[]> {
+async function moveAll(demo: RunningDemo, from: StagedNode, to: StagedNode): Promise<readonly DemoMigration[]> {
   const moved: Omit<DemoMigration, 'proof'>[] = []
   for (const { id } of demo.plan) moved.push(await moveOne(demo, id, from, to))
   const migrations: DemoMigration[] = []
@@ -124,19 +109,14 @@ async function moveAll(demo: RunningDemo, from: DemoNodeProcess, to: DemoNodePro
   return migrations
 }
 
-async function moveOne(
-  demo: RunningDemo,
-  workload: string,
-  from: DemoNodeProcess,
-  to: DemoNodeProcess,
-): Promise<Omit<DemoMigration, 'proof'>> {
+async function moveOne(demo: RunningDemo, workload: string, from: StagedNode, to: StagedNode): Promise<Omit<DemoMigration, 'proof'>> {
   const { client, signal, onStep, downtimeMs: budgetMs } = demo
   const settle = (answers: number): Promise<unknown> => client.call('settle', { workload, answers, maxMs: SETTLE_MAX_MS }, { signal })
   await readConversation(demo, 'turn', workload)
   await settle(ANSWERS_BEFORE)
   const before = await readConversation(demo, 'turn', workload)
   onStep({ kind: 'begins', workload, from: from.id, to: to.id })
-  const report = await callMigrate(from.child.caller, {
+  const report = await callMigrate(from.caller, {
     // On a busy host a migration may exceed the budget. The demo then goes on, and the report shows both times.
     args: { workload, to: to.address, downtimeMs: budgetMs, exceedDowntime: true },
     signal,
@@ -148,11 +128,14 @@ async function moveOne(
 }
 
 async function verifyWorkload({ client, signal, onStep }: RunningDemo, workload: string): Promise<Proof> {
-  const onEvent = ({ done, of }: Readonly<Record<string, unknown>>): void =>
-    onStep({ kind: 'verifying', workload, done: Number(done), of: Number(of) })
+  const onEvent = progressOf('verifying', workload, onStep)
   return answerWith<Proof>(await client.call('verify', { workload }, { signal, onEvent }), 'verified', 'text')
 }
 
 async function readConversation({ client, signal }: RunningDemo, op: 'turn' | 'end', workload?: string): Promise<Conversation> {
   return answerWith<Conversation>(await client.call(op, { workload }, { signal }), 'answered', 'gapMs')
+}
+
+function progressOf(kind: 'filling' | 'verifying', workload: string, onStep: DemoSetup['onStep']): (event: ControlArguments) => void {
+  return ({ done, of }) => onStep({ kind, workload, done: Number(done), of: Number(of) })
 }

@@ -1,5 +1,4 @@
 import { withoutUndefined } from '@dwcp/base'
-import type { MigrationReport } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
 import { fillGuest, type GuestClient, startGuestClient } from '../guest/guest-client.js'
 import { type GuestLab, openGuestLab } from '../guest/guest-lab.js'
@@ -8,27 +7,17 @@ import { callMigrate } from '../node/running-node.js'
 import type { Output } from '../output.js'
 import type { ProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatCount, formatDuration } from '../units.js'
-import { type Later, withCleanUp } from './clean-up.js'
-import { openDemoNetwork } from './demo-network.js'
-import { type DemoNodeProcess, nodeOf, startDemoNode } from './demo-node.js'
-import type { DemoNode, DemoOptions, Proof } from './demo-options.js'
+import type { DemoMigration, DemoOptions, DemoReport, Proof } from './demo-options.js'
+import type { Totals } from './demo-report.js'
+import { placeLines, proofText, totalsOf } from './demo-report.js'
+import { type CleanUp, openStage, type StagedNode, withCleanUp } from './demo-stage.js'
 
-interface MachineMigration extends MigrationReport {
-  /** The longest time between two answers to the client, during the migration and just after it. */
-  readonly downtimeMs: number
-  readonly proof: Proof
-}
+/** Its downtime is the longest time between two answers to the client, during the migration and just after it. */
+type MachineMigration = Omit<DemoMigration, 'before' | 'during'>
 
-/** The last line of `dwcp demo --vm --json`. The downtime is the longest of both migrations, and the other figures are sums. */
-export interface MachineDemoReport {
-  readonly verified: boolean
-  readonly downtimeMs: number
-  readonly totalMs: number
-  readonly rawBytes: number
-  readonly wireBytes: number
-  readonly place: string
+/** The last line of `dwcp demo --vm --json`. */
+export interface MachineDemoReport extends Totals, Pick<DemoReport, 'verified' | 'place' | 'nodes'> {
   readonly accelerator: 'kvm' | 'tcg'
-  readonly nodes: readonly DemoNode[]
   readonly migrations: readonly MachineMigration[]
   readonly client: Pick<GuestClient, 'answered' | 'wrong'>
 }
@@ -54,12 +43,9 @@ const FILE_KIB = 256
 const SETTLE_ANSWERS = 50
 
 /** Boots the test guest on one node, and moves it to another one and back. Every QEMU has ended when this settles. */
-export async function showMachine(
-  options: DemoOptions & { readonly signal: AbortSignal },
-  output: Output,
-  display: ProgressDisplay,
-): Promise<MachineDemoReport> {
-  const report = await withCleanUp({ keep: false, signal: options.signal }, (later) => runSteps({ ...options, output, display }, later))
+export async function showMachine(show: Show): Promise<MachineDemoReport> {
+  const { output } = show
+  const report = await withCleanUp(show, (cleanUp) => runSteps(show, cleanUp))
   const { verified, totalMs, rawBytes, wireBytes, client, downtimeMs } = report
   const { bold, green, red } = output.palette
   output.line(
@@ -71,46 +57,32 @@ export async function showMachine(
   return report
 }
 
-async function runSteps(show: Show, later: Later): Promise<MachineDemoReport> {
-  const { link = { kind: 'loopback' }, signal, output } = show
-  const { bold, cyan, dim } = output.palette
-  const lab = await openGuestLab({
-    signal,
-    onBuild: () => output.line("Building the guest from Debian's packages. This is needed only once."),
-  })
-  later(() => lab[Symbol.asyncDispose]())
+async function runSteps(show: Show, cleanUp: CleanUp): Promise<MachineDemoReport> {
+  const { signal, output } = show
+  const onBuild = (): void => output.line("Building the guest from Debian's packages. This is needed only once.")
+  const lab = cleanUp.use(await openGuestLab({ signal, onBuild }))
   const { accelerator } = await inspectHost()
   const { folder } = await lab.define({ memoryMiB: MEMORY_MIB, disks: [{ size: `${DISK_MIB}MiB` }], accelerator })
-  const network = await openDemoNetwork(link, false)
-  later(() => network[Symbol.asyncDispose]())
-  const setup = { keep: false, signal, later, flags: ['--machines', folder] }
-  const a = await startDemoNode('a', network, lab.directory, setup)
-  const b = await startDemoNode('b', network, lab.directory, setup)
-  const facts = { place: network.about, accelerator, nodes: [nodeOf(a), nodeOf(b)] }
-  output.record({ event: 'place', ...facts })
-  output.line(`${bold('dwcp demo --vm')} over ${facts.place}`)
-  for (const { id, address, pid } of facts.nodes) output.line(`  ${id}  ${cyan(address)}  ${dim(`process ${pid}`)}`)
+  const { a, b, network, nodes } = await openStage(lab.directory, { ...show, flags: ['--machines', folder] }, cleanUp)
+  const facts = { place: network.about, accelerator, nodes }
+  output.tell(placeLines('dwcp demo --vm', facts.place, nodes, output.palette), { event: 'place', ...facts })
   output.line(`  ${NAME}   Linux with ${MEMORY_MIB} MiB, ${accelerator === 'kvm' ? 'under KVM' : 'emulated, since KVM does not work here'}`)
 
   const guest = await startGuest(show, lab, a)
   using client = guest.client
   const migrations = [await move(show, guest, a, b), await move(show, guest, b, a)]
-  const sum = (figure: 'totalMs' | 'rawBytes' | 'wireBytes'): number => migrations.reduce((total, each) => total + each[figure], 0)
   return {
     verified: migrations.every(({ proof }) => proof.verified),
-    downtimeMs: Math.max(...migrations.map(({ downtimeMs }) => downtimeMs)),
-    totalMs: sum('totalMs'),
-    rawBytes: sum('rawBytes'),
-    wireBytes: sum('wireBytes'),
+    ...totalsOf(migrations),
     ...facts,
     migrations,
     client: { answered: client.answered, wrong: client.wrong },
   }
 }
 
-async function startGuest({ signal, output, display }: Show, lab: GuestLab, node: DemoNodeProcess): Promise<RunningGuest> {
+async function startGuest({ signal, output, display }: Show, lab: GuestLab, node: StagedNode): Promise<RunningGuest> {
   display.begin('booting')
-  await node.child.caller.call('run-machine', { machine: NAME, id: NAME }, { signal })
+  await node.caller.call('run-machine', { machine: NAME, id: NAME }, { signal })
   const bootId = await lab.bootId(signal)
   display.end()
   display.begin('filling Redis')
@@ -124,14 +96,14 @@ async function startGuest({ signal, output, display }: Show, lab: GuestLab, node
   return { lab, bootId, client: await startGuestClient(lab.redisPort, { records: RECORDS }) }
 }
 
-async function move(show: Show, guest: RunningGuest, from: DemoNodeProcess, to: DemoNodeProcess): Promise<MachineMigration> {
+async function move(show: Show, guest: RunningGuest, from: StagedNode, to: StagedNode): Promise<MachineMigration> {
   const { signal, output, display } = show
   const { client } = guest
   await client.answers(SETTLE_ANSWERS)
   client.takeLongestWaitMs()
   output.record({ event: 'begins', workload: NAME, from: from.id, to: to.id })
   display.begin(`${NAME} → ${to.id}`)
-  const report = await callMigrate(from.child.caller, {
+  const report = await callMigrate(from.caller, {
     // On a busy host a migration may exceed the budget. The demo then goes on, and the report shows both times.
     args: { workload: NAME, to: to.address, exceedDowntime: true, ...withoutUndefined({ downtimeMs: show.downtimeMs }) },
     signal,
@@ -149,8 +121,7 @@ async function move(show: Show, guest: RunningGuest, from: DemoNodeProcess, to: 
   const { downtimeMs, proof } = migration
   output.line(bold(`${from.id} → ${to.id}`))
   output.line(`${proof.verified ? green('✓') : red('✗')} its client waited ${bold(formatDuration(downtimeMs))}`)
-  for (const line of [...roundLines(report), ...migrationLines(report), `${proof.verified ? 'proved' : 'NOT RIGHT'}: ${proof.text}`])
-    output.line(`  ${line}`)
+  output.lines([...roundLines(report), ...migrationLines(report), proofText(migration)], '  ')
   output.line()
   return migration
 }

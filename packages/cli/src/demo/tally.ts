@@ -28,8 +28,8 @@ export class Tally {
   static together(tallies: readonly Tally[]): Conversation {
     const sum = (count: 'answered' | 'lost' | 'repeated' | 'wrong' | 'resent'): number =>
       tallies.reduce((total, tally) => total + tally[count], 0)
-    const latencies = sorted(tallies.flatMap((tally) => tally.#latenciesMs))
-    const gaps = sorted(tallies.flatMap((tally) => tally.#gapsMs))
+    const latencies = tallies.flatMap((tally) => tally.#latenciesMs).sort((a, b) => a - b)
+    const gaps = tallies.flatMap((tally) => tally.#gapsMs).sort((a, b) => a - b)
     return {
       answered: sum('answered'),
       lost: sum('lost'),
@@ -45,8 +45,4 @@ export class Tally {
 function addSample(samples: number[], value: number, index: number): void {
   if (samples.length < MAX_SAMPLES) samples.push(value)
   else samples[index % MAX_SAMPLES] = value
-}
-
-function sorted(values: readonly number[]): readonly number[] {
-  return [...values].sort((a, b) => a - b)
 }

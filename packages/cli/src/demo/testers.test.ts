@@ -1,10 +1,7 @@
 import { simulation } from '@dwcp/core/samples'
 import { encodeResult } from '@dwcp/program/wire'
 import { describe, expect, test } from 'vitest'
-import { createChainTester } from './chain-tester.js'
-import { createLedgerTester } from './ledger-tester.js'
-import { createMemoryTester } from './memory-tester.js'
-import { createRoomTester } from './room-tester.js'
+import { createChainTester, createLedgerTester, createMemoryTester, createRoomTester } from './testers.js'
 
 /** An answer of the hash chain. */
 function chainReply(links: number, head: number, former: number): Uint8Array {

@@ -4,7 +4,7 @@ import type { BundledProgram } from '../program-source.js'
 import { formatByteRate, formatBytes } from '../units.js'
 import type { ClientOrder } from './client-process.js'
 import type { DemoClass, DemoOptions, DemoWorkload } from './demo-options.js'
-import { PAGE_BYTES } from './memory-tester.js'
+import { PAGE_BYTES } from './testers.js'
 
 export type PlannedWorkload = (DemoWorkload | DemoClass) & { readonly order: ClientOrder }
 

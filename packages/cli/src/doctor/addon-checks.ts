@@ -1,63 +1,50 @@
 import { messageOf } from '@dwcp/base'
-import { type Backend, codecBackend, loadHash, socketBackend, streamBackend, trackDirtyPages } from '@dwcp/native-rdma'
-import { type CheckDefinition, missing, ok, warning } from './check.js'
+import { type Backend, codecBackend, loadHash, type RdmaReport, socketBackend, streamBackend, trackDirtyPages } from '@dwcp/native-rdma'
+import { sharedMemoryBackend } from '@dwcp/native-rdma/stream'
+import { formatBytes } from '../units.js'
+import { type Finding, missing, ok, warning } from './check.js'
 
 /** Node's types do not declare WebAssembly. This is the small part that is used here. */
 declare const WebAssembly: { readonly Memory: new (descriptor: { readonly initial: number }) => { readonly buffer: ArrayBuffer } }
 
-export const INSTALL: string =
+const INSTALL: string =
   'apt-get install build-essential python3, then npm start in the repository (or reinstall the package) builds the addon'
 /** The size of the test memory in WebAssembly pages of 64 KiB. */
 const TEST_MEMORY_PAGES = 16
 
-/** Checks which parts of the addon are available, and what replaces the others. */
-export const addonChecks: readonly CheckDefinition[] = [
-  {
-    id: 'zstd',
-    title: 'zstd',
-    find: async () => {
-      const { kind, reason, canEncode } = codecBackend().zstd
-      if (kind === 'native') return ok(`native: ${reason}`)
-      return canEncode
-        ? warning(`JavaScript and Node’s zlib: ${reason}`, `slower; for the native one: ${INSTALL}, and libzstd1`)
-        : missing(`it can decode but not encode: ${reason}`, `${INSTALL}, and libzstd1; or use Node 22.15 or later`)
-    },
-  },
-  {
-    id: 'lz4',
-    title: 'LZ4',
-    find: async () => preferNative(codecBackend().lz4, 'JavaScript', `slower; for the native one: ${INSTALL}, and liblz4-1`),
-  },
-  {
-    id: 'xxh3',
-    title: 'XXH3-128',
-    find: async () => preferNative((await loadHash()).backend, 'WebAssembly', `slower; for the native one: ${INSTALL}, and libxxhash0`),
-  },
-  {
-    id: 'socket-options',
-    title: 'socket options',
-    find: async () => {
-      const { kind, reason } = socketBackend()
-      return kind === 'native'
-        ? ok(`native: ${reason}`)
-        : missing(reason, `no choice of congestion control, no pacing, no TCP_INFO; ${INSTALL}`)
-    },
-  },
-  {
-    id: 'sealed-streams',
-    title: 'sealed streams',
-    find: async () =>
-      preferNative(streamBackend(true), 'node:crypto', `slower, and on the thread of the application; for the native ones: ${INSTALL}`),
-  },
-  { id: 'dirty-tracking', title: 'dirty pages', find: async () => tryTracking() },
-]
+/** Each session over RDMA pins a little over 4 MiB, and libfabric pins its own buffers. The usual limit of 8 MiB is too low for that. */
+const MEMLOCK_BYTES_MIN = 64 << 20
 
-function preferNative({ kind, reason }: Backend, other: string, remedy: string): ReturnType<typeof ok> {
+export function checkZstd(): Finding {
+  const { kind, reason, canEncode } = codecBackend().zstd
+  if (kind === 'native') return ok(`native: ${reason}`)
+  return canEncode
+    ? warning(`JavaScript and Node’s zlib: ${reason}`, `slower; for the native one: ${INSTALL}, and libzstd1`)
+    : missing(`it can decode but not encode: ${reason}`, `${INSTALL}, and libzstd1; or use Node 22.15 or later`)
+}
+
+export const checkLz4 = (): Finding =>
+  preferNative(codecBackend().lz4, 'JavaScript', `slower; for the native one: ${INSTALL}, and liblz4-1`)
+
+export const checkHash = async (): Promise<Finding> =>
+  preferNative((await loadHash()).backend, 'WebAssembly', `slower; for the native one: ${INSTALL}, and libxxhash0`)
+
+export function checkSocketOptions(): Finding {
+  const { kind, reason } = socketBackend()
+  return kind === 'native'
+    ? ok(`native: ${reason}`)
+    : missing(reason, `no choice of congestion control, no pacing, no TCP_INFO; ${INSTALL}`)
+}
+
+export const checkSealedStreams = (): Finding =>
+  preferNative(streamBackend(true), 'node:crypto', `slower, and on the thread of the application; for the native ones: ${INSTALL}`)
+
+function preferNative({ kind, reason }: Backend, other: string, remedy: string): Finding {
   return kind === 'native' ? ok(`native: ${reason}`) : warning(`${other}: ${reason}`, remedy)
 }
 
 /** Writes to one page of a small memory and checks that exactly this page is reported. */
-function tryTracking(): ReturnType<typeof ok> {
+export function checkTracking(): Finding {
   const memory = new WebAssembly.Memory({ initial: TEST_MEMORY_PAGES })
   try {
     const tracker = trackDirtyPages(() => memory.buffer, { backend: 'userfaultfd' })
@@ -82,4 +69,30 @@ export function trackingRemedy(reason: string): string {
   if (reason.includes('no addon')) return `userfaultfd needs Linux 6.7 and the addon (${INSTALL})`
   if (!reason.includes('userfaultfd is refused')) return 'userfaultfd needs Linux 6.7 with pages of 4 KiB, and /proc'
   return 'allow the system call userfaultfd in the seccomp profile of the container (the default one of Docker lacks it), or in SystemCallFilter of the unit'
+}
+
+export function checkSharedMemory(): Finding {
+  const { kind, reason } = sharedMemoryBackend()
+  return kind === 'native'
+    ? ok('for nodes of this host that run as one user')
+    : missing(reason, `nodes of this host use TCP; for shared memory, on Linux: ${INSTALL}`)
+}
+
+/** @param chosen - the setting of the provider. Without it, sessions use only a device, and no provider in software. */
+export function checkRdma({ memlockBytes = 0, providers, reason, version }: RdmaReport, chosen?: string): Finding {
+  if (version === undefined) return missing(reason, `TCP is used; for RDMA, on Linux: apt-get install libfabric-dev; ${INSTALL}`)
+  const provider = providers.find(({ kind }) => kind === 'rdma' || (chosen && kind === 'tcp'))
+  if (provider === undefined && chosen)
+    return missing(`DWCP_RDMA_PROVIDER is ${chosen}, which cannot carry sessions here`, 'TCP is used; unset it, or name another provider')
+  if (provider === undefined)
+    return missing(
+      `libfabric ${version} finds no device for verbs`,
+      'TCP is used; RDMA needs an adapter for InfiniBand, RoCE or iWARP that is up and has an IP address, and apt-get install ibverbs-providers',
+    )
+  const found = `libfabric ${version} with ${provider.name}`
+  if (provider.kind !== 'rdma' || memlockBytes >= MEMLOCK_BYTES_MIN) return ok(found)
+  return warning(
+    `${found}, but this process may pin only ${formatBytes(memlockBytes)}`,
+    'ulimit -l unlimited, or LimitMEMLOCK=infinity in the unit of systemd',
+  )
 }

@@ -1,4 +1,6 @@
+import { execFile } from 'node:child_process'
 import { messageOf, withoutUndefined } from '@dwcp/base'
+
 export interface Check {
   /** A short name for programs, which never changes. */
   readonly id: string
@@ -12,7 +14,9 @@ export interface Check {
   readonly remedy?: string
 }
 
-type Finding = Omit<Check, 'id' | 'title' | 'needed'>
+const TIMEOUT_MS = 5_000
+
+export type Finding = Omit<Check, 'id' | 'title' | 'needed'>
 
 export function ok(detail: string): Finding {
   return { status: 'ok', detail }
@@ -31,7 +35,7 @@ export interface CheckDefinition {
   readonly id: string
   readonly title: string
   readonly needed?: boolean
-  readonly find: () => Promise<Finding>
+  readonly find: () => Finding | Promise<Finding>
 }
 
 export async function runCheck({ id, title, needed = false, find }: CheckDefinition): Promise<Check> {
@@ -40,4 +44,17 @@ export async function runCheck({ id, title, needed = false, find }: CheckDefinit
   } catch (error) {
     return { id, title, needed, ...missing(messageOf(error)) }
   }
+}
+
+/** Runs a command of the host and returns its output. The result is undefined if there is no such command. */
+export function hostCommand(
+  file: string,
+  ...words: readonly string[]
+): Promise<{ readonly stdout: string; readonly failed?: string } | undefined> {
+  return new Promise((resolve) => {
+    execFile(file, words, { timeout: TIMEOUT_MS }, (error, stdout, stderr) => {
+      if (error === null) resolve({ stdout })
+      else resolve(error.code === 'ENOENT' ? undefined : { stdout, failed: stderr.trim() || error.message })
+    })
+  })
 }

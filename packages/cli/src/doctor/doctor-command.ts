@@ -1,14 +1,9 @@
 import { resolve } from 'node:path'
-import type { Command } from 'commander'
+import type { Command } from '../command.js'
 import { EXIT } from '../errors.js'
-import { type Output, outputFor } from '../output.js'
+import type { Output } from '../output.js'
 import { stateRoot } from '../state-directory.js'
 import type { Check } from './check.js'
-
-interface DoctorFlags {
-  readonly dir?: string
-  readonly json?: boolean
-}
 
 export function addDoctorCommand(program: Command): void {
   program
@@ -18,16 +13,14 @@ export function addDoctorCommand(program: Command): void {
       `Tests the features of this host that DWCP can use. For each missing one it prints the reason and the remedy. The exit status is ${EXIT.failed} only if a required feature is missing.`,
     )
     .option('--dir <directory>', 'the data directory to check (default: the one that nodes use)')
-    .option('--json', 'print one JSON object')
-    .action(async ({ dir, json = false }: DoctorFlags) => {
-      const output = outputFor(json)
+    .json()
+    .action(async ({ dir }: { readonly dir?: string }, { output }: Command) => {
       const { examineHost, hasEverythingNeeded: isFit } = await import('./doctor.js')
       const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir))
       const fit = isFit(checks)
       print(checks, output)
       output.line()
-      output.line(fit ? 'Everything that is needed is here.' : 'Something that is needed is missing: see needed above.')
-      output.record({ fit, checks })
+      output.tell(fit ? 'Everything that is needed is here.' : 'Something that is needed is missing: see needed above.', { fit, checks })
       process.exitCode = fit ? EXIT.done : EXIT.failed
     })
 }

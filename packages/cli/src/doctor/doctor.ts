@@ -1,23 +1,35 @@
-import { addonChecks } from './addon-checks.js'
-import { carrierChecks } from './carrier-checks.js'
-import { type Check, runCheck } from './check.js'
-import { nodeCheck, storageCheck, toolChecks } from './host-checks.js'
-import { machineChecks } from './machine-checks.js'
-import { networkChecks } from './network-checks.js'
+import { inspectHost, type MachineHost } from '@dwcp/core/machines'
+import { probeRdma } from '@dwcp/native-rdma'
+import * as addon from './addon-checks.js'
+import { type Check, type CheckDefinition, runCheck } from './check.js'
+import { checkCompiler, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
+import * as network from './network-checks.js'
 
 /** Runs all checks one after the other, so that they do not disturb each other's measurements. */
 export async function examineHost(dataDirectory: string): Promise<readonly Check[]> {
+  let host: Promise<MachineHost> | undefined
+  const definitions: readonly CheckDefinition[] = [
+    { id: 'node', title: 'Node.js', needed: true, find: checkNode },
+    { id: 'zstd', title: 'zstd', find: addon.checkZstd },
+    { id: 'lz4', title: 'LZ4', find: addon.checkLz4 },
+    { id: 'xxh3', title: 'XXH3-128', find: addon.checkHash },
+    { id: 'socket-options', title: 'socket options', find: addon.checkSocketOptions },
+    { id: 'sealed-streams', title: 'sealed streams', find: addon.checkSealedStreams },
+    { id: 'dirty-tracking', title: 'dirty pages', find: addon.checkTracking },
+    { id: 'shared-memory', title: 'shared memory', find: addon.checkSharedMemory },
+    { id: 'rdma', title: 'RDMA', find: () => addon.checkRdma(probeRdma(), process.env['DWCP_RDMA_PROVIDER']) },
+    { id: 'bbr', title: 'BBR', find: network.checkBbr },
+    { id: 'ktls', title: 'kernel TLS', find: network.checkKernelTls },
+    { id: 'mptcp', title: 'MPTCP', find: network.checkMptcp },
+    { id: 'namespaces', title: 'network namespaces', find: network.checkNamespaces },
+    { id: 'tun', title: 'TUN device', find: network.checkTun },
+    { id: 'compiler', title: 'compiler', find: checkCompiler },
+    { id: 'qemu', title: 'QEMU', find: async () => checkQemu(await (host ??= inspectHost())) },
+    { id: 'kvm', title: 'KVM', find: async () => checkKvm(await (host ??= inspectHost())) },
+    { id: 'storage', title: 'data directory', needed: true, find: () => checkStorage(dataDirectory) },
+  ]
   const checks: Check[] = []
-  for (const each of [
-    nodeCheck,
-    ...addonChecks,
-    ...carrierChecks,
-    ...networkChecks,
-    ...toolChecks,
-    ...machineChecks(),
-    storageCheck(dataDirectory),
-  ])
-    checks.push(await runCheck(each))
+  for (const each of definitions) checks.push(await runCheck(each))
   return checks
 }
 

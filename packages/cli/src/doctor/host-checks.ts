@@ -1,9 +1,9 @@
 import { mkdtemp, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type { MachineHost } from '@dwcp/core/machines'
 import { quantile } from '../quantile.js'
 import { formatBytes, formatDuration } from '../units.js'
-import { type CheckDefinition, missing, ok, warning } from './check.js'
-import { hostCommand } from './host-command.js'
+import { type Finding, hostCommand, missing, ok, warning } from './check.js'
 
 const OLDEST_NODE = { major: 20, minor: 19 }
 const SYNC_TRIES = 20
@@ -20,57 +20,40 @@ const FILE_SYSTEMS: Readonly<Record<string, string>> = {
   '65735546': 'fuse',
 }
 
-export const nodeCheck: CheckDefinition = {
-  id: 'node',
-  title: 'Node.js',
-  needed: true,
-  find: async () => {
-    const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-    const text = `${process.version}, ${process.platform} ${process.arch}`
-    const { major: oldest, minor: oldestMinor } = OLDEST_NODE
-    return major > oldest || (major === oldest && minor >= oldestMinor)
-      ? ok(text)
-      : missing(text, `install Node ${oldest}.${oldestMinor} or later`)
-  },
+/** QEMU before 9.0 can corrupt a guest’s RAM when it migrates under software emulation (fixed by 03bfc2188f06). */
+const FIRST_GOOD_QEMU = 9
+
+export function checkNode(): Finding {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+  const text = `${process.version}, ${process.platform} ${process.arch}`
+  const { major: oldest, minor: oldestMinor } = OLDEST_NODE
+  return major > oldest || (major === oldest && minor >= oldestMinor)
+    ? ok(text)
+    : missing(text, `install Node ${oldest}.${oldestMinor} or later`)
 }
 
-export const toolChecks: readonly CheckDefinition[] = [
-  {
-    id: 'compiler',
-    title: 'compiler',
-    find: async () => {
-      const found = await Promise.all(
-        ['g++', 'make', 'python3'].map(async (tool) => ({ tool, answer: await hostCommand(tool, '--version') })),
-      )
-      const absent = found.filter(({ answer }) => answer === undefined).map(({ tool }) => tool)
-      const version = found[0]?.answer?.stdout.split('\n', 1)[0] ?? ''
-      return absent.length === 0
-        ? ok(version)
-        : missing(`${absent.join(', ')} not here`, 'only to build the addon: apt-get install build-essential python3')
-    },
-  },
-]
+export async function checkCompiler(): Promise<Finding> {
+  const found = await Promise.all(['g++', 'make', 'python3'].map(async (tool) => ({ tool, answer: await hostCommand(tool, '--version') })))
+  const absent = found.filter(({ answer }) => answer === undefined).map(({ tool }) => tool)
+  const version = found[0]?.answer?.stdout.split('\n', 1)[0] ?? ''
+  return absent.length === 0
+    ? ok(version)
+    : missing(`${absent.join(', ')} not here`, 'only to build the addon: apt-get install build-essential python3')
+}
 
 /** Checks the file system that contains `directory`, or will contain it, and measures how long a durable write takes there. */
-export function storageCheck(directory: string): CheckDefinition {
-  return {
-    id: 'storage',
-    title: 'data directory',
-    needed: true,
-    find: async () => {
-      const parent = await nearestExisting(directory)
-      const scratch = await mkdtemp(join(parent, '.dwcp-doctor-'))
-      try {
-        const { type, bavail, bsize } = await statfs(scratch)
-        const kind = FILE_SYSTEMS[type.toString(16)] ?? `file system 0x${type.toString(16)}`
-        const syncMs = await syncLatency(join(scratch, 'probe'))
-        const text = `${directory}: ${kind}, ${formatBytes(bavail * bsize)} free, fdatasync ${formatDuration(syncMs.p50)} (slowest of ${SYNC_TRIES}: ${formatDuration(syncMs.max)})`
-        if (kind === 'tmpfs') return warning(text, 'a journal in memory does not outlive the host: choose a directory on a disk')
-        return kind === 'nfs' ? warning(text, 'locks and durability of NFS depend on the server: choose a local disk') : ok(text)
-      } finally {
-        await rm(scratch, { recursive: true, force: true })
-      }
-    },
+export async function checkStorage(directory: string): Promise<Finding> {
+  const parent = await nearestExisting(directory)
+  const scratch = await mkdtemp(join(parent, '.dwcp-doctor-'))
+  try {
+    const { type, bavail, bsize } = await statfs(scratch)
+    const kind = FILE_SYSTEMS[type.toString(16)] ?? `file system 0x${type.toString(16)}`
+    const syncMs = await syncLatency(join(scratch, 'probe'))
+    const text = `${directory}: ${kind}, ${formatBytes(bavail * bsize)} free, fdatasync ${formatDuration(syncMs.p50)} (slowest of ${SYNC_TRIES}: ${formatDuration(syncMs.max)})`
+    if (kind === 'tmpfs') return warning(text, 'a journal in memory does not outlive the host: choose a directory on a disk')
+    return kind === 'nfs' ? warning(text, 'locks and durability of NFS depend on the server: choose a local disk') : ok(text)
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
   }
 }
 
@@ -85,18 +68,28 @@ async function nearestExisting(directory: string): Promise<string> {
 }
 
 async function syncLatency(path: string): Promise<{ readonly p50: number; readonly max: number }> {
-  const file = await open(path, 'w')
+  await using file = await open(path, 'w')
   const tookMs: number[] = []
-  try {
-    for (let turn = 0; turn < SYNC_TRIES; turn++) {
-      await file.write(new Uint8Array(4096).fill(turn))
-      const startedMs = performance.now()
-      await file.datasync()
-      tookMs.push(performance.now() - startedMs)
-    }
-  } finally {
-    await file.close()
+  for (let turn = 0; turn < SYNC_TRIES; turn++) {
+    await file.write(new Uint8Array(4096).fill(turn))
+    const startedMs = performance.now()
+    await file.datasync()
+    tookMs.push(performance.now() - startedMs)
   }
   tookMs.sort((x, y) => x - y)
   return { p50: quantile(tookMs, 0.5), max: tookMs.at(-1) ?? 0 }
+}
+
+export function checkQemu({ accelerator, problem, version = '' }: MachineHost): Finding {
+  if (problem !== undefined) return missing(problem, 'only virtual machines need it; on Debian 12, bookworm-backports has a newer one')
+  if (accelerator === 'kvm' || Number.parseInt(version, 10) >= FIRST_GOOD_QEMU) return ok(`version ${version}`)
+  return warning(
+    `version ${version}: under emulation it corrupts a moving guest’s RAM if that is a multiple of 256 KiB, so such machines are refused`,
+    'add 8 KiB to "memory" in the definition, or use QEMU 9.0 or later (Debian 12: bookworm-backports), or KVM',
+  )
+}
+
+export function checkKvm({ whyNoKvm }: MachineHost): Finding {
+  if (whyNoKvm === undefined) return ok('virtual machines run on the processor itself')
+  return missing(whyNoKvm, 'virtual machines are emulated, which is many times slower; KVM needs VT-x or AMD-V, and access to /dev/kvm')
 }

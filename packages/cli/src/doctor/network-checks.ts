@@ -2,59 +2,44 @@ import { once } from 'node:events'
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
-import { messageOf } from '@dwcp/base'
+import { messageOf, readKernelFile } from '@dwcp/base'
 import { descriptorOf, getCongestionControl, setCongestionControl } from '@dwcp/native-rdma'
-import { type CheckDefinition, missing, ok, warning } from './check.js'
-import { hostCommand, hostFile } from './host-command.js'
+import { type Finding, hostCommand, missing, ok, warning } from './check.js'
 
-export const networkChecks: readonly CheckDefinition[] = [
-  {
-    id: 'bbr',
-    title: 'BBR',
-    find: async () => {
-      const available = (await hostFile('/proc/sys/net/ipv4/tcp_available_congestion_control')) ?? ''
-      const set = await setOnSocket('bbr')
-      if (set === 'bbr') return ok('set on a socket and read back')
-      const remedy = 'modprobe tcp_bbr; not as root: add it to net.ipv4.tcp_allowed_congestion_control'
-      return missing(
-        `a socket stays at ${set ?? 'what the kernel chose'}; the kernel offers ${available || 'nothing that we can read'}`,
-        remedy,
-      )
-    },
-  },
-  {
-    id: 'ktls',
-    title: 'kernel TLS',
-    find: async () => {
-      const available = await hostFile('/proc/sys/net/ipv4/tcp_available_ulp')
-      if (available?.split(/\s+/).includes('tls')) return ok('the kernel offers it (tcp_available_ulp); nothing here uses it yet')
-      return missing(`tcp_available_ulp: ${available || 'nothing'}`, 'modprobe tls; TLS records are made in user space meanwhile')
-    },
-  },
-  {
-    id: 'mptcp',
-    title: 'MPTCP',
-    find: async () => {
-      const enabled = await hostFile('/proc/sys/net/mptcp/enabled')
-      if (enabled === '1') return ok('enabled in the kernel; node opens no MPTCP sockets by itself')
-      return missing(enabled === undefined ? 'the kernel was built without it' : 'net.mptcp.enabled is 0', 'sysctl net.mptcp.enabled=1')
-    },
-  },
-  { id: 'namespaces', title: 'network namespaces', find: tryNamespace },
-  {
-    id: 'tun',
-    title: 'TUN device',
-    find: async () => {
-      const remedy = 'for the WAN lab: modprobe tun, as root; give a container --device /dev/net/tun'
-      try {
-        await (await open('/dev/net/tun', constants.O_RDWR)).close()
-        return ok('/dev/net/tun opens')
-      } catch (error) {
-        return missing(messageOf(error), remedy)
-      }
-    },
-  },
-]
+const SETTINGS = '/proc/sys/net'
+
+export async function checkBbr(): Promise<Finding> {
+  const available = readKernelFile(SETTINGS, 'ipv4/tcp_available_congestion_control')
+  const set = await setOnSocket('bbr')
+  if (set === 'bbr') return ok('set on a socket and read back')
+  const remedy = 'modprobe tcp_bbr; not as root: add it to net.ipv4.tcp_allowed_congestion_control'
+  return missing(
+    `a socket stays at ${set ?? 'what the kernel chose'}; the kernel offers ${available || 'nothing that we can read'}`,
+    remedy,
+  )
+}
+
+export function checkKernelTls(): Finding {
+  const available = readKernelFile(SETTINGS, 'ipv4/tcp_available_ulp')
+  if (available.split(/\s+/).includes('tls')) return ok('the kernel offers it (tcp_available_ulp); nothing here uses it yet')
+  return missing(`tcp_available_ulp: ${available || 'nothing'}`, 'modprobe tls; TLS records are made in user space meanwhile')
+}
+
+export function checkMptcp(): Finding {
+  const enabled = readKernelFile(SETTINGS, 'mptcp/enabled')
+  if (enabled === '1') return ok('enabled in the kernel; node opens no MPTCP sockets by itself')
+  return missing(enabled === '' ? 'the kernel was built without it' : 'net.mptcp.enabled is 0', 'sysctl net.mptcp.enabled=1')
+}
+
+export async function checkTun(): Promise<Finding> {
+  const remedy = 'for the WAN lab: modprobe tun, as root; give a container --device /dev/net/tun'
+  try {
+    await (await open('/dev/net/tun', constants.O_RDWR)).close()
+    return ok('/dev/net/tun opens')
+  } catch (error) {
+    return missing(messageOf(error), remedy)
+  }
+}
 
 /** Asks a connected socket to use the congestion control `name`, and returns the one that it then uses. */
 async function setOnSocket(name: string): Promise<string | undefined> {
@@ -76,7 +61,7 @@ async function setOnSocket(name: string): Promise<string | undefined> {
   }
 }
 
-async function tryNamespace(): ReturnType<CheckDefinition['find']> {
+export async function checkNamespaces(): Promise<Finding> {
   if (process.geteuid?.() !== 0) return missing('not tried: this is not root', 'for the WAN lab: run as root')
   const name = `dwcp-doctor-${process.pid}`
   const made = await hostCommand('ip', 'netns', 'add', name)

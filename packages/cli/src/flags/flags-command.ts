@@ -1,20 +1,21 @@
 import { nearestWord } from '@dwcp/base'
-import type { FleetFlags } from '@dwcp/core'
-import type { Command } from 'commander'
-import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
+import type { FlagsOfNode, FleetFlags } from '@dwcp/core'
+import type { Command } from '../command.js'
+import { answerWith, isUnknownOperation } from '../control/call.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { failCheck } from '../problems.js'
+import { formatTable } from '../table.js'
 import { parseDuration } from '../units.js'
-import { flagLines, troublesOf } from './flags-text.js'
 import { parseSteps, type RolloutFlags, rollOut } from './rollout.js'
 
 interface CommonFlags extends DirectoryFlags {
   readonly reason?: string
 }
 
+const COMPONENT_COUNT = 6
 const VALUES: Readonly<Record<string, boolean>> = { true: true, on: true, false: false, off: false }
 
 export function addFlagsCommand(program: Command): void {
@@ -23,7 +24,7 @@ export function addFlagsCommand(program: Command): void {
     .summary('switch components of all nodes between v3 and v1')
     .description('Shows and changes the flags of the whole fleet. Only a rollout needs a group and its majority.')
   const command = (name: string, description: string, isDefault = false): Command =>
-    addDirectoryFlag(flags.command(name, { isDefault })).description(description).option('--json', 'print one JSON object on each line')
+    addDirectoryFlag(flags.command(name, { isDefault })).description(description).jsonLines()
   const order = (name: string, description: string): Command =>
     command(name, description).option('--reason <text>', 'why, for the audit log')
 
@@ -46,31 +47,26 @@ export function addFlagsCommand(program: Command): void {
   order('restore', 'undo the kill switch').action((options: CommonFlags) => ask('flags.restore', {}, options))
   command('rollout', 'bring v3 to more and more nodes, and go back if these do worse than the others')
     .option('--steps <percentages>', 'the share of the nodes in each step (default: 10,50,100)', parseSteps)
-    .option('--wait <duration>', 'how long each step is watched (default: 5min)', (text) => parseDuration(text, '--wait'))
+    .parsed('--wait <duration>', 'how long each step is watched (default: 5min)', parseDuration)
     .option('--detach', 'return once the rollout has begun')
     .option('--status', 'show the present or the last rollout')
     .option('--stop', 'end the rollout at its present step')
-    .action((options: CommonFlags & RolloutFlags) => withFleet(options, (caller) => rollOut(caller, options, outputFor(options.json))))
-}
-
-async function withFleet({ dir }: CommonFlags, use: (caller: ControlCaller) => Promise<void>): Promise<void> {
-  const { caller } = await reachFleet(dir)
-  await use(caller).finally(() => caller.close())
+    .action(async (options: CommonFlags & RolloutFlags, { output }: Command) => {
+      using node = await reachFleet(options.dir)
+      await rollOut(node.caller, options, output)
+    })
 }
 
 /** An order fails, with its result printed, unless every node obeys. */
-function ask(operation: string, args: object, options: CommonFlags): Promise<void> {
-  return withFleet(options, async (caller) => {
-    const answer = await caller.call(operation, { ...args, reason: options.reason }).catch((error: unknown) => {
-      throw isUnknownOperation(error) ? versionMismatch() : error
-    })
-    const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
-    const output = outputFor(options.json)
-    for (const line of flagLines(result)) output.line(line)
-    output.record(result)
-    const troubles = troublesOf(result)
-    if (operation !== 'flags' && troubles.length > 0) failCheck(`the order is given, but ${troubles.join('; ')}`)
+async function ask(operation: string, args: object, { dir, json, reason }: CommonFlags): Promise<void> {
+  using node = await reachFleet(dir)
+  const answer = await node.caller.call(operation, { ...args, reason }).catch((error: unknown) => {
+    throw isUnknownOperation(error) ? versionMismatch() : error
   })
+  const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
+  outputFor(json).tell(flagLines(result), result)
+  const troubles = troublesOf(result)
+  if (operation !== 'flags' && troubles.length > 0) failCheck(`the order is given, but ${troubles.join('; ')}`)
 }
 
 function parsePair(text: string): readonly [string, boolean | number] {
@@ -90,4 +86,37 @@ async function changesOf(pairs: readonly (readonly [string, unknown])[]): Promis
     return name
   }
   return Object.fromEntries(pairs.map(([given, value]) => [nameOf(given), value]))
+}
+
+function flagLines({ flags, nodes, orders }: FleetFlags): readonly string[] {
+  const rows = Object.entries(flags).map(([name, value]) => {
+    const { by, node = '', reason = '', serial = 0 } = orders.findLast((order) => name in order.flags) ?? {}
+    return [name, String(value), by === undefined ? `on ${node}` : `by ${by} on ${node}`, new Date(serial).toISOString(), reason]
+  })
+  return [
+    ...(flags.forceV1Mode ? ['the kill switch is on; "dwcp flags restore" undoes it'] : []),
+    ...(rows.length === 0 ? ['no flag is set for the fleet'] : formatTable(['flag', 'value', 'set', 'at', 'reason'], rows)),
+    '',
+    ...formatTable(
+      ['node', 'uses'],
+      nodes.map((node) => [node.id, usesText(node)]),
+    ),
+  ]
+}
+
+/** Says which nodes have not confirmed an order. */
+function troublesOf({ nodes }: FleetFlags): readonly string[] {
+  const about = (state: FlagsOfNode['state'], text: string): readonly string[] => {
+    const names = nodes.flatMap((node) => (node.state === state ? [node.id] : []))
+    return names.length === 0 ? [] : [`${names.join(', ')} ${text}`]
+  }
+  return [
+    ...about('silent', 'did not answer, and will obey once back in the fleet'),
+    ...about('older', 'cannot obey: an older version reads only its own flags file'),
+  ]
+}
+
+function usesText({ state, v1 = [] }: FlagsOfNode): string {
+  if (state !== 'obeys') return state === 'silent' ? 'unknown: it does not answer' : 'its own flags file: it runs an older version'
+  return v1.length === 0 ? 'v3' : v1.length === COMPONENT_COUNT ? 'v1' : `v3, but v1 for ${v1.join(', ')}`
 }

@@ -28,8 +28,7 @@ export async function rollOut(caller: ControlCaller, flags: RolloutFlags, output
   const { detach, status, steps = [10, 50, 100], stop, wait: waitMs = 300_000 } = flags
   if ((status || stop) && Object.values({ steps: flags.steps, wait: flags.wait, detach, both: status && stop }).some(Boolean))
     throw usageError('--status and --stop take no other option of a rollout')
-  using interruption = listenForInterruption()
-  const { signal } = interruption
+  using signal = listenForInterruption()
   const call = async (operation: string, args = {}): Promise<Rollout | undefined> => {
     const answer = await caller.call(operation, args, { signal }).catch((error: unknown) => {
       if (!isUnknownOperation(error)) throw error
@@ -48,8 +47,7 @@ export async function rollOut(caller: ControlCaller, flags: RolloutFlags, output
   for (;;) {
     const text = stateText(rollout)
     if (text !== shown) {
-      output.line(text)
-      output.record(rollout)
+      output.tell(text, rollout)
     }
     shown = text
     if (status || stop || detach || rollout.state === 'done') return

@@ -1,11 +1,9 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, FleetWorkload } from '@dwcp/core'
-import { type Command, Option } from 'commander'
-import { closing } from '../control/call.js'
+import type { Command } from '../command.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { copiesText } from '../node/workload-text.js'
-import { outputFor } from '../output.js'
 import { checkProblems, groupText } from '../problems.js'
 import { formatTable, right } from '../table.js'
 import { formatBytes } from '../units.js'
@@ -24,12 +22,11 @@ export function addFleetCommand(program: Command): void {
       'Lists the nodes of the fleet with their state and free room, what runs where, and what is wrong, as a node of this user sees them.',
     )
     .option('--watch', 'print the lists again whenever they change, until Ctrl-C')
-    .addOption(new Option('--check', 'fail unless all is well').conflicts('watch'))
-    .option('--json', 'print one JSON object; with --watch, one on each line')
-    .action(async ({ dir, check, watch = false, json = false }: FleetFlags) => {
-      using interruption = listenForInterruption({ isWatching: watch })
-      const { signal } = interruption
-      const output = outputFor(json)
+    .option('--check', 'fail unless all is well')
+    .conflicts('watch')
+    .json('print one JSON object; with --watch, one on each line')
+    .action(async ({ dir, check, watch = false }: FleetFlags, { output }: Command) => {
+      using signal = listenForInterruption({ isWatching: watch })
       let shown = ''
       const print = (view: FleetView): void => {
         output.record(view)
@@ -37,11 +34,11 @@ export function addFleetCommand(program: Command): void {
         if (lines.join('\n') === shown) return
         if (watch && output.live) output.clear()
         else if (shown !== '') output.line()
-        for (const line of lines) output.line(line)
+        output.lines(lines)
         shown = lines.join('\n')
       }
-      const { caller, view } = await reachFleet(dir)
-      using _caller = closing(caller)
+      using node = await reachFleet(dir)
+      const { caller, view } = node
       try {
         if (watch) await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
         else print(view)
@@ -67,19 +64,8 @@ function fleetLines({ name, self, nodes, workloads, group, down = [], problems =
   ]
 }
 
-function nodeRow({
-  id,
-  address,
-  state,
-  isDraining,
-  gossips,
-  version,
-  domain = 'trusted',
-  mode,
-  capacity,
-  free,
-  labels,
-}: FleetMember): readonly string[] {
+function nodeRow(member: FleetMember): readonly string[] {
+  const { id, address, state, isDraining, gossips, version, domain = 'trusted', mode, capacity, free, labels } = member
   const hasRoom = state !== 'gone' && free !== undefined && capacity !== undefined
   return [
     id,

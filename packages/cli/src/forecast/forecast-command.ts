@@ -1,4 +1,5 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError } from 'commander'
+import type { Command } from '../command.js'
 import type { ForecastFlags } from './forecast.js'
 
 export function addForecastCommand(program: Command): void {
@@ -15,9 +16,9 @@ export function addForecastCommand(program: Command): void {
       horizonsOf,
       [1, 5],
     )
-    .addOption(new Option('--mode <mode>', 'the class of the links (default: by their round trips)').choices(['internet', 'datacenter']))
+    .choice('--mode <mode>', 'the class of the links (default: by their round trips)', ['internet', 'datacenter'])
     .option('--plot <file>', 'write a chart of the first horizon, as SVG')
-    .option('--json', 'print one JSON object for each trace, and one for all at the end')
+    .json('print one JSON object for each trace, and one for all at the end')
     .action(async (file: string, flags: ForecastFlags) => (await import('./forecast.js')).forecastFile(file, flags))
 }
 

@@ -43,7 +43,7 @@ function tellTraces(output: Output, replays: readonly { readonly replay: Replay 
   const predictors = Object.keys(replays[0]?.replay.scores ?? {})
   const columns = ['trace', ...predictors.map(right)]
   const rows = replays.map(({ replay }) => [replay.trace, ...predictors.map((name) => figure(replay.scores[name]?.[horizon]?.acc))])
-  for (const line of formatTable(columns, rows)) output.line(`  ${line}`)
+  output.lines(formatTable(columns, rows), '  ')
   output.line()
 }
 
@@ -53,7 +53,7 @@ function tellAll(output: Output, scores: ScoreTable): void {
   const rows = Object.entries(scores).flatMap(([predictor, horizons]) =>
     Object.entries(horizons).map(([horizon, one]) => [predictor, horizon, ...FIGURES.map((name) => figure(one[name]))]),
   )
-  for (const line of formatTable(columns, rows)) output.line(`  ${line}`)
+  output.lines(formatTable(columns, rows), '  ')
 }
 
 const figure = (value: number | undefined): string => value?.toFixed(1) ?? '-'

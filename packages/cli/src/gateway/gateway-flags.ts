@@ -1,9 +1,9 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { ApiOptions, ProgramGatewayOptions } from '@dwcp/gateway'
 import type { Address } from '@dwcp/interface'
-import type { Command } from 'commander'
-import { parseAddress } from '../address.js'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
+import { parseAddress } from '../flag-values.js'
 import { readText } from '../security/text-files.js'
 import { wholeNumber } from '../units.js'
 
@@ -41,25 +41,19 @@ const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof Gateway
 }
 
 export function addGatewayFlags(command: Command): Command {
-  const names = (text: string, before: readonly string[] = []): readonly string[] => [...before, ...text.split(',')]
+  const names = (text: string): readonly string[] => text.split(',')
   return command
-    .option('--http <[host:]port>', 'serve the fetch method of a class here; a port alone is on 127.0.0.1', (text) =>
-      parsePort(text, '--http'),
-    )
+    .parsed('--http <[host:]port>', 'serve the fetch method of a class here; a port alone is on 127.0.0.1', parsePort)
     .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
-    .option('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
-    .option('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', (text) => parsePort(text, '--api'))
-    .option(
-      '--api-rate <count>',
-      'how many requests a second each token may send to --api (default: 10000)',
-      wholeNumber('--api-rate', 1, 999_999_999),
-    )
+    .repeated('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
+    .parsed('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', parsePort)
+    .parsed('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', wholeNumber(1, 999_999_999))
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
     .option('--oidc-audience <name>', 'the audience that those tokens must have')
     .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
     .option('--https-cert <file>', 'the certificate (PEM) of --http and --api; --api needs one beyond loopback')
     .option('--https-key <file>', 'the private key (PEM) of that certificate')
-    .option('--http-host <name>', 'a name under which a proxy passes requests on to --http or --api on loopback; can be repeated', names)
+    .repeated('--http-host <name>', 'a name under which a proxy passes requests on to --http or --api on loopback; can be repeated', names)
 }
 
 /** @param ownWorkload - The workload that the command starts. @throws `ERR_CLI_USAGE` */

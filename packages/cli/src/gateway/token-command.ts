@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Role } from '@dwcp/core'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { addMemberFlags, type MemberFlags, withQuestions } from '../group/members.js'
 import { printNotice } from '../output.js'
@@ -33,7 +34,7 @@ export function addTokenCommand(program: Command): void {
     .addOption(new Option('--role <role>', 'what it may do; each role includes those before it').choices(ROLES).makeOptionMandatory())
     .option('--tenant <name>', 'confine it to the workloads and keys of this tenant')
     .option('--name <name>', 'its name in the audit log (default: the role and random digits)')
-    .option('--ttl <duration>', 'how long it is valid (default: until it is revoked)', (text) => parseDuration(text, '--ttl'))
+    .parsed('--ttl <duration>', 'how long it is valid (default: until it is revoked)', parseDuration)
     .action(({ role, name, tenant, ttl: ttlMs, ...flags }: CreateFlags) =>
       withQuestions(flags, async (question, output) => {
         const args = { name: name ?? `${role}-${randomBytes(4).toString('hex')}`, role, tenant, ttlMs }
@@ -48,16 +49,10 @@ export function addTokenCommand(program: Command): void {
     .action((flags: MemberFlags) =>
       withQuestions(flags, async (question, output) => {
         const { tokens } = answerWith<{ readonly tokens: readonly Token[] }>(await question('token.list', {}), 'tokens')
-        const rows = tokens.map((one) => [
-          one.name,
-          one.role,
-          one.createdAt,
-          one.createdBy ?? 'local',
-          one.expiresAt ?? 'never',
-          one.tenant ?? '',
-        ])
-        for (const line of formatTable(['NAME', 'ROLE', 'CREATED', 'BY', 'EXPIRES', 'TENANT'], rows)) output.line(line)
-        output.record({ tokens })
+        const rows = tokens.map(({ name, role, createdAt, createdBy = 'local', expiresAt = 'never', tenant = '' }) => {
+          return [name, role, createdAt, createdBy, expiresAt, tenant]
+        })
+        output.tell(formatTable(['NAME', 'ROLE', 'CREATED', 'BY', 'EXPIRES', 'TENANT'], rows), { tokens })
       }),
     )
   addMemberFlags(token.command('revoke'))
@@ -66,8 +61,7 @@ export function addTokenCommand(program: Command): void {
     .action((name: string, flags: MemberFlags) =>
       withQuestions(flags, async (question, output) => {
         await question('token.revoke', { name })
-        output.line(`${name} is revoked`)
-        output.record({ name })
+        output.tell(`${name} is revoked`, { name })
       }),
     )
 }

@@ -1,20 +1,28 @@
 import { resolve } from 'node:path'
-import type { ControlArguments } from '@dwcp/base'
-import type { Command } from 'commander'
+import { PassThrough } from 'node:stream'
+import { type ControlArguments, readFileLimited, writeWholeFile } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import { Argument } from 'commander'
+import type { Command } from '../command.js'
+import { hasFields } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
+import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { outputFor } from '../output.js'
+import { outputFor, printNotice } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
-import { carryBackup } from './carry-backup.js'
-import { addChangeCommands } from './change-commands.js'
-import { addEvidenceCommand } from './evidence-command.js'
 import { addInitCommand } from './init-command.js'
-import { addMemberFlags, ask, type MemberFlags, withMember } from './members.js'
-import { addStatusCommand } from './status-command.js'
+import { addMemberFlags, ask, type MemberFlags, type MemberStatus, type ReachedMember, statusIn, withMember } from './members.js'
+import { findSigner, type SigningFlags } from './operators.js'
+import { addEvidenceCommand, addStatusCommand } from './status-commands.js'
 
 /** The timeout is long, because a store may contain a gigabyte. */
 const BACKUP_TIMEOUT_MS = 10 * 60_000
 const LEFT_OUT = 'left out: the shared state, durable workloads and the authority; "dwcp backup run" takes them too'
+
+/** The API takes this much in one request. */
+const MAX_UPLOAD_BYTES = 64 << 20
+
+type ChangeFlags = MemberFlags & SigningFlags
 
 export function addClusterCommand(program: Command): void {
   const cluster = program
@@ -54,12 +62,102 @@ export function addClusterCommand(program: Command): void {
 
 /** Runs an operation. A person then sees the text `done`, and a program gets the arguments back. */
 async function runOperation(op: string, args: ControlArguments, flags: MemberFlags, ...done: readonly string[]): Promise<void> {
-  using interruption = listenForInterruption()
-  const { signal } = interruption
+  using signal = listenForInterruption()
   const options = { signal, timeout: flags.timeout }
   const isFar = 'file' in args && flags.dir.some(isApi)
   await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
-  const output = outputFor(flags.json)
-  for (const line of done) output.line(line)
-  output.record({ ...args, done: true })
+  outputFor(flags.json).tell(done, { ...args, done: true })
+}
+
+/** Adds the commands that change the members or the protocol. */
+function addChangeCommands(cluster: Command): void {
+  addChangeFlags(cluster.command('add'))
+    .description(
+      'Adds running nodes to the group. Start them with --group -, and with the members as --peer; for a PBFT group, with --protocol pbft and its members as --group.',
+    )
+    .argument('<names...>')
+    .option('--learner', 'add them without a vote; they only receive the data')
+    .action((names: readonly string[], flags: ChangeFlags & { readonly learner?: boolean }) =>
+      changeMembers({ [flags.learner ? 'learn' : 'add']: names.map(checkNodeId) }, flags, `${names.join(', ')} added`),
+    )
+  addChangeFlags(cluster.command('remove'))
+    .description('Removes members, even if they do not run any more.')
+    .argument('<names...>')
+    .option('--force', 'also if they run workloads, or have the only copy of a durable one')
+    .action((names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) =>
+      changeMembers({ remove: names.map(checkNodeId), ...(force && { force }) }, flags, `${names.join(', ')} removed`),
+    )
+  addChangeFlags(cluster.command('switch'))
+    .description('Switches the running group to another protocol. All members must run. The switch to raft needs the key of an operator.')
+    .addArgument(new Argument('<protocol>').choices(['raft', 'pbft']))
+    .action(switchProtocol)
+}
+
+const addChangeFlags = (command: Command): Command =>
+  addMemberFlags(command)
+    .option('--identity <directory>', 'under PBFT, sign the order with the authority in this directory')
+    .option(
+      '--operator-key <file>',
+      'under PBFT, sign the order with this private key (PEM) (default: a key of this user that the group follows)',
+    )
+
+async function changeMembers(args: ControlArguments, flags: ChangeFlags, done: string): Promise<void> {
+  await change('group.reconfigure', args, flags)
+  outputFor(flags.json).tell(done, { ...args, done: true })
+}
+
+async function switchProtocol(protocol: 'raft' | 'pbft', flags: ChangeFlags, { output }: Command): Promise<void> {
+  const { epoch, operators } = await change('group.switch', { protocol }, flags)
+  output.line(`the group runs ${protocol}, in epoch ${epoch}`)
+  if (operators?.length === 0) output.line(output.palette.yellow('its members name no common --operator, so it cannot return to raft'))
+  output.record({ protocol, epoch, done: true })
+}
+
+/** Makes a change, under PBFT with a signed order if there is a key for it. @returns the member's status afterwards. */
+async function change(op: string, args: ControlArguments, flags: ChangeFlags): Promise<MemberStatus> {
+  using signal = listenForInterruption()
+  const limits = { signal, timeout: flags.timeout }
+  return await withMember(flags, async (member) => {
+    const { evidence, id, operators } = member.status
+    if (op === 'group.switch' && evidence === undefined) throw cliError('ERR_CLI_CONTROL', `"${id}" runs a build without PBFT: upgrade it`)
+    const sign = operators && (await findSigner(flags, operators))
+    if (args['protocol'] === 'raft' && operators?.length && !sign) {
+      const how = 'give --identity with the directory of the authority, or --operator-key'
+      throw new DwcpError(
+        'ERR_ACP_ORDER_NEEDED',
+        `under Raft one member that lies can break the group, so an operator must sign this order: ${how}`,
+      )
+    }
+    const answer = await ask(member, op, sign ? { ...args, toSign: true } : args, limits)
+    if (hasFields<{ readonly warning: string }>(answer, 'warning')) printNotice(`dwcp: ${answer.warning}`)
+    if (sign && hasFields<{ readonly order: string }>(answer, 'order')) {
+      const signature = Buffer.from(sign(Buffer.from(answer.order, 'base64'))).toString('base64')
+      await ask(member, op, { ...args, signature }, limits)
+    }
+    return (await statusIn(member)) ?? member.status
+  })
+}
+
+/** Does what `kv.backup` or `kv.restore` does, with a file of this machine and a node that cannot reach it. */
+async function carryBackup(
+  member: ReachedMember,
+  op: string,
+  { file, force }: ControlArguments,
+  options: { readonly signal: AbortSignal; readonly timeout: number },
+): Promise<unknown> {
+  if (op === 'kv.restore') {
+    const refuse = (message: string): Error => usageError(`${message} of --api: restore it on a member's machine`)
+    const bytes = await readFileLimited(String(file), { maxBytes: MAX_UPLOAD_BYTES, refuse })
+    return ask(member, 'kv.import', { bytes: bytes.toString('base64') }, options)
+  }
+  async function* download(): AsyncIterable<Uint8Array> {
+    const parts = new PassThrough()
+    const onEvent = ({ bytes }: ControlArguments): Promise<unknown> => new Promise((done) => parts.write(String(bytes), 'base64', done))
+    ask(member, 'kv.export', {}, { ...options, onEvent }).then(
+      () => parts.end(),
+      (error: Error) => parts.destroy(error),
+    )
+    yield* parts
+  }
+  return writeWholeFile(String(file), download(), { force: force === true, refuse: usageError })
 }

@@ -1,16 +1,14 @@
 import { isIP } from 'node:net'
-import type { Command } from 'commander'
-import { parseAddress } from '../address.js'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
+import { parseAddress } from '../flag-values.js'
 import { addPeer, type Peers } from '../node/node-flags.js'
-import { outputFor } from '../output.js'
 import { addSecurityFlags, needsTls, type SecurityFlags } from '../security-flags.js'
-import { addProtocolFlags, type ProtocolFlags } from './protocol-flags.js'
-import { PBFT_MEMBERS_MAX, PBFT_MEMBERS_MIN, quorumOf } from './quorum.js'
+import { PBFT_MEMBERS_MAX, PBFT_MEMBERS_MIN, quorumOf } from './group-text.js'
+import { addProtocolFlags, type ProtocolFlags } from './operators.js'
 
 interface InitFlags extends SecurityFlags, ProtocolFlags {
   readonly cluster?: string
-  readonly json?: boolean
 }
 
 /**
@@ -22,10 +20,9 @@ export function addInitCommand(cluster: Command): void {
     .description('Prints how to start the first members of a new group, each on its host. It changes nothing.')
     .argument('<id=host:port...>', 'the name and address of each node')
     .option('--cluster <name>', 'the name of the cluster; choose a new one if it replaces a lost group')
-    .option('--json', 'print one JSON object')
-    .action((nodes: readonly string[], flags: InitFlags) => {
+    .json()
+    .action((nodes: readonly string[], flags: InitFlags, { output }: Command) => {
       const commands = startCommands(nodes, flags)
-      const output = outputFor(flags.json)
       const names = Object.keys(commands)
       const majority = quorumOf(names.length, flags.protocol)
       output.line('Start each on its host, and again in the same way whenever it has stopped:')
@@ -33,8 +30,7 @@ export function addInitCommand(cluster: Command): void {
       output.line(
         `The group works while ${majority} of ${names.length} run, and survives the loss of ${names.length - majority}. It begins once all have been up together. On any of the hosts:`,
       )
-      output.line('  dwcp cluster status')
-      output.record({ commands, majority })
+      output.tell('  dwcp cluster status', { commands, majority })
     })
 }
 

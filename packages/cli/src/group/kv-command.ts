@@ -1,17 +1,16 @@
-import { isRecord, withoutUndefined } from '@dwcp/base'
+import { isRecord } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
+import type { Command } from '../command.js'
+import { answerWith } from '../control/call.js'
 import { cliError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
-import { outputFor } from '../output.js'
 import { readInput } from '../security/text-files.js'
 import { refuseAlteredArguments } from '../state/typed-value.js'
-import { asText } from '../text-of-bytes.js'
-import { parseDuration, wholeNumber } from '../units.js'
+import { bytesRecord, bytesText } from '../text-of-bytes.js'
+import { formatBytes, formatCount, parseBytes, parseDuration, wholeNumber } from '../units.js'
 import { runLocked } from './lock-command.js'
 import { addMemberFlags, ask, type MemberFlags, withMember, withQuestions } from './members.js'
-import { addStoreCommands } from './store-commands.js'
 
 interface KeyFlags extends MemberFlags {
   readonly prefix?: boolean
@@ -27,6 +26,19 @@ interface Entry {
 const DEFAULT_TTL_MS = 10_000
 const VALUE_BYTES_MAX = 2 ** 20
 
+interface SettingsFlags extends MemberFlags {
+  readonly storeBytes?: number
+  readonly revisionsKept?: number
+}
+
+interface StoreStatus {
+  readonly revision: number
+  readonly keptRevision: number
+  readonly storeBytes: number
+  readonly storeBytesMax: number
+  readonly revisionsKept: number
+}
+
 export function addKvCommand(program: Command): void {
   const kv = program
     .command('kv')
@@ -37,7 +49,8 @@ export function addKvCommand(program: Command): void {
   withPrefix(kv.command('get'))
     .description('Prints the value of a key as text, or in hexadecimal if it is not text.')
     .argument('<key>')
-    .addOption(new Option('--raw', 'write the bytes of the value as they are, without a line end').conflicts(['json', 'prefix']))
+    .option('--raw', 'write the bytes of the value as they are, without a line end')
+    .conflicts('json', 'prefix')
     .action(get)
   addMemberFlags(kv.command('put'))
     .description('Writes a value.')
@@ -50,17 +63,16 @@ export function addKvCommand(program: Command): void {
     .action((key: string, flags: KeyFlags) =>
       withQuestions(flags, async (question, output) => {
         const deleted = numberIn(await question('kv.delete', selectionOf(key, flags)), 'deleted')
-        output.line(`${deleted} deleted`)
-        output.record({ deleted })
+        output.tell(`${deleted} deleted`, { deleted })
       }),
     )
   withPrefix(kv.command('watch'))
     .description('Prints every change of a key until it is interrupted.')
     .argument('<key>')
-    .option(
+    .parsed(
       '--from <revision>',
       'start with the changes of that revision, if the store still has them (default: only new changes)',
-      wholeNumber('--from', 1),
+      wholeNumber(1),
     )
     .action(watch)
   addStoreCommands(kv)
@@ -71,12 +83,7 @@ export function addKvCommand(program: Command): void {
     .usage('[options] <name> -- <command...>')
     .argument('<name>')
     .argument('<command...>')
-    .option(
-      '--ttl <duration>',
-      'how soon another caller gets the lock if this host fails or is cut off',
-      (text) => parseDuration(text, '--ttl'),
-      DEFAULT_TTL_MS,
-    )
+    .parsed('--ttl <duration>', 'how soon another caller gets the lock if this host fails or is cut off', parseDuration, DEFAULT_TTL_MS)
     .action((name: string, command: readonly string[], flags: Pick<MemberFlags, 'dir'> & { readonly ttl: number }) =>
       withMember(flags, async ({ caller }) => {
         process.exitCode = await runLocked(caller, { name, ttlMs: flags.ttl }, command)
@@ -99,8 +106,7 @@ async function get(key: string, flags: KeyFlags & { readonly raw?: boolean }): P
     // The loop ends with the last page.
     for (let count = 0; ; ) {
       for (const entry of page.entries) {
-        output.line(`${entry.key}\t${valueText(entry)}`)
-        output.record({ event: 'key', ...recordOf(entry) })
+        output.tell(`${entry.key}\t${valueText(entry)}`, { event: 'key', ...recordOf(entry) })
       }
       count += page.entries.length
       if (!page.isMore) return output.record({ keys: count, revision })
@@ -117,15 +123,12 @@ async function put(key: string, value: string, flags: MemberFlags): Promise<void
       throw new DwcpError(error.code, `${error.message} (dwcp kv del, dwcp kv compact, dwcp kv settings --store-bytes)`, { cause: error })
     })
     const revision = numberIn(answer, 'revision')
-    output.line(`written in revision ${revision}`)
-    output.record({ key, revision })
+    output.tell(`written in revision ${revision}`, { key, revision })
   })
 }
 
-async function watch(key: string, flags: KeyFlags & { readonly from?: number }): Promise<void> {
-  using interruption = listenForInterruption({ isWatching: true })
-  const { signal } = interruption
-  const output = outputFor(flags.json)
+async function watch(key: string, flags: KeyFlags & { readonly from?: number }, { output }: Command): Promise<void> {
+  using signal = listenForInterruption({ isWatching: true })
   const selection = selectionOf(key, flags)
   await withMember(flags, async (member) => {
     try {
@@ -151,12 +154,12 @@ const selectionOf = (key: string, { prefix = false }: KeyFlags): { readonly key:
 
 const bytesOf = ({ value = '' }: Entry): Buffer => Buffer.from(value, 'base64')
 
-const valueText = (entry: Entry): string => asText(bytesOf(entry)) ?? bytesOf(entry).toString('hex')
+const valueText = (entry: Entry): string => bytesText(bytesOf(entry))
 
-function recordOf({ value, ...entry }: Entry): object {
-  const bytes = bytesOf({ ...entry, ...withoutUndefined({ value }) })
-  return { ...entry, ...(value === undefined ? {} : { hex: bytes.toString('hex'), text: asText(bytes) ?? null }) }
-}
+const recordOf = ({ value, ...entry }: Entry): object => ({
+  ...entry,
+  ...(value !== undefined && bytesRecord(Buffer.from(value, 'base64'))),
+})
 
 interface Page {
   readonly revision: number
@@ -182,3 +185,36 @@ function numberIn(answer: unknown, name: string): number {
   if (typeof value === 'number') return value
   throw versionMismatch()
 }
+
+/** Adds the commands that make room in a full store. */
+function addStoreCommands(kv: Command): void {
+  addMemberFlags(kv.command('compact'))
+    .description('Frees space by removing all old values. Watches and reads of earlier revisions then fail.')
+    .action((flags: MemberFlags) =>
+      withQuestions(flags, async (question, output) => {
+        const before = statusIn(await question('kv.settings', {}))
+        const status = statusIn(await question('kv.compact', { revision: before.revision }))
+        output.tell(`${usageText(status)}; ${formatBytes(Math.max(before.storeBytes - status.storeBytes, 0))} were freed`, status)
+      }),
+    )
+  addMemberFlags(kv.command('settings'))
+    .description('Prints the size and the limits of the store. With options it changes the limits, for all members.')
+    .parsed('--store-bytes <size>', 'the most space for keys, values and history', parseBytes)
+    .parsed('--revisions-kept <count>', 'how many earlier revisions the store keeps', wholeNumber(0))
+    .action(({ storeBytes: storeBytesMax, revisionsKept, ...flags }: SettingsFlags) =>
+      withQuestions(flags, async (question, output) => {
+        const status = statusIn(await question('kv.settings', { storeBytesMax, revisionsKept }))
+        output.line(usageText(status))
+        output.line(
+          `revisions ${status.keptRevision} to ${status.revision} are there, ${formatCount(status.revisionsKept)} are kept at most`,
+        )
+        output.record(status)
+      }),
+    )
+}
+
+const usageText = ({ storeBytes, storeBytesMax }: StoreStatus): string =>
+  `${formatBytes(storeBytes)} of ${formatBytes(storeBytesMax)} are used`
+
+const statusIn = (answer: unknown): StoreStatus =>
+  answerWith<StoreStatus>(answer, 'revision', 'keptRevision', 'storeBytes', 'storeBytesMax', 'revisionsKept')

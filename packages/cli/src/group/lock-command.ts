@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
+import { type ControlArguments, Deferred, onAbort } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { ControlCaller } from '../control/call.js'
 import { usageError } from '../errors.js'
@@ -71,30 +72,21 @@ interface HeldLock {
 }
 
 async function acquire(caller: ControlCaller, lock: LockRequest, release: AbortController): Promise<HeldLock> {
-  using interruption = listenForInterruption()
-  const interrupted = (): void => release.abort()
-  interruption.signal.addEventListener('abort', interrupted)
-  let hold: (token: unknown) => void = () => undefined
-  const isHeld = new Promise<unknown>((resolve) => (hold = resolve))
+  using signal = listenForInterruption()
+  using _interrupted = onAbort(signal, () => release.abort())
+  const isHeld = new Deferred<unknown>()
   const lease = new LeaseTimer()
-  const call = caller.call(
-    'kv.lock',
-    { ...lock },
-    {
-      signal: release.signal,
-      onEvent: ({ remainingMs, token }) => {
-        hold(token)
-        // Older nodes do not report it.
-        if (typeof remainingMs === 'number') lease.extend(remainingMs)
-      },
-    },
-  )
-  const held = Promise.race([call, lease.expired]).finally(() => lease.stop())
-  const token = await Promise.race([isHeld, held]).catch((error: unknown) => {
-    throw interruption.signal.aborted ? interruption.signal.reason : error
+  const onEvent = ({ remainingMs, token }: ControlArguments): void => {
+    isHeld.resolve(token)
+    // Older nodes do not report it.
+    if (typeof remainingMs === 'number') lease.extend(remainingMs)
+  }
+  const call = caller.call('kv.lock', { ...lock }, { signal: release.signal, onEvent })
+  const held = Promise.race([call, lease.expired.promise]).finally(() => lease.stop())
+  const token = await Promise.race([isHeld.promise, held]).catch((error: unknown) => {
+    throw signal.aborted ? signal.reason : error
   })
-  interruption.signal.removeEventListener('abort', interrupted)
-  interruption.signal.throwIfAborted()
+  signal.throwIfAborted()
   return { held, remainingMs: () => lease.remainingMs, token }
 }
 
@@ -103,14 +95,12 @@ async function acquire(caller: ControlCaller, lock: LockRequest, release: AbortC
  * report is over.
  */
 class LeaseTimer {
-  readonly expired: Promise<never>
-  #reject: (reason: Error) => void = () => undefined
+  readonly expired = new Deferred<never>()
   #timer: NodeJS.Timeout | undefined
   #expiresAtMs = 0
 
   constructor() {
-    this.expired = new Promise((_resolve, reject) => (this.#reject = reject))
-    this.expired.catch(() => undefined)
+    this.expired.promise.catch(() => undefined)
   }
 
   get remainingMs(): number {
@@ -121,7 +111,7 @@ class LeaseTimer {
     this.stop()
     this.#expiresAtMs = performance.now() + remainingMs
     const why = 'the node has said nothing for longer than the lease, so somebody else may have the lock: is its process paused?'
-    this.#timer = setTimeout(() => this.#reject(new DwcpError('ERR_KV_LEASE_LOST', why)), remainingMs)
+    this.#timer = setTimeout(() => this.expired.reject(new DwcpError('ERR_KV_LEASE_LOST', why)), remainingMs)
   }
 
   stop(): void {

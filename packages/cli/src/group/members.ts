@@ -2,16 +2,16 @@ import type { ControlArguments } from '@dwcp/base'
 import type { Problem } from '@dwcp/core'
 import type { GroupStatus } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith, type CallOptions, type ControlCaller } from '../control/call.js'
-import { callNode, onlyApiIn } from '../control/control-socket.js'
+import { onlyApiIn } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
-import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
+import { askEach, closeAll, noNode, type ReachedNode, reachNode, reachNodes } from '../state-directory.js'
 import { formatDuration, parseDuration } from '../units.js'
-import { quorumText } from './quorum.js'
+import { quorumText } from './group-text.js'
 
 export interface MemberStatus extends GroupStatus {
   readonly id: string
@@ -37,12 +37,8 @@ const DEFAULT_TIMEOUT_MS = 30_000
 
 export function addMemberFlags(command: Command, defaultMs: number = DEFAULT_TIMEOUT_MS): Command {
   return addDirectoryFlag(command)
-    .addOption(
-      new Option('--timeout <duration>', 'how long to wait for the group')
-        .argParser((text) => parseDuration(text, '--timeout'))
-        .default(defaultMs, formatDuration(defaultMs)),
-    )
-    .option('--json', 'print one JSON object on each line')
+    .parsed('--timeout <duration>', 'how long to wait for the group', parseDuration, defaultMs, formatDuration(defaultMs))
+    .jsonLines()
 }
 
 /**
@@ -51,17 +47,11 @@ export function addMemberFlags(command: Command, defaultMs: number = DEFAULT_TIM
  */
 export async function reachMembers(directories: readonly string[]): Promise<readonly [ReachedMember, ...ReachedMember[]]> {
   const nodes = directories.length === 0 ? await reachNodes([]) : await reachAny(directories)
-  if (nodes.length === 0)
-    throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node --group, or give its --dir')
-  const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusIn(node))))
-  const refusal = answers.find((one) => one.status === 'rejected')
-  const members = nodes.flatMap((node, at) => {
-    const one = answers[at]
-    if (one?.status === 'fulfilled' && one.value !== undefined) return { ...node, status: one.value }
-    node.caller.close()
-    return []
-  })
-  if (members.length === 0 && refusal) throw refusal.reason
+  if (nodes.length === 0) throw noNode('start one with dwcp node --group, or give its --dir')
+  const { answers, failures } = await askEach(nodes, statusIn)
+  const members = answers.flatMap(({ answer: status, ...node }) => (status === undefined ? [] : [{ ...node, status }]))
+  closeAll(nodes, ...members)
+  if (members.length === 0 && failures[0]) throw failures[0].error
   const [first, ...others] = members.sort((one, other) => rankOf(one) - rankOf(other))
   if (first === undefined) throw cliError('ERR_CLI_NO_GROUP', 'no node here is in a group: start it with dwcp node --group a,b,c')
   return [first, ...others]
@@ -71,7 +61,7 @@ const rankOf = ({ status: { problem, role } }: ReachedMember): number => (proble
 
 /** Connects to the named nodes. It is enough if one of them runs. */
 async function reachAny(directories: readonly string[]): Promise<readonly ReachedNode[]> {
-  const reached = await Promise.allSettled(directories.map((directory) => reachNodes([directory])))
+  const reached = await Promise.allSettled(directories.map(reachNode))
   const nodes = reached.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
   const refusal = reached.find((one) => one.status === 'rejected')
   if (nodes.length === 0 && refusal) throw refusal.reason
@@ -109,7 +99,7 @@ export async function withMember<T>({ dir }: Pick<MemberFlags, 'dir'>, use: (mem
   try {
     return await use({ ...members[0], caller: callerWithFallback(members) })
   } finally {
-    for (const { caller } of members) caller.close()
+    closeAll(members)
   }
 }
 
@@ -149,13 +139,12 @@ export type Question = (op: string, args: object) => Promise<unknown>
 
 /** Connects to a member and runs `use`, which can call its operations until the command is interrupted. */
 export async function withQuestions(flags: MemberFlags, use: (question: Question, output: Output) => Promise<void>): Promise<void> {
-  using interruption = listenForInterruption()
-  const { signal } = interruption
+  using signal = listenForInterruption()
   const output = outputFor(flags.json)
   const work = (member: Asked): Promise<void> => use((op, args) => ask(member, op, { ...args }, { signal, timeout: flags.timeout }), output)
   const url = onlyApiIn(flags.dir)
   if (url === undefined) return withMember(flags, work)
   // A tenant may not ask how the group does, and one API leaves no member to choose.
-  const caller = await callNode(url)
-  await work({ caller }).finally(() => caller.close())
+  using node = await reachNode(url)
+  await work(node)
 }

@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'
+import { readKernelFile } from '@dwcp/base'
 
 const POLL_MS = 20
 
@@ -45,14 +46,11 @@ function parentsOfAll(): ReadonlyMap<number, number> {
   for (const name of namesIn('/proc')) {
     const pid = Number(name)
     if (!Number.isInteger(pid)) continue
-    try {
-      const status = readFileSync(`/proc/${name}/stat`, 'latin1')
-      // The fields are read after the program's name, which may contain any character.
-      const [state, parent] = status.slice(status.lastIndexOf(')') + 2).split(' ')
-      if (state !== 'Z') parents.set(pid, Number(parent))
-    } catch {
-      // The process has ended in the meantime.
-    }
+    // It is empty if the process has ended in the meantime.
+    const status = readKernelFile('/proc', `${name}/stat`)
+    // The fields are read after the program's name, which may contain any character.
+    const [state, parent] = status.slice(status.lastIndexOf(')') + 2).split(' ')
+    if (status !== '' && state !== 'Z') parents.set(pid, Number(parent))
   }
   return parents
 }

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { readKernelFile } from '@dwcp/base'
 import { cliError } from '../errors.js'
 import { openGuestSwitch } from './guest-switch.js'
 
@@ -87,13 +88,6 @@ function startUserNetwork(uplink: string): Promise<Pick<GuestNetwork, 'redisPort
 }
 
 function processesWith(word: string): readonly number[] {
-  const hasWord = (pid: number): boolean => {
-    try {
-      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').includes(word)
-    } catch {
-      // The process has ended since it was listed.
-      return false
-    }
-  }
+  const hasWord = (pid: number): boolean => readKernelFile('/proc', `${pid}/cmdline`).split('\0').includes(word)
   return readdirSync('/proc').map(Number).filter(Number.isInteger).filter(hasWord)
 }

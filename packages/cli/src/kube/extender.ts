@@ -85,8 +85,7 @@ export async function serveExtender(api: KubeApi, options: ExtenderOptions): Pro
   await once(server.listen(listen.port, listen.host), 'listening')
   const bound = server.address()
   const url = `http://${writeAddress({ ...listen, ...(typeof bound === 'object' && { port: bound?.port ?? 0 }) })}`
-  output.line(`the extender is at ${url}, and knows ${pods.byUid.size} pods`)
-  output.record({ event: 'listening', url })
+  output.tell(`the extender is at ${url}, and knows ${pods.byUid.size} pods`, { event: 'listening', url })
   await pods.follow(api, version, signal)
   server.close().closeAllConnections()
 }
@@ -108,7 +107,6 @@ async function prioritize(request: IncomingMessage, pods: BoundPods, { output, p
   // The scheduler asks for the next pod before this one is bound. The watch corrects a choice that it has overruled.
   pods.set(pod, chosen)
   const name = `${pod.metadata.namespace}/${pod.metadata.name}`
-  output.line(`${name}: ${chosen ?? 'no preference'}`)
-  output.record({ event: 'decision', pod: name, ...decision })
+  output.tell(`${name}: ${chosen ?? 'no preference'}`, { event: 'decision', pod: name, ...decision })
   return [...tasks.keys()].map((Host) => ({ Host, Score: Host === chosen ? MAX_SCORE : 0 }))
 }

@@ -1,9 +1,8 @@
 import { resolve } from 'node:path'
-import { disposable } from '@dwcp/base'
-import type { Command } from 'commander'
-import { parseAddress } from '../address.js'
+import { disposable, LinkedAbort } from '@dwcp/base'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
-import { parsePairs } from '../fleet/fleet-flags.js'
+import { parseAddress, parsePairs } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
 import { NODE_PORT, type NodeFlags, nodeFlags, startForeground } from '../node/commands.js'
 import { outputFor } from '../output.js'
@@ -36,11 +35,9 @@ export function addKubeCommand(program: Command): void {
     .command('extender')
     .description('Serves kube-scheduler as an extender with the verb "prioritize". The node that the placer chooses gets the top score.')
     .option('--listen <host:port>', 'the address for the scheduler; whoever reaches it can call it', '127.0.0.1:7490')
-    .option('--objectives <weights>', 'what makes a node good, such as packing=1,cost=1 (default: those of the placer)', (text) =>
-      parsePairs(text, '--objectives'),
-    )
+    .parsed('--objectives <weights>', 'what makes a node good, such as packing=1,cost=1 (default: those of the placer)', parsePairs)
     .option(...API_FLAG)
-    .option('--json', 'print one JSON object on each line')
+    .jsonLines()
     .action(runExtender)
 }
 
@@ -53,19 +50,12 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
   parseAddress(address, '--advertise')
   const [{ KubeApi }, { invitePods, obtainIdentity }] = await Promise.all([import('./kube-api.js'), import('./pod-identity.js')])
   using interruption = listenForInterruption()
-  const ended = new AbortController()
+  using ended = new LinkedAbort(interruption)
   using _ended = disposable(() => ended.abort())
-  const signal = AbortSignal.any([interruption.signal, ended.signal])
+  const { signal } = ended
   const secret = `/api/v1/namespaces/${namespace}/secrets/${name}`
-  const pod = {
-    api: new KubeApi(flags.kubeApi, signal),
-    secret,
-    nodeId,
-    identity: resolve(identity),
-    address,
-    signal,
-    ...(postQuantum && { postQuantum }),
-  }
+  const api = new KubeApi(flags.kubeApi, signal)
+  const pod = { api, secret, nodeId, identity: resolve(identity), address, signal, ...(postQuantum && { postQuantum }) }
   await obtainIdentity(pod, nodeId === group[0] ? cluster : undefined)
   signal.throwIfAborted()
   void invitePods(pod)
@@ -76,8 +66,7 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
 
 async function runExtender({ json, kubeApi, listen, objectives }: ExtenderFlags): Promise<void> {
   const [{ KubeApi }, { serveExtender }] = await Promise.all([import('./kube-api.js'), import('./extender.js')])
-  using interruption = listenForInterruption()
-  const { signal } = interruption
+  using signal = listenForInterruption()
   const placer = objectives
     ? { objectives: Object.fromEntries(Object.entries(objectives).map(([name, weight]) => [name, Number(weight)])) }
     : {}

@@ -3,12 +3,12 @@ import { resolve } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
 import type { NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp/core'
 import type { Address, NetworkMode } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
-import { parseAddress } from '../address.js'
+import { Option } from 'commander'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
-import { parsePairs, parseResources } from '../fleet/fleet-flags.js'
+import { parseAddress, parsePairs, parsePath, parseResources } from '../flag-values.js'
 import { addGatewayFlags, type GatewayFlags, readGateways } from '../gateway/gateway-flags.js'
-import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/protocol-flags.js'
+import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/operators.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
@@ -16,9 +16,8 @@ import { admitTo, openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration, wholeNumber } from '../units.js'
-import { addDurableFlags, type DurableFlags, readDurable } from './durable-flags.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
-import { addPeer, addRestriction, addShardsFlag } from './node-flags.js'
+import { addDurableFlags, addPeer, addRestriction, addShardsFlag, type DurableFlags, readDurable } from './node-flags.js'
 import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
@@ -35,7 +34,7 @@ export interface NodeFlags
   readonly dir?: string
   readonly peer: Readonly<Record<string, string>>
   readonly flags?: string
-  readonly mode: string
+  readonly mode: NetworkMode | 'auto'
   readonly json?: boolean
   readonly attached?: boolean
   readonly invite?: boolean
@@ -66,7 +65,7 @@ export function addNodeCommands(program: Command): void {
     )
     .argument('<file>', 'the program')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')
-    .option('--seed <number>', 'the seed of the program’s random numbers (default: random)', wholeNumber('--seed', 0))
+    .parsed('--seed <number>', 'the seed of the program’s random numbers (default: random)', wholeNumber(0))
     .option('--upgrade', 'if the durable workload exists with another program, upgrade it to this one')
     .action(async (source: string, flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
@@ -92,15 +91,9 @@ export function nodeFlags(command: Command): Command {
       '--dir <directory>',
       'the directory for its state and control socket (default: ${XDG_STATE_HOME:-~/.local/state}/dwcp/<node id>)',
     )
-    .option(
-      '--join <host:port>',
-      'join the fleet of the node at this address; can be repeated',
-      (text, before: readonly Address[] = []) => [...before, parseAddress(text, '--join')],
-    )
+    .repeated('--join <host:port>', 'join the fleet of the node at this address; can be repeated', parseAddress)
     .option('--advertise <host[:port]>', 'where other nodes reach this one (default: where it listens, or the address of this host)')
-    .option('--capacity <resources>', 'what workloads may reserve, such as cpu=4,memory=8GiB (default: all of this host)', (text) =>
-      parseResources(text, '--capacity'),
-    )
+    .parsed('--capacity <resources>', 'what workloads may reserve, such as cpu=4,memory=8GiB (default: all of this host)', parseResources)
     .option('--labels <pairs>', 'describe this node, such as region=eu,disk=ssd; can be repeated', (text, before: object = {}) => ({
       ...before,
       ...parsePairs(text, '--labels'),
@@ -116,27 +109,25 @@ export function nodeFlags(command: Command): Command {
       'the name of the fleet, unless --identity gives it, and of the group, which starts with an empty log under a new name (default: dwcp)',
     )
     .option('--successor-of <cluster>', 'start the log with this node’s data of that cluster, if the majority of its members is lost')
-    .option('--federation <host:port>', 'the port for other clusters, such as 0.0.0.0:7420; needs --group and --identity', (text) =>
-      parseAddress(text, '--federation'),
-    )
-    .option(
+    .parsed('--federation <host:port>', 'the port for other clusters, such as 0.0.0.0:7420; needs --group and --identity', parseAddress)
+    .parsed(
       '--drain-timeout <duration>',
       'how long durable workloads may take to move away when the node is stopped; 0s keeps them here (default: 60s)',
-      (text) => parseDuration(text, '--drain-timeout'),
+      parseDuration,
     )
-    .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', (text) => resolve(text))
+    .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', parsePath)
     .option(
       '--libvirt-sockets <directory>',
       'carry the domains of libvirt, by sockets in this directory; the same path on each host',
-      (text) => resolve(text),
+      parsePath,
     )
-    .option(
+    .repeated(
       '--allow-fetch <hosts>',
       'the hosts that classes may fetch from, such as example.com,*.example.org,127.0.0.1:8080; can be repeated (default: none)',
-      (text, before: readonly string[] = []) => [...before, ...text.split(',').map((host) => host.trim())],
+      (text) => text.split(',').map((host) => host.trim()),
     )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')
-    .addOption(new Option('--mode <class>', 'the class of all links').choices(MODES).default('auto', 'measured for each link'))
+    .choice('--mode <class>', 'the class of all links', MODES, 'auto', 'measured for each link')
     .option(
       '--carriers <names>',
       'what may carry memory beside TCP, best first; tcp allows nothing else (default: shared-memory,rdma)',
@@ -148,19 +139,19 @@ export function nodeFlags(command: Command): Command {
       addRestriction,
     )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
-    .addOption(new Option('--log-level <level>', 'the lowest level that is printed').choices(LOG_LEVELS).default('info'))
-    .addOption(
-      new Option('--log <format>', 'json is the Elastic Common Schema (default: text)').choices(['text', 'json']).conflicts('json'),
-    )
-    .option('--json', 'print one JSON object on each line')
+    .choice('--log-level <level>', 'the lowest level that is printed', LOG_LEVELS, 'info')
+    .choice('--log <format>', 'json is the Elastic Common Schema (default: text)', ['text', 'json'])
+    .conflicts('json')
+    .jsonLines()
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
 
 export async function startForeground(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
-  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets } = flags
+  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, restrict: rights } = flags
+  const cluster = flags.group === undefined ? flags.cluster : undefined
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
     throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
-  using interruption = listenForInterruption()
+  using signal = listenForInterruption()
   const security = await readSecurity(flags)
   const id = checkNodeId(
     flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(flags, program),
@@ -174,19 +165,8 @@ export async function startForeground(flags: NodeFlags, preferredPort: number, p
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
     preferredPort,
     peers: flags.peer,
-    fleet: withoutUndefined({
-      join,
-      advertise,
-      capacity,
-      labels,
-      carriers,
-      machines,
-      libvirtSockets,
-      allowFetch: flags.allowFetch,
-      rights: flags.restrict,
-      cluster: flags.group === undefined ? flags.cluster : undefined,
-    }),
-    mode: MODES.find((mode) => mode === flags.mode) ?? 'auto',
+    fleet: withoutUndefined({ join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, rights, cluster }),
+    mode: flags.mode,
     security,
     ...(await readGateways(flags, program && (program.id ?? defaultName(program.source)))),
     output,
@@ -194,7 +174,7 @@ export async function startForeground(flags: NodeFlags, preferredPort: number, p
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     ...(flags.admits && flags.identity !== undefined && { enroll: admitTo(resolve(flags.identity), output) }),
-    signal: AbortSignal.any([interruption.signal, detached.signal]),
+    signal: AbortSignal.any([signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),
     ...withoutUndefined({ group: await groupOf(flags, security), program }),

@@ -1,9 +1,9 @@
 import type { DrainProgress, DrainReport } from '@dwcp/core'
-import type { Command } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith, hasFields } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
+import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
@@ -21,24 +21,22 @@ export function addDrainCommand(program: Command): void {
     .description(
       'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted. The command fails if something has to stay. Ctrl-C cancels the drain.',
     )
-    .option('--timeout <duration>', 'how long to try', (text) => parseDuration(text, '--timeout'))
+    .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
-    .option('--json', 'print one JSON object on each line')
-    .action(async ({ dir, timeout, toUntrusted, json }: DrainFlags) => {
-      using interruption = listenForInterruption()
-      const output = outputFor(json)
+    .jsonLines()
+    .action(async ({ dir, timeout, toUntrusted }: DrainFlags, { output }: Command) => {
+      using signal = listenForInterruption()
       const { caller } = await findOnlyNode(dir, 'which one to drain')
       const { stayed, copies } = await showDrain(output, async (onProgress) => {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
         }
-        const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal: interruption.signal, onEvent })
+        const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal, onEvent })
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
       }).finally(() => caller.close())
       const left = [...stayed.map(({ workload }) => workload), ...copies]
       if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
-      output.line('the node is drained and can be stopped')
-      output.record(stamped('info', { event: 'drained' }))
+      output.tell('the node is drained and can be stopped', stamped('info', { event: 'drained' }))
     })
 }
 

@@ -3,14 +3,13 @@ import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined,
 import type { DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
-import { usageError } from '../errors.js'
-import { watchGroup } from '../group/group-watch.js'
+import { asUsageError } from '../errors.js'
 import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
 import { showDrain } from './drain-command.js'
-import { logChanges } from './log-changes.js'
-import { createNodeLog, type LogLevel } from './node-log.js'
+import { logChanges, watchGroup } from './log-changes.js'
+import { createNodeLog, type LogLevel, stamped } from './node-log.js'
 import { loadServices, type ServiceOptions, serveHttp } from './node-services.js'
 
 interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
@@ -22,15 +21,12 @@ interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
 
 export interface ForegroundOptions extends ServiceOptions {
   readonly id: string
-  readonly directory: string
   /** The address to listen on. By default the node chooses the host, and takes `preferredPort`, or any free port if that one is taken. */
   readonly listen?: Address
   readonly preferredPort: number
   readonly peers: Readonly<Record<string, string>>
-  readonly fleet?: Pick<
-    NodeOptions,
-    'join' | 'advertise' | 'capacity' | 'labels' | 'cluster' | 'carriers' | 'rights' | 'machines' | 'libvirtSockets' | 'allowFetch'
-  >
+  /** Further options of the node. */
+  readonly fleet?: Partial<NodeOptions>
   readonly mode: NetworkMode | 'auto'
   readonly flags?: string
   readonly invitation?: OpenInvitation
@@ -57,8 +53,8 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   // Errors of the command line are reported before the node begins to listen.
   await requireNoLiveNode(directory)
   const loaded = program === undefined ? undefined : await loadProgram(program.source)
-  const { warnAboutMissingAddon: tellMissingAddon } = await import('../missing-addon.js')
-  tellMissingAddon()
+  const { warnAboutMissingAddon } = await import('../missing-addon.js')
+  warnAboutMissingAddon()
   const log = createNodeLog(output, options.logLevel ?? 'info', options.jsonLog)
   // If the start fails, its warnings may explain why.
   using _printed = disposable(log.open)
@@ -70,18 +66,10 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   const following = logChanges(node, log, signal)
   output.line(`${palette.bold(node.id)} listens on ${palette.cyan(writeAddress(node.address))}, state in ${directory}`)
   if (options.invitation) output.line(invitationText(options.invitation))
-  output.record({
-    event: 'listening',
-    id: node.id,
-    address: node.address,
-    directory,
-    pid: process.pid,
-    ...invitationRecord(options.invitation),
-    time: new Date().toISOString(),
-    level: 'info',
-  })
+  const { id, address } = node
+  output.record(stamped('info', { event: 'listening', id, address, directory, pid: process.pid, ...invitationRecord(options.invitation) }))
   log.open()
-  if (options.group) watchGroup(node, signal, (...event) => log.tell('group', ...event))
+  if (options.group) watchGroup(node, signal, log)
   if (loaded !== undefined && program !== undefined) {
     const running = runProgram(node, loaded.module, { ...program, id: program.id ?? loaded.name })
     // In a group a workload starts only when a majority of the members is connected.
@@ -95,17 +83,11 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   await following
   if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
   const here = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
-  const lost = here.filter(({ outlivesNode }) => !outlivesNode)
-  const staying = here.flatMap(({ id, outlivesNode }) => (outlivesNode ? [id] : []))
+  const lost = here.flatMap((one) => (one.outlivesNode ? [] : [one.id]))
+  const staying = here.flatMap((one) => (one.outlivesNode ? [one.id] : []))
   if (staying.length > 0) output.line(`running on without this node, which adopts them at its next start: ${staying.join(', ')}`)
-  if (lost.length > 0) output.line(`${palette.yellow('ending')} with this node: ${lost.map(({ id }) => id).join(', ')}`)
-  output.record({
-    event: 'closing',
-    ends: lost.map(({ id }) => id),
-    ...(staying.length > 0 && { runsOn: staying }),
-    time: new Date().toISOString(),
-    level: 'info',
-  })
+  if (lost.length > 0) output.line(`${palette.yellow('ending')} with this node: ${lost.join(', ')}`)
+  output.record(stamped('info', { event: 'closing', ends: lost, ...(staying.length > 0 && { runsOn: staying }) }))
 }
 
 async function runProgram(node: DwcpNode, module: Uint8Array, program: Program & { readonly id: string }): Promise<StartedWorkload> {
@@ -137,9 +119,7 @@ async function startListening(options: ForegroundOptions, hooks: Pick<NodeOption
       ...withoutUndefined({ flags, group, membership }),
       ...options.fleet,
       ...security,
-    }).catch((error: unknown) => {
-      throw error instanceof RangeError ? usageError(error.message, error) : error
-    })
+    }).catch(asUsageError)
   if (listen !== undefined) return start(listen)
   try {
     return await start({ port: preferredPort })

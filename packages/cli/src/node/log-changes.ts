@@ -1,5 +1,6 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { DwcpNode, FleetMember, WorkloadStatus } from '@dwcp/core'
+import { evidenceText, quorumText } from '../group/group-text.js'
 import type { LogLevel, NodeLog } from './node-log.js'
 import { workloadText } from './workload-text.js'
 
@@ -87,4 +88,50 @@ async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortS
 function changeText(before: FleetMember['state'] | undefined, state: FleetMember['state']): string {
   if (state === 'alive') return before === undefined ? 'is in the fleet' : 'answers again'
   return state === 'suspect' ? 'does not answer' : 'is gone'
+}
+
+/** Logs each change of the group's leader, and of the contact to it, until `signal` aborts. */
+export function watchGroup(node: DwcpNode, signal: AbortSignal, log: NodeLog): void {
+  const tell = (level: LogLevel, text: string, record: object): void => log.tell('group', level, text, record)
+  let contact = 'in touch'
+  const followLeader = async (): Promise<void> => {
+    const { ignoredMembers, members: present } = node.group.status()
+    if (ignoredMembers !== undefined) {
+      const text = `its group exists and keeps its members, ${present.incoming.join(', ')}: --group ${ignoredMembers.join(',')} has no effect. "dwcp cluster add" and "remove" change them, --cluster begins anew`
+      tell('warn', text, { event: 'members', members: present.incoming, ignored: ignoredMembers })
+    }
+    let wasLed = false
+    const accused = new Set<string>()
+    for await (const status of node.group.changes()) {
+      const { evidence = [], leader, members, problem, protocol } = status
+      for (const proof of evidence.filter(({ key }) => !accused.has(key))) {
+        accused.add(proof.key)
+        tell('error', evidenceText(proof), { event: 'evidence', ...proof })
+      }
+      if (problem !== undefined) {
+        tell('warn', problem, { event: 'problem', problem })
+        continue
+      }
+      const why = members.incoming.length === 0 ? `a member has to add this node: dwcp cluster add ${node.id}` : quorumText(status)
+      wasLed ||= leader !== undefined
+      const leads = protocol === 'pbft' ? 'is the primary of the group' : 'leads the group'
+      const text = leader === undefined ? `nobody leads the group ${wasLed ? 'any more' : 'yet'}: ${why}` : `${leader} ${leads}`
+      tell(leader === undefined ? 'warn' : 'info', text, { event: 'leader', leader: leader ?? null, protocol })
+    }
+    const { problem } = node.group.status()
+    if (problem !== undefined && !signal.aborted) tell('error', problem, { event: 'problem', problem })
+  }
+  const followContact = async (): Promise<void> => {
+    for await (const now of node.ownership.contact({ signal })) {
+      const text = now === 'in touch' ? 'the group answers again' : 'cut off from the group'
+      if (now !== contact) tell(now === 'in touch' ? 'info' : 'warn', text, { event: 'contact', contact: now })
+      contact = now
+    }
+  }
+  const unlessOver = (error: unknown): void => {
+    if (!signal.aborted) throw error
+  }
+  // This loop ends when the node closes.
+  void followLeader()
+  void followContact().catch(unlessOver)
 }

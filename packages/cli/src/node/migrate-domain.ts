@@ -30,7 +30,7 @@ export async function migrateDomain(move: DomainMove, output: Output, signal: Ab
   const { domain, to, connect, downtime, virshOptions } = move
   checkVirshOptions(virshOptions)
   if (to === 'auto') throw usageError('--to auto cannot choose for libvirt: name the node on the host of --connect')
-  const { caller } = await findOnlyNode(move.dir, 'which one is to carry it')
+  using node = await findOnlyNode(move.dir, 'which one is to carry it')
   using display = await createProgressDisplay(output)
   // Ctrl-C does not cut the connections, since libvirt may be past the point at which it can give up.
   using carrying = new LinkedAbort()
@@ -42,7 +42,7 @@ export async function migrateDomain(move: DomainMove, output: Output, signal: Ab
     display.note(`${formatBytes(event.wireBytes + event.diskBytes)} sent`)
     output.record({ event: 'progress', domain, ...event })
   }
-  const carried = caller.call('carry-libvirt', { domain, to }, { signal: carrying.signal, onEvent })
+  const carried = node.caller.call('carry-libvirt', { domain, to }, { signal: carrying.signal, onEvent })
   carried.catch(ready.reject)
   const carriedWithin = (waitMs: number): Promise<unknown> => Promise.race([carried, sleep(waitMs, undefined, { signal: carrying.signal })])
   try {
@@ -66,7 +66,6 @@ export async function migrateDomain(move: DomainMove, output: Output, signal: Ab
     print(move, totalMs, answer === undefined ? undefined : answerWith<LibvirtReport>(answer, 'wireBytes', 'encoding'), output)
   } finally {
     carrying.abort()
-    caller.close()
   }
 }
 

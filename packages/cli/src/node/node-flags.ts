@@ -1,11 +1,11 @@
-import { resolve } from 'node:path'
-import type { NodeRights } from '@dwcp/core'
-import type { Command } from 'commander'
-import { parseAddress } from '../address.js'
+import { withoutUndefined } from '@dwcp/base'
+import type { DurableOptions, NodeRights } from '@dwcp/core'
+import type { Command } from '../command.js'
 import { isApi } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
+import { parseAddress, parsePath } from '../flag-values.js'
 import { checkNodeId } from '../state-directory.js'
-import { wholeNumber } from '../units.js'
+import { parseDuration, wholeNumber } from '../units.js'
 
 /** The flags of a command that talks to running nodes. */
 export interface DirectoryFlags {
@@ -15,16 +15,21 @@ export interface DirectoryFlags {
 
 const MAX_SHARDS = 256
 
+export interface DurableFlags {
+  readonly durable?: boolean
+  readonly replicas?: number
+  readonly waitForCopies?: boolean
+  readonly takeOver?: number
+}
+
+/** A keeper waits for two heartbeats in any case. */
+const LEAST_TAKE_OVER_MS = 500
+
 /** Adds `--dir` and `--api`, which select the nodes to talk to and may be repeated. The action finds both in `dir`. */
 export function addDirectoryFlag(command: Command): Command {
-  const collect = (text: string, before: readonly string[]): readonly string[] => [...before, resolve(text)]
   return command
-    .option('--dir <directory>', 'the directory of the node; can be repeated (default: all nodes of this user)', collect, [])
-    .option(
-      '--api <url>',
-      'the HTTP API of the node instead, with the token in DWCP_TOKEN; can be repeated',
-      (text, before: readonly string[] = []) => [...before, parseApiUrl(text)],
-    )
+    .repeated('--dir <directory>', 'the directory of the node; can be repeated (default: all nodes of this user)', parsePath, [])
+    .repeated('--api <url>', 'the HTTP API of the node instead, with the token in DWCP_TOKEN; can be repeated', parseApiUrl)
     .hook('preAction', () => {
       const { dir, api = [] } = command.opts<{ dir: readonly string[]; api?: readonly string[] }>()
       command.setOptionValue('dir', [...dir, ...api])
@@ -38,10 +43,10 @@ export function parseApiUrl(text: string): string {
 }
 
 export function addShardsFlag(command: Command): Command {
-  return command.option(
+  return command.parsed(
     '--shards <count>',
     'spread the named objects of a class over this many workloads (default: 1)',
-    wholeNumber('--shards', 1, MAX_SHARDS),
+    wholeNumber(1, MAX_SHARDS),
   )
 }
 
@@ -63,4 +68,30 @@ export function addRestriction(text: string, before: NodeRights = {}): NodeRight
   if (right in before) throw usageError(`--restrict ${right} is given twice: name all its roles in one, with commas between them`)
   const roles = holders.split(',').map((role) => role.slice('role:'.length))
   return { ...before, [right]: holders === 'nobody' || holders === 'trusted' ? holders : { roles } }
+}
+
+export function addDurableFlags(command: Command): Command {
+  return command
+    .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it goes on')
+    .parsed(
+      '--replicas <count>',
+      'how many other members keep a copy (default: 1 in a group of three or more, else 0)',
+      wholeNumber(0, 999),
+    )
+    .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')
+    .option('--take-over <duration>', 'how long the owner may be silent before a keeper takes over (default: 3s)', parseTakeOver)
+}
+
+/** Returns undefined without `--durable`. @throws `ERR_CLI_USAGE` */
+export function readDurable({ durable, replicas, takeOver: takeOverMs, waitForCopies }: DurableFlags): DurableOptions | undefined {
+  if (durable) return { ...withoutUndefined({ replicas, takeOverMs }), ...(waitForCopies ? { whenFewer: 'wait' } : {}) }
+  if (replicas !== undefined || waitForCopies) throw usageError('--replicas and --wait-for-copies need --durable')
+  if (takeOverMs !== undefined) throw usageError('--take-over needs --durable')
+  return undefined
+}
+
+function parseTakeOver(text: string): number {
+  const takeOverMs = parseDuration(text, '--take-over')
+  if (takeOverMs < LEAST_TAKE_OVER_MS) throw usageError(`--take-over ${text}: give at least ${LEAST_TAKE_OVER_MS}ms`)
+  return takeOverMs
 }

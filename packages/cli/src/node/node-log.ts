@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { isRecord, messageOf } from '@dwcp/base'
 import type { Logger } from '@dwcp/interface'
-import { createPalette, type Output } from '../output.js'
+import { type Output, outputFor } from '../output.js'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -28,10 +28,13 @@ const SUBJECTS = ['workload', 'peer', 'member', 'fleet']
 /** Gives an event the time and the level that each line of a log has. */
 export const stamped = (level: LogLevel, record: object): object => ({ ...record, time: new Date().toISOString(), level })
 
+/** For each level, an output that gives its lines the time and that level, or drops them. */
+export type ServeLog = Readonly<Record<Exclude<LogLevel, 'debug'>, Output>>
+
 /** An output whose lines become entries of a log, so that nothing else is among them. */
 export function outputTo(logger: Logger): Output {
   const line = (text = ''): void => void (text === '' || logger.info({}, text))
-  return { json: false, live: false, palette: createPalette(false), line, value: line, clear: () => undefined, record: () => undefined }
+  return { ...outputFor(false, { write: () => undefined }), line, value: line }
 }
 
 /** Programs take a node's first line for its address, so nothing is printed before `open`. */
@@ -44,8 +47,7 @@ export function createNodeLog(output: Output, lowest: LogLevel, jsonLog?: Logger
     const time = new Date().toISOString()
     const write = (): void => {
       if (jsonLog !== undefined) return jsonLog[level]({ ...record }, text)
-      output.line(`${dim(time)} ${paint[level](`${level.padEnd(5)}  ${text}`)}`)
-      output.record({ ...record, time, level })
+      output.tell(`${dim(time)} ${paint[level](`${level.padEnd(5)}  ${text}`)}`, { ...record, time, level })
     }
     if (held === undefined) write()
     else if (held.length < MAX_REMEMBERED) held.push(write)
@@ -121,4 +123,16 @@ function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, most
   map.set(key, value)
   const [oldest = key] = map.keys()
   if (map.size > most) map.delete(oldest)
+}
+
+export function createServeLog(output: Output, lowest: LogLevel): ServeLog {
+  const at = (level: LogLevel): Output =>
+    LOG_LEVELS.indexOf(level) < LOG_LEVELS.indexOf(lowest)
+      ? { ...output, line: () => undefined, record: () => undefined }
+      : {
+          ...output,
+          line: (text) => output.line(`${output.palette.dim(new Date().toISOString())} ${level.padEnd(5)}  ${text}`),
+          record: (record) => output.record(stamped(level, record)),
+        }
+  return { info: at('info'), warn: at('warn'), error: at('error') }
 }

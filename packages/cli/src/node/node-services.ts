@@ -2,7 +2,7 @@ import { writeAddress } from '@dwcp/base'
 import type { DwcpNode, NodeGroupOptions } from '@dwcp/core'
 import type { Address } from '@dwcp/interface'
 import type { RentingNode } from '../cloud/renting.js'
-import { usageError } from '../errors.js'
+import { asUsageError } from '../errors.js'
 import type { Gateways } from '../gateway/gateway-flags.js'
 import type { NodeLog } from './node-log.js'
 
@@ -55,7 +55,7 @@ export async function loadServices(
       if (api && gateway && telemetry) {
         const monitor = telemetry.openMonitor(node, { control })
         started.push(monitor)
-        const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsage)
+        const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsageError)
         started.push(served)
         const note = group || api.oidc ? '' : '; it takes no orders, since tokens need --group'
         tell('api', 'info', `the API is at ${served.url}${note}`, { event: 'api', url: served.url })
@@ -75,8 +75,4 @@ export async function serveHttp(node: DwcpNode, { http }: Gateways, { logger, te
   const served = await (await import('@dwcp/gateway')).serveProgram(node, workload, { ...options, logger })
   tell('http', 'info', `${workload} is served at ${served.url}`, { event: 'http', workload, url: served.url })
   return served
-}
-
-function asUsage(error: unknown): never {
-  throw error instanceof RangeError ? usageError(error.message, error) : error
 }

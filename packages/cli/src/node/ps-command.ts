@@ -1,18 +1,14 @@
 import { messageOf, writeAddress } from '@dwcp/base'
 import { isDwcpError, type LinkForecast } from '@dwcp/interface'
-import type { Command } from 'commander'
-import { type Output, outputFor } from '../output.js'
+import type { Command } from '../command.js'
+import type { Output } from '../output.js'
 import { checkProblems, failCheck, groupText, printProblems } from '../problems.js'
-import { reachNodes, unlessSilent } from '../state-directory.js'
+import { askEach, closeAll, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { type NodeStatus, statusOf } from './running-node.js'
 import { copiesText } from './workload-text.js'
-
-interface PsFlags extends DirectoryFlags {
-  readonly check?: boolean
-}
 
 export function addPsCommand(program: Command): void {
   addDirectoryFlag(program.command('ps'))
@@ -21,19 +17,14 @@ export function addPsCommand(program: Command): void {
       'Lists the running nodes of this user, with their workloads, the measurements of their links, their flags, and what is wrong.',
     )
     .option('--check', 'fail unless a node runs and all is well with each')
-    .option('--json', 'print one JSON object')
-    .action(async ({ dir, check, json = false }: PsFlags) => {
-      const output = outputFor(json)
+    .json()
+    .action(async ({ dir, check }: DirectoryFlags & { readonly check?: boolean }, { output }: Command) => {
       const nodes = await reachNodes(dir)
-      const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusOf(node)).finally(() => node.caller.close())))
-      const statuses: (NodeStatus & { readonly directory: string })[] = []
-      const silent: { readonly directory: string; readonly message: string }[] = []
-      for (const [at, { directory }] of nodes.entries()) {
-        const answer = answers[at]
-        if (answer?.status === 'fulfilled') statuses.push({ directory, ...answer.value })
-        else if (isDwcpError(answer?.reason, 'ERR_CORE_DENIED')) throw answer.reason
-        else silent.push({ directory, message: messageOf(answer?.reason) })
-      }
+      const { answers, failures } = await askEach(nodes, statusOf)
+      closeAll(nodes)
+      for (const { error } of failures) if (isDwcpError(error, 'ERR_CORE_DENIED')) throw error
+      const statuses = answers.map(({ directory, answer }) => ({ directory, ...answer }))
+      const silent = failures.map(({ directory, error }) => ({ directory, message: messageOf(error) }))
       if (nodes.length === 0) output.line('no node of this user runs; start one with: dwcp run simulation')
       for (const status of statuses) print(status, status.directory, output)
       output.record({ nodes: statuses, ...(silent.length > 0 ? { silent } : {}) })
@@ -57,8 +48,7 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
       const condition = durable === undefined || durable.condition === 'running' ? state : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
-    for (const line of formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows))
-      output.line(`  ${line}`)
+    output.lines(formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {
@@ -73,7 +63,7 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
       carrier ?? '—',
     ])
     const columns = ['link to', 'class', 'rtt', 'rate', 'next 10 s', 'security', 'streams', 'carrier']
-    for (const line of formatTable(columns, rows)) output.line(`  ${line}`)
+    output.lines(formatTable(columns, rows), '  ')
   }
   printProblems(problems, output, '  ')
   if (flags.error !== undefined && problems === undefined) output.line(yellow(`  flags: ${flags.error}`))

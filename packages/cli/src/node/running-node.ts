@@ -4,7 +4,7 @@ import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
-import { type ReachedNode, reachNodes, unlessSilent } from '../state-directory.js'
+import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 
 /** Nodes of former versions say nothing of their health. */
 export interface NodeStatus extends Partial<Health> {
@@ -28,28 +28,18 @@ export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise
  */
 async function findWorkload(workload: string, directories: readonly string[], asked: Set<string>): Promise<ReachedNode> {
   const nodes = await reachNodes(directories)
-  if (nodes.length === 0)
-    throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp run or dwcp node, or say where it is with --dir')
-  const known: string[] = []
-  let found: ReachedNode | undefined
-  let fate: string | undefined
-  const answers = await Promise.allSettled(nodes.map((node) => unlessSilent(node, statusOf(node))))
-  for (const [at, node] of nodes.entries()) {
-    const answer = answers[at]
-    if (answer?.status !== 'fulfilled') continue
-    const { id, workloads } = answer.value
-    asked.add(id)
-    const present = workloads.filter(
-      ({ state, durable }) => durable !== undefined || state === 'running' || state === 'leaving' || state === 'settling',
-    )
-    known.push(...present.map((each) => `${each.id} on ${id}`))
-    if (found === undefined && present.some((each) => each.id === workload)) found = node
-    fate ??= workloads.find((each) => each.id === workload && each.state === 'ended')?.reason
-  }
-  for (const node of nodes) if (node !== found) node.caller.close()
+  if (nodes.length === 0) throw noNode('start one with dwcp run or dwcp node, or say where it is with --dir')
+  const { answers, failures } = await askEach(nodes, statusOf)
+  const presentOn = ({ workloads }: NodeStatus): readonly string[] =>
+    workloads.flatMap(({ id, state, durable }) => (durable !== undefined || ['running', 'leaving', 'settling'].includes(state) ? [id] : []))
+  for (const { answer } of answers) asked.add(answer.id)
+  const found = answers.find(({ answer }) => presentOn(answer).includes(workload))
+  closeAll(nodes, found)
   if (found !== undefined) return found
-  const failure = answers.find((answer) => answer.status === 'rejected')
-  if (failure !== undefined) throw failure.reason
+  if (failures[0] !== undefined) throw failures[0].error
+  const known = answers.flatMap(({ answer }) => presentOn(answer).map((id) => `${id} on ${answer.id}`))
+  const ended = answers.flatMap(({ answer }) => answer.workloads).filter(({ id, state }) => id === workload && state === 'ended')
+  const fate = ended.find(({ reason }) => reason !== undefined)?.reason
   const hint = fate === undefined ? `; there is ${known.join(', ') || 'none at all'}` : ` any more: ${fate}`
   throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`)
 }
@@ -59,7 +49,7 @@ export interface OrderTaker extends ReachedNode {
   readonly owner?: string
 }
 
-/** Finds the node of this user that runs the workload, or else one that forwards the operation to its owner. Close its caller afterwards. */
+/** Finds the node of this user that runs the workload, or else one that forwards the operation to its owner. Close it afterwards. */
 export async function findOrderTaker(operation: string, workload: string, directories: readonly string[]): Promise<OrderTaker> {
   const asked = new Set<string>()
   try {
@@ -81,12 +71,11 @@ export async function findOrderTaker(operation: string, workload: string, direct
 
 /** @throws `ERR_CLI_NO_NODE`; `ERR_CLI_USAGE` if several nodes run. */
 export async function findOnlyNode(directories: readonly string[], choice: string): Promise<ReachedNode> {
-  const [node, ...others] = await reachNodes(directories)
-  if (node === undefined)
-    throw cliError('ERR_CLI_NO_NODE', 'no node of this user runs: start one with dwcp node, or say where it is with --dir')
-  if (others.length === 0) return node
-  for (const { caller } of [node, ...others]) caller.close()
-  const known = [node, ...others].map(({ directory }) => directory).join(', ')
+  const nodes = await reachNodes(directories)
+  if (nodes[0] === undefined) throw noNode()
+  if (nodes.length === 1) return nodes[0]
+  closeAll(nodes)
+  const known = nodes.map(({ directory }) => directory).join(', ')
   throw usageError(`several nodes of this user run: say with --dir ${choice}; there are ${known}`)
 }
 

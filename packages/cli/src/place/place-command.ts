@@ -1,4 +1,5 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError } from 'commander'
+import type { Command } from '../command.js'
 import type { PlaceFlags } from './place.js'
 
 const POLICIES = ['first-fit', 'best-fit', 'dot-product', 'fgd', 'fgd-coarse', 'learned', 'optimal', 'auto'] as const
@@ -12,20 +13,18 @@ export function addPlaceCommand(program: Command): void {
     )
     .requiredOption('--nodes <file>', 'a CSV file with the nodes')
     .requiredOption('--tasks <file>', 'a CSV file with the tasks')
-    .addOption(
-      new Option(
-        '--policy <policy>',
-        'how nodes are chosen; optimal knows all tasks in advance, and gives an upper bound for large clusters',
-      )
-        .choices(POLICIES)
-        .default('auto'),
+    .choice(
+      '--policy <policy>',
+      'how nodes are chosen; optimal knows all tasks in advance, and gives an upper bound for large clusters',
+      POLICIES,
+      'auto',
     )
     .option('--arrival-ratio <ratio>', 'tasks arrive until they request this share of all GPUs', ratioOf, 1)
     .option('--seeds <number>', 'the number of random orders; the mean of them is printed', countOf, 10)
     .option('--moves <ratio>', 'the share of tasks that may be moved to make room for others', ratioOf, 0)
     .option('--departures', 'each task arrives and leaves once, at its recorded times; the results are means over time')
     .option('--explain', 'explain the place of each task in the first order')
-    .option('--json', 'print one JSON object for each order, and one for all at the end')
+    .json('print one JSON object for each order, and one for all at the end')
     .action(async (flags: PlaceFlags) => (await import('./place.js')).placeTasks(flags))
 }
 

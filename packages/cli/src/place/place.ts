@@ -81,8 +81,8 @@ async function replayOptimalOnce(cluster: Cluster, seed: number, output: Output)
 }
 
 function replay(cluster: Cluster, policy: UtilisationPolicy, seed: number, explain: boolean, output: Output): Run {
-  const onDecision = explain ? (decision: Placement | Unschedulable) => explainTo(output, decision) : undefined
-  return replayCluster({ ...cluster, policy, seed, ...(onDecision ? { onDecision } : {}) })
+  const onDecision = (decision: Placement | Unschedulable): void => explainTo(output, decision)
+  return replayCluster({ ...cluster, policy, seed, ...(explain && { onDecision }) })
 }
 
 function explainTo(output: Output, decision: Placement | Unschedulable): void {
@@ -128,7 +128,7 @@ function tell(output: Output, policy: string, runs: readonly Run[]): void {
     ...[...unplaced].map(([reason, count]) => [`tasks without a place: ${reason}`, count.toFixed(0)]),
     ...latencyMs.map(([name, ms]) => [`a decision, ${name}`, `${ms.toFixed(3)} ms`]),
   ]
-  for (const line of formatTable([policy, right('')], rows)) output.line(line)
+  output.lines(formatTable([policy, right('')], rows))
   output.record({
     policy,
     gpuAllocationRatio: gpu?.mean,

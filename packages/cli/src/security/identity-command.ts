@@ -1,19 +1,14 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { Installation } from '@dwcp/core/security'
-import type { Command } from 'commander'
-import { parseAddress } from '../address.js'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
+import { parseAddress } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
-import { addPostQuantumFlag, type PostQuantumFlag } from '../security-flags.js'
-import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
+import type { Output } from '../output.js'
+import { addIdentityFlag, addPostQuantumFlag, type IdentityFlag, identityDirectory, type PostQuantumFlag } from '../security-flags.js'
 import { readText, writeText } from './text-files.js'
 
-interface ShowFlags extends IdentityFlag {
-  readonly json?: boolean
-}
-
-interface RequestFlags extends ShowFlags {
+interface RequestFlags extends IdentityFlag {
   readonly nodeId?: string
   readonly token?: string
   readonly output?: string
@@ -22,8 +17,6 @@ interface RequestFlags extends ShowFlags {
 export const RENEWAL_STEPS =
   '"dwcp identity renew" with the address of a node that holds the authority, or "dwcp identity request", "dwcp trust add" at the operator, "dwcp identity install"'
 
-const JSON_FLAG = ['--json', 'print one JSON object'] as const
-
 export function addIdentityCommand(program: Command): void {
   const identity = program
     .command('identity')
@@ -31,10 +24,7 @@ export function addIdentityCommand(program: Command): void {
     .description(
       'Manages the Ed25519 key of a node, which never leaves this machine, and the certificate from the authority of the cluster.',
     )
-  addIdentityFlag(identity.command('show'))
-    .description('Prints the name, the key id and the certificate of a node.')
-    .option(...JSON_FLAG)
-    .action(show)
+  addIdentityFlag(identity.command('show')).description('Prints the name, the key id and the certificate of a node.').json().action(show)
   addIdentityFlag(identity.command('request'))
     .description(
       'Prints the request with which the operator of the cluster can admit and certify this node. It creates the key at the first call. The request contains no secret.',
@@ -42,28 +32,26 @@ export function addIdentityCommand(program: Command): void {
     .option('--node-id <name>', 'the permanent name of a new identity (default: derived from its key)')
     .option('--token <token>', 'the join token of an invitation, or - to read it from standard input')
     .option('-o, --output <file>', 'the output file (default: standard output)')
-    .option(...JSON_FLAG)
+    .json()
     .action(request)
   addIdentityFlag(identity.command('install'))
     .description('Installs the answer of the operator: the certificate, the authorities, and the list of admitted nodes.')
     .argument('<bundle>', 'the output of "dwcp trust add", or - for standard input')
     .option('--token <token>', 'accept only a bundle from the authority that this token names; - for standard input')
-    .option(...JSON_FLAG)
+    .json()
     .action(install)
   addPostQuantumFlag(addIdentityFlag(identity.command('renew')))
     .description('Gets a new certificate from a node or server that holds the authority, also after the old one has expired.')
     .argument('<host:port>', 'the address of that node or server')
-    .option(...JSON_FLAG)
+    .json()
     .action(renew)
 }
 
-async function show(flags: ShowFlags): Promise<void> {
+async function show(flags: IdentityFlag, { output }: Command): Promise<void> {
   const { hasAuthority, hasIdentity, openIdentity } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const directory = identityDirectory(flags)
   if (!hasIdentity(directory)) {
-    output.line(`no identity in ${directory}: "dwcp identity request" makes one`)
-    output.record({ directory })
+    output.tell(`no identity in ${directory}: "dwcp identity request" makes one`, { directory })
     return
   }
   using identity = await openIdentity(directory)
@@ -84,10 +72,9 @@ async function show(flags: ShowFlags): Promise<void> {
   output.record({ directory, nodeId, keyId, holdsAuthority, ...withoutUndefined({ certificate: installed }) })
 }
 
-async function request(flags: RequestFlags): Promise<void> {
+async function request(flags: RequestFlags, { output }: Command): Promise<void> {
   const { nodeId, token, output: path } = flags
   const { discardIdentity, hasIdentity, openIdentity } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const joinToken = await readToken(token)
   const directory = identityDirectory(flags)
   const isNew = !hasIdentity(directory)
@@ -102,18 +89,17 @@ async function request(flags: RequestFlags): Promise<void> {
   }
 }
 
-async function renew(address: string, flags: ShowFlags & PostQuantumFlag): Promise<void> {
+async function renew(address: string, flags: IdentityFlag & PostQuantumFlag, { output }: Command): Promise<void> {
   const { renewCertificate } = await import('@dwcp/core')
   const to = parseAddress(address, '<host:port>')
-  using interruption = listenForInterruption()
-  const options = { signal: interruption.signal, ...(flags.postQuantum && { postQuantum: flags.postQuantum }) }
-  showInstallation(await renewCertificate(identityDirectory(flags), to, options), outputFor(flags.json))
+  using signal = listenForInterruption()
+  const options = { signal, ...(flags.postQuantum && { postQuantum: flags.postQuantum }) }
+  showInstallation(await renewCertificate(identityDirectory(flags), to, options), output)
 }
 
-async function install(source: string, flags: Pick<RequestFlags, 'json' | 'token' | 'identity'>): Promise<void> {
+async function install(source: string, flags: Pick<RequestFlags, 'token' | 'identity'>, { output }: Command): Promise<void> {
   const { token } = flags
   const { installBundle } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   if (source === '-' && token === '-') throw usageError('<bundle> and --token cannot both be read from standard input')
   const [text, joinToken] = [await readText(source, '<bundle>'), await readToken(token)]
   showInstallation(await installBundle(identityDirectory(flags), text, withoutUndefined({ token: joinToken })), output)

@@ -23,8 +23,7 @@ export function admitTo(directory: string, output: Output): OpenInvitation['enro
   return async (request, binding) => {
     const { enroll } = await import('@dwcp/core')
     const { bundle, member } = await enroll(directory, request, { binding })
-    output.line(`${member.nodeId} has joined`)
-    output.record({ event: 'joined', peer: member.nodeId, keyId: member.keyId })
+    output.tell(`${member.nodeId} has joined`, { event: 'joined', peer: member.nodeId, keyId: member.keyId })
     return bundle
   }
 }

@@ -1,22 +1,18 @@
 import { access, constants, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { type Command, Option } from 'commander'
-import { parseAddress } from '../address.js'
+import { Option } from 'commander'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
+import { parseAddress } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor, printNotice } from '../output.js'
-import { addPostQuantumFlag, type PostQuantumFlag } from '../security-flags.js'
+import { type Output, printNotice } from '../output.js'
+import { addIdentityFlag, addPostQuantumFlag, type IdentityFlag, identityDirectory, type PostQuantumFlag } from '../security-flags.js'
 import { formatTable } from '../table.js'
 import { parseDuration } from '../units.js'
-import { addIdentityFlag, type IdentityFlag, identityDirectory } from './identity-flag.js'
 import { readText, writeText } from './text-files.js'
 
-interface Flags extends IdentityFlag {
-  readonly json?: boolean
-}
-
-interface RightsFlags extends Flags {
+interface RightsFlags extends IdentityFlag {
   readonly role: readonly string[]
   readonly domain?: 'trusted' | 'untrusted'
   readonly lifetime?: number
@@ -76,10 +72,9 @@ export function addTrustCommand(program: Command): void {
     .action(exportStatements)
 }
 
-async function init(flags: Flags & { readonly cluster: string; readonly nodeId?: string }): Promise<void> {
+async function init(flags: IdentityFlag & { readonly cluster: string; readonly nodeId?: string }, { output }: Command): Promise<void> {
   const { cluster, nodeId } = flags
   const { foundCluster, openIdentity } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const directory = identityDirectory(flags)
   const { notAfterMs } = await foundCluster(directory, { cluster, ...withoutUndefined({ nodeId }) })
   using identity = await openIdentity(directory)
@@ -88,28 +83,28 @@ async function init(flags: Flags & { readonly cluster: string; readonly nodeId?:
   output.record({ directory, cluster, nodeId: identity.nodeId, keyId: identity.keyId, notAfterMs })
 }
 
-async function invite(flags: RightsFlags & { readonly nodeId?: string }): Promise<void> {
-  const { nodeId, role: roles, domain, lifetime: lifetimeMs, json } = flags
+async function invite(flags: RightsFlags & { readonly nodeId?: string }, { output }: Command): Promise<void> {
+  const { nodeId, role: roles, domain, lifetime: lifetimeMs } = flags
   const { openTrustStore } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   using trust = await openTrustStore(identityDirectory(flags))
-  const { token, expiresAtMs } = await trust.invite({
-    roles,
-    ...withoutUndefined({ nodeId, domain, lifetimeMs }),
-  })
+  const { token, expiresAtMs } = await trust.invite({ roles, ...withoutUndefined({ nodeId, domain, lifetimeMs }) })
   output.line(token)
-  if (!json) printNotice(`for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp identity request --token -`)
+  if (!output.json) printNotice(`for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp identity request --token -`)
   output.record({ token, expiresAtMs })
 }
 
-async function joinByToken(given: string, address: string, flags: Flags & PostQuantumFlag & { readonly nodeId?: string }): Promise<void> {
+async function joinByToken(
+  given: string,
+  address: string,
+  flags: IdentityFlag & PostQuantumFlag & { readonly nodeId?: string },
+  { output }: Command,
+): Promise<void> {
   const { joinCluster } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const to = parseAddress(address, '<host:port>')
   const token = given === '-' ? (await readText('-', '<token>')).trim() : given
-  using interruption = listenForInterruption()
+  using signal = listenForInterruption()
   const joined = await joinCluster(identityDirectory(flags), token, to, {
-    signal: interruption.signal,
+    signal,
     ...withoutUndefined({ nodeId: flags.nodeId, postQuantum: flags.postQuantum }),
   })
   const until = new Date(joined.notAfterMs).toISOString()
@@ -117,16 +112,14 @@ async function joinByToken(given: string, address: string, flags: Flags & PostQu
   output.record({ nodeId: joined.nodeId, cluster: joined.cluster, notAfterMs: joined.notAfterMs })
 }
 
-async function add(source: string, flags: RightsFlags & { readonly output?: string }): Promise<void> {
+async function add(source: string, flags: RightsFlags & { readonly output?: string }, { output }: Command): Promise<void> {
   const { role, domain, lifetime: lifetimeMs, output: path } = flags
   const { acceptAuthority, enroll, isSharedAuthority, isStatement, openTrustStore } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const directory = identityDirectory(flags)
   const text = await readText(source, '<file>')
   if (isSharedAuthority(text)) {
     await acceptAuthority(directory, text)
-    output.line(`this machine holds the authority now: keep ${directory} safe`)
-    output.record({ holdsAuthority: true })
+    output.tell(`this machine holds the authority now: keep ${directory} safe`, { holdsAuthority: true })
     return
   }
   const lines = text.split('\n').filter((line) => line.trim() !== '')
@@ -147,9 +140,8 @@ async function add(source: string, flags: RightsFlags & { readonly output?: stri
   output.record({ member, notAfterMs, ...(path === undefined ? { bundle } : { output: path }) })
 }
 
-async function list(flags: Flags): Promise<void> {
+async function list(flags: IdentityFlag, { output }: Command): Promise<void> {
   const { openTrustStore } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   using trust = await openTrustStore(identityDirectory(flags))
   const known = trust.list()
   output.record({ cluster: trust.cluster, ...known })
@@ -178,24 +170,23 @@ async function list(flags: Flags): Promise<void> {
   )
 }
 
-async function revoke(who: string, flags: Flags): Promise<void> {
+async function revoke(who: string, flags: IdentityFlag, { output }: Command): Promise<void> {
   const { revokeMember } = await import('@dwcp/core')
   const statements = await revokeMember(identityDirectory(flags), who)
-  if (!flags.json) printNotice(`${who} is revoked`)
-  tellStatements(flags, { revoked: who, statements })
+  if (!output.json) printNotice(`${who} is revoked`)
+  output.tell(statements, { revoked: who, statements })
 }
 
-async function rotate(flags: Flags): Promise<void> {
+async function rotate(flags: IdentityFlag, { output }: Command): Promise<void> {
   const { rotateAuthority } = await import('@dwcp/core')
-  tellStatements(flags, { statements: await rotateAuthority(identityDirectory(flags)) })
+  const statements = await rotateAuthority(identityDirectory(flags))
+  output.tell(statements, { statements })
 }
 
-async function share(who: string, flags: Flags): Promise<void> {
+async function share(who: string, flags: IdentityFlag, { output }: Command): Promise<void> {
   const { shareAuthority } = await import('@dwcp/core')
-  const output = outputFor(flags.json)
   const authority = await shareAuthority(identityDirectory(flags), who)
-  output.line(authority)
-  output.record({ sharedWith: who, authority })
+  output.tell(authority, { sharedWith: who, authority })
 }
 
 /** A node must not be admitted by a command that then fails to write its bundle. */
@@ -207,27 +198,21 @@ async function requireWritable(path: string): Promise<void> {
   })
 }
 
-async function exportStatements(flags: Flags): Promise<void> {
+async function exportStatements(flags: IdentityFlag, { output }: Command): Promise<void> {
   const { openTrustStore } = await import('@dwcp/core')
   using trust = await openTrustStore(identityDirectory(flags))
-  tellStatements(flags, { statements: trust.statements() })
-}
-
-function tellStatements({ json }: Flags, record: { readonly revoked?: string; readonly statements: readonly string[] }): void {
-  const output = outputFor(json)
-  for (const statement of record.statements) output.line(statement)
-  output.record(record)
+  const statements = trust.statements()
+  output.tell(statements, { statements })
 }
 
 function withCommon(command: Command): Command {
-  return addIdentityFlag(command).option('--json', 'print one JSON object')
+  return addIdentityFlag(command).json()
 }
 
 function withRights(command: Command): Command {
-  const collect = (role: string, before: readonly string[]): readonly string[] => [...before, role]
   return command
-    .option('--role <name>', 'a role of the node; can be repeated', collect, [])
-    .addOption(new Option('--domain <domain>', 'the trust domain of the node').choices(['trusted', 'untrusted']))
+    .repeated('--role <name>', 'a role of the node; can be repeated', String, [])
+    .choice('--domain <domain>', 'the trust domain of the node', ['trusted', 'untrusted'])
 }
 
 interface Bounds {
@@ -246,7 +231,5 @@ function lifetime(says: string, { least, most, usual }: Bounds): Option {
 }
 
 function table(output: Output, titles: readonly string[], rows: readonly (readonly string[])[]): void {
-  if (rows.length === 0) return
-  output.line()
-  for (const line of formatTable(titles, rows)) output.line(line)
+  if (rows.length > 0) output.lines(['', ...formatTable(titles, rows)])
 }

@@ -1,22 +1,23 @@
 import { Readable } from 'node:stream'
 import { writeWholeFile } from '@dwcp/base'
 import type { AuditEvidence, AuditRecord } from '@dwcp/control'
-import type { Command } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
+import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
 import { parseDuration, wholeNumber } from '../units.js'
 import { callWithPlace, parsePlace, parseTime } from './backup-command.js'
-import { type ControlFlags, withControl } from './reach-control.js'
-import { addControlFlags, printRecords } from './spec-commands.js'
+import { addControlFlags, withControl } from './reach-control.js'
+import { printRecords } from './spec-commands.js'
 
-interface ListFlags extends ControlFlags {
+interface ListFlags extends DirectoryFlags {
   readonly limit: number
   readonly from?: string
   readonly at?: string
 }
 
-interface ReportFlags extends ControlFlags {
+interface ReportFlags extends DirectoryFlags {
   readonly html?: string
   readonly head?: string
   readonly backupWithin?: number
@@ -31,7 +32,7 @@ export function addAuditCommand(program: Command): void {
   addControlFlags(audit.command('list'))
     .description('Prints the newest records, oldest first.')
     .argument('[subject]', 'only the records about this workload or node')
-    .option('--limit <number>', 'how many, up to 10000', wholeNumber('--limit', 1, 10_000), 50)
+    .parsed('--limit <number>', 'how many, up to 10000', wholeNumber(1, 10_000), 50)
     .option('--from <place>', 'read the log of the last backup at this place', parsePlace)
     .option('--at <time>', 'read the log of the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
     .action(printList)
@@ -40,7 +41,7 @@ export function addAuditCommand(program: Command): void {
       'Checks that no record was changed or removed. Keep the head that it prints elsewhere: a later check with --head also finds a log that was cut or written anew.',
     )
     .option('--head <head>', 'the head that an earlier check has printed')
-    .action((flags: ControlFlags & { readonly head?: string }) =>
+    .action((flags: DirectoryFlags & { readonly head?: string }) =>
       withControl(flags, async (control, output) => {
         const report = await control.verify(flags.head)
         const { first, head, problems, records } = report
@@ -59,8 +60,8 @@ export function addAuditCommand(program: Command): void {
     )
     .option('--html <file>', 'also write the report as one page, to hand to an auditor')
     .option('--head <head>', 'the head of the log in an earlier report, or in a backup')
-    .option('--backup-within <duration>', 'how old the last backup may be (default: 2d)', (text) => parseDuration(text, '--backup-within'))
-    .option('--drill-within <duration>', 'how old the last drill may be (default: 90d)', (text) => parseDuration(text, '--drill-within'))
+    .parsed('--backup-within <duration>', 'how old the last backup may be (default: 2d)', parseDuration)
+    .parsed('--drill-within <duration>', 'how old the last drill may be (default: 90d)', parseDuration)
     .action(printReport)
 }
 

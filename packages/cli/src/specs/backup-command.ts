@@ -1,17 +1,18 @@
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import type { BackupReport } from '@dwcp/control'
-import type { Command } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
+import { parsePath } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
+import type { DirectoryFlags } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
 import { formatTable } from '../table.js'
 import { formatBytes, wholeNumber } from '../units.js'
-import { type ControlFlags, withControl } from './reach-control.js'
-import { addControlFlags } from './spec-commands.js'
+import { addControlFlags, withControl } from './reach-control.js'
 
-interface BackupFlags extends ControlFlags {
+interface BackupFlags extends DirectoryFlags {
   readonly to?: string
   readonly from?: string
   readonly at?: string
@@ -49,7 +50,7 @@ export function addBackupCommand(program: Command): void {
     .description('Takes a backup while everything runs. If it would lack anything, it fails and says what.')
     .option('--to <place>', `${PLACE} (default: as the backup spec says)`, parsePlace)
     .option('--passphrase-file <file>', "include the authority's key, encrypted with the first line of this file", parsePath)
-    .option('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber('--keep', 1, 999_999))
+    .parsed('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber(1, 999_999))
     .option('--tenant <name>', "take only this tenant's data")
     .option('--jurisdiction <name>', 'where the place is, for rules of residence')
     .action((flags: BackupFlags) =>
@@ -83,16 +84,10 @@ async function restore(flags: BackupFlags): Promise<void> {
   if (from === undefined || passphraseFile === undefined || workload !== undefined)
     throw usageError('--identity needs --from and --passphrase-file, and excludes --workload')
   await confirm(flags)
-  using interruption = listenForInterruption()
-  const restored = await (await import('@dwcp/control')).restoreAuthority(identity, {
-    at,
-    from,
-    passphraseFile,
-    signal: interruption.signal,
-  })
+  using signal = listenForInterruption()
+  const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, signal })
   const output = outputFor(flags.json)
-  output.line(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`)
-  output.record(restored)
+  output.tell(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`, restored)
 }
 
 async function confirm({ workload, yes }: BackupFlags): Promise<void> {
@@ -111,16 +106,13 @@ async function confirm({ workload, yes }: BackupFlags): Promise<void> {
 
 export function callWithPlace(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {
   return withControl(flags, async (_control, output, caller) => {
-    using interruption = listenForInterruption()
+    using signal = listenForInterruption()
     const variables = Object.entries(process.env).filter(([name]) => FOR_RESTIC.test(name))
     // The node has another working directory, and a node from afar must get no secret.
     const environment = Object.fromEntries(variables.map(([name, value = '']) => [name, name.endsWith('_FILE') ? resolve(value) : value]))
     const onEvent = ({ part }: Readonly<Record<string, unknown>>): unknown =>
       output.live && output.line(output.palette.dim(`  ${String(part)}`))
-    print(
-      await caller.call(operation, { ...flags, ...(caller.input && { environment }) }, { signal: interruption.signal, onEvent }),
-      output,
-    )
+    print(await caller.call(operation, { ...flags, ...(caller.input && { environment }) }, { signal, onEvent }), output)
   })
 }
 
@@ -146,14 +138,12 @@ function printList(answer: unknown, output: Output, { from }: BackupFlags): void
   )
   // The address of a repository may have a password.
   const none = `there is no backup${from?.startsWith('/') ? ` in ${from}` : ''}`
-  for (const line of rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows)) output.line(line)
+  output.lines(rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows))
   for (const one of backups) output.record(one)
 }
 
 const contentOf = ({ bytes, workloads: { length } }: BackupReport): string =>
   `${formatBytes(bytes)} with ${length} durable workload${length === 1 ? '' : 's'}`
-
-const parsePath = (text: string): string => resolve(text)
 
 export function parsePlace(text: string): string {
   const [, repository] = /^restic:(.*)$/s.exec(text) ?? []

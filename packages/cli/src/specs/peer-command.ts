@@ -1,12 +1,12 @@
 import type { PeerCard, PeerStatus } from '@dwcp/federation'
-import type { Command } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith, isUnknownOperation } from '../control/call.js'
 import { usageError } from '../errors.js'
+import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
 import { PEER_COLUMNS, peerCells } from './peer-text.js'
-import { type ControlFlags, withControl } from './reach-control.js'
-import { addControlFlags } from './spec-commands.js'
+import { addControlFlags, withControl } from './reach-control.js'
 
 const NAMES_SHOWN = 20
 
@@ -19,28 +19,27 @@ export function addPeerCommand(program: Command): void {
     .description(
       'Prints what another cluster applies to link with this one: its name, its authority and its addresses. None of it is secret.',
     )
-    .action((flags: ControlFlags) => ask(flags, 'peer.card', printCard))
+    .action((flags: DirectoryFlags) => ask(flags, 'peer.card', printCard))
   addControlFlags(peer.command('list'))
     .description(
       'Lists the peers, with their free room, their prices, what they admit of this cluster, and the workloads that they export.',
     )
-    .action((flags: ControlFlags) => ask(flags, 'peer.list', printPeers))
+    .action((flags: DirectoryFlags) => ask(flags, 'peer.list', printPeers))
   addControlFlags(peer.command('reclaim'))
     .argument('<workload>')
     .description(
       'Lets a paused workload go on that was offered to a cluster which is lost for good. Delete the card of that cluster first. If it runs the workload after all, both do.',
     )
-    .action((workload: string, flags: ControlFlags) =>
+    .action((workload: string, flags: DirectoryFlags) =>
       ask(flags, 'peer.reclaim', (_answer, output) => printReclaimed(workload, output), { workload }),
     )
 }
 
 function printReclaimed(workload: string, output: Output): void {
-  output.line(`${workload} goes on in this cluster`)
-  output.record({ workload })
+  output.tell(`${workload} goes on in this cluster`, { workload })
 }
 
-function ask(flags: ControlFlags, operation: string, print: (answer: unknown, output: Output) => void, args = {}): Promise<void> {
+function ask(flags: DirectoryFlags, operation: string, print: (answer: unknown, output: Output) => void, args = {}): Promise<void> {
   return withControl(flags, async (control, output, caller) => {
     const answer = await caller.call(operation, args).catch(async (error: unknown) => {
       if (!isUnknownOperation(error)) throw error
@@ -65,15 +64,14 @@ function printCard(answer: unknown, output: Output): void {
     `# ${card.name} can run nothing in the cluster that applies this card, until a quota is added:`,
     '# quota: { workloads: 10, cpu: 4, memory: 8GiB }',
   ]
-  for (const line of lines) output.line(line)
-  output.record(card)
+  output.tell(lines, card)
 }
 
 function printPeers(answer: unknown, output: Output): void {
   const list = answerWith<{ readonly peers: readonly PeerStatus[] }>(answer, 'peers')
   const rows = list.peers.map((peer) => [peer.name, peer.isLinked ? 'linked' : 'unlinked', ...peerCells(peer)])
   const titles = ['Peer', 'State', ...PEER_COLUMNS].map((title) => title.toUpperCase())
-  for (const line of rows.length === 0 ? ['no card was applied: see dwcp help peer'] : formatTable(titles, rows)) output.line(line)
+  output.lines(rows.length === 0 ? ['no card was applied: see dwcp help peer'] : formatTable(titles, rows))
   for (const { isLinked, name, why, workloads = [] } of list.peers) {
     const names = workloads.slice(0, NAMES_SHOWN).map((one) => `${one.name}${one.isRunning ? '' : ' (not running)'}`)
     const rest = workloads.length > NAMES_SHOWN ? ', and more that --json lists' : ''

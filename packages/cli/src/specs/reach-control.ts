@@ -1,31 +1,30 @@
 import type { ControlClient } from '@dwcp/control'
-import { type ControlCaller, closing, isUnknownOperation } from '../control/call.js'
-import { callNode, onlyApiIn } from '../control/control-socket.js'
+import type { Command } from '../command.js'
+import { type ControlCaller, isUnknownOperation } from '../control/call.js'
+import { onlyApiIn } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
+import { reachNode } from '../state-directory.js'
 
-export interface ControlFlags {
-  readonly dir: readonly string[]
-  readonly json?: boolean
-}
+export const addControlFlags = (command: Command): Command => addDirectoryFlag(command).jsonLines()
 
 /** Runs a command against the control plane of the fleet. @throws `ERR_CLI_NO_GROUP` */
 export async function withControl(
-  { dir, json }: ControlFlags,
+  { dir, json }: DirectoryFlags,
   run: (control: ControlClient, output: Output, caller: ControlCaller) => Promise<void>,
 ): Promise<void> {
   const { ControlClient } = await import('@dwcp/control/client')
   // A tenant may not ask for the fleet, so with one API that is done only to explain an error.
   const url = onlyApiIn(dir)
-  const { caller } = url === undefined ? await reachFleet(dir) : { caller: await callNode(url) }
-  using _caller = closing(caller)
+  using node = await (url === undefined ? reachFleet(dir) : reachNode(url))
   try {
-    await run(new ControlClient((...call) => caller.call(...call)), outputFor(json), caller)
+    await run(new ControlClient((...call) => node.caller.call(...call)), outputFor(json), node.caller)
   } catch (error) {
     if (!isUnknownOperation(error)) throw error
-    const { view, caller: asked } = await reachFleet(dir)
-    asked.close()
+    using asked = await reachFleet(dir)
+    const { view } = asked
     if (view.group !== undefined)
       throw cliError(
         'ERR_CLI_CONTROL',

@@ -1,16 +1,16 @@
 import { LinkedAbort } from '@dwcp/base'
 import type { AuditRecord, ControlClient, SpecStatus } from '@dwcp/control'
 import { systemClock } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
+import type { Command } from '../command.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
 import { formatDuration, parseDuration } from '../units.js'
-import { type ControlFlags, withControl } from './reach-control.js'
+import { addControlFlags, withControl } from './reach-control.js'
 
-interface WaitFlags extends ControlFlags {
+interface WaitFlags extends DirectoryFlags {
   readonly wait?: boolean
   readonly timeout?: number
 }
@@ -18,17 +18,11 @@ interface WaitFlags extends ControlFlags {
 const TIMEOUT_MS = 300_000
 const STEPS_SHOWN = 20
 
-export const addControlFlags = (command: Command): Command =>
-  addDirectoryFlag(command).option('--json', 'print one JSON object on each line')
-
 function addWaitFlags(command: Command, until: string): Command {
   return addControlFlags(command)
     .option('--wait', `wait until ${until}`)
-    .addOption(
-      new Option('--timeout <duration>', 'wait, but at most so long (default: 5min)')
-        .argParser((text) => parseDuration(text, '--timeout'))
-        .implies({ wait: true }),
-    )
+    .parsed('--timeout <duration>', 'wait, but at most so long (default: 5min)', parseDuration)
+    .implies({ wait: true })
 }
 
 export function addSpecCommands(program: Command): void {
@@ -69,11 +63,10 @@ export function addSpecCommands(program: Command): void {
   ] as const)
     addControlFlags(control.command(name))
       .description(description)
-      .action((flags: ControlFlags) =>
+      .action((flags: DirectoryFlags) =>
         withControl(flags, async (client, output) => {
           await client.setPaused(name === 'pause')
-          output.line(done)
-          output.record({ isPaused: name === 'pause' })
+          output.tell(done, { isPaused: name === 'pause' })
         }),
       )
 }
@@ -105,12 +98,12 @@ async function follow(
   output: Output,
 ): Promise<void> {
   const { timeout = TIMEOUT_MS } = flags
-  using interruption = listenForInterruption()
+  using signal = listenForInterruption()
   const late = cliError(
     'ERR_CLI_NO_ANSWER',
     `the loop is not done after ${formatDuration(timeout)}, and goes on: dwcp explain says what it waits for`,
   )
-  using ending = new LinkedAbort(interruption.signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
+  using ending = new LinkedAbort(signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
   const onProgress = (status: Omit<SpecStatus, 'spec'>): void => {
     const { name, node, state, why } = status
     output.line(
@@ -126,23 +119,24 @@ async function follow(
 const shareOf = ({ running, workloads = 1 }: Omit<SpecStatus, 'spec'>): string => (workloads > 1 ? ` (${running} of ${workloads})` : '')
 
 /** `dwcp get` with at most one name. */
-export function getSpecs(name: string | undefined, flags: ControlFlags): Promise<void> {
+export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const list = await control.get({ name })
     const rows = list.specs.map((one) => {
       const source = one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.program?.slice(0, 19)) : undefined
       return [one.kind, one.name, one.state + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })
-    for (const line of rows.length === 0
-      ? ['nothing is declared: see dwcp help apply']
-      : formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows))
-      output.line(line)
+    output.lines(
+      rows.length === 0
+        ? ['nothing is declared: see dwcp help apply']
+        : formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows),
+    )
     if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume lets it go on'))
     output.record(list)
   })
 }
 
-function explain(name: string, flags: ControlFlags): Promise<void> {
+function explain(name: string, flags: DirectoryFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const explanation = await control.explain(name)
     const { node, nodes, records, state, why } = explanation
@@ -164,5 +158,5 @@ export function printRecords(records: readonly AuditRecord[], output: Output): v
     const outcome = error === undefined ? text : `${text} failed: ${error}`.trim()
     return [String(serial), time, who === 'local' ? `local@${node}` : who, [what, subject, place].filter(Boolean).join(' '), outcome]
   })
-  if (rows.length > 0) for (const line of formatTable(['RECORD', 'TIME', 'WHO', 'WHAT', 'WHY'], rows)) output.line(line)
+  if (rows.length > 0) output.lines(formatTable(['RECORD', 'TIME', 'WHO', 'WHAT', 'WHY'], rows))
 }

@@ -1,8 +1,8 @@
-import type { ControlArguments } from '@dwcp/base'
-import { LinkedAbort, unlessAborted } from '@dwcp/base'
+import { type ControlArguments, LinkedAbort, unlessAborted } from '@dwcp/base'
 import type { StateStatus, WrittenValue } from '@dwcp/core'
 import { isDwcpError, systemClock } from '@dwcp/interface'
-import { Argument, type Command, Option } from 'commander'
+import { Argument } from 'commander'
+import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
@@ -10,7 +10,7 @@ import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { outputFor } from '../output.js'
 import { readInput } from '../security/text-files.js'
-import { type ReachedNode, reachNodes } from '../state-directory.js'
+import { closeAll, type ReachedNode, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { parseValue, refuseAlteredArguments, textOf } from './typed-value.js'
@@ -34,13 +34,14 @@ export function addStateCommand(program: Command): void {
     .summary('use the maps that the nodes of a fleet share')
     .description('Reads and writes the maps that the nodes of a fleet share, through a running node of this user.')
     .hook('preAction', refuseAlteredArguments)
-  const plain = (usage: string, description: string): Command =>
-    addDirectoryFlag(state.command(usage)).description(description).option('--json', 'print one JSON object on each line')
+  const plain = (usage: string, description: string): Command => addDirectoryFlag(state.command(usage)).description(description).jsonLines()
   const timed = (usage: string, description: string): Command =>
-    plain(usage, description).addOption(
-      new Option('--timeout <duration>', 'how long to wait for an answer')
-        .argParser((text) => parseDuration(text, '--timeout'))
-        .default(TIMEOUT_MS, formatDuration(TIMEOUT_MS)),
+    plain(usage, description).parsed(
+      '--timeout <duration>',
+      'how long to wait for an answer',
+      parseDuration,
+      TIMEOUT_MS,
+      formatDuration(TIMEOUT_MS),
     )
   const strong = (usage: string, description: string): Command =>
     timed(usage, description).option('--strong', "go through the log of the node's group")
@@ -67,7 +68,7 @@ export function addStateCommand(program: Command): void {
     .addArgument(new Argument('[to]', 'the new consistency').choices(['eventual', 'strong']))
     .action(async (map: string, to: string | undefined, flags: StateFlags) => {
       const { consistency } = answerWith<{ consistency: string }>(await ask('state.consistency', { map, to }, flags), 'consistency')
-      print(flags, [`${map} is ${consistency}`], { map, consistency })
+      outputFor(flags.json).tell([`${map} is ${consistency}`], { map, consistency })
     })
 }
 
@@ -76,7 +77,7 @@ async function write({ value, ...place }: ControlArguments, flags: StateFlags): 
   const { copies } = answer
   const others = copies === 0 ? 'only' : `and ${copies} more`
   const where = copies === undefined ? "in the group's log" : `on this node ${others}`
-  print(flags, [`${value === undefined ? 'deleted' : 'written'} ${where}`], { ...place, ...answer })
+  outputFor(flags.json).tell([`${value === undefined ? 'deleted' : 'written'} ${where}`], { ...place, ...answer })
 }
 
 async function get(map: string, key: string, flags: StateFlags): Promise<void> {
@@ -88,14 +89,15 @@ async function get(map: string, key: string, flags: StateFlags): Promise<void> {
 }
 
 async function list(map: string | undefined, flags: StateFlags): Promise<void> {
-  if (map !== undefined) return print(flags, [], answerWith<{ keys: number }>(await ask('state.list', { map }, flags), 'keys'))
+  if (map !== undefined)
+    return outputFor(flags.json).tell([], answerWith<{ keys: number }>(await ask('state.list', { map }, flags), 'keys'))
   if (flags.strong) throw usageError('--strong reads one map: name it')
   const answer = answerWith<MapList>(await ask('state.maps', {}, flags), 'maps')
   const rows = answer.maps.map(({ name, keys, consistency }) => [printable(name), String(keys), consistency])
   const lines = rows.length === 0 ? ['there are no maps'] : [...formatTable(['map', right('keys'), 'consistency'], rows)]
   if (answer.excluded.length > 0) lines.push(`excluded for lying: ${answer.excluded.map(printable).join(', ')}`)
   if (answer.problem !== undefined) lines.push(answer.problem)
-  print(flags, lines, answer)
+  outputFor(flags.json).tell(lines, answer)
 }
 
 async function conflicts(map: string, key: string, flags: StateFlags): Promise<void> {
@@ -106,20 +108,24 @@ async function conflicts(map: string, key: string, flags: StateFlags): Promise<v
     printable(field),
     valueText(value),
   ])
-  print(flags, rows.length === 0 ? ['no conflict'] : formatTable(['author', 'time', 'field', 'value'], rows), { map, key, ...answer })
+  outputFor(flags.json).tell(rows.length === 0 ? ['no conflict'] : formatTable(['author', 'time', 'field', 'value'], rows), {
+    map,
+    key,
+    ...answer,
+  })
 }
 
 /** Asks a node of the fleet, or a member of a group if the operation needs one. Keys that the node sends meanwhile are printed. */
 async function ask(op: string, args: ControlArguments, flags: StateFlags): Promise<unknown> {
   using interruption = listenForInterruption({ isWatching: op === 'state.watch' })
   const { dir, strong, timeout } = flags
-  using waiting = new LinkedAbort(interruption.signal)
+  using waiting = new LinkedAbort(interruption)
   const { signal } = waiting
   const advice = 'dwcp fleet shows which nodes can be reached. A change may still be made'
   if (timeout !== undefined)
     waiting.abortAfter(systemClock, timeout, () => cliError('ERR_CLI_NO_ANSWER', `no answer within ${formatDuration(timeout)}: ${advice}`))
   const onEvent = (event: ControlArguments): void =>
-    print(flags, typeof event['key'] === 'string' ? [`${printable(event['key'])}\t${valueText(event['value'])}`] : [], event)
+    outputFor(flags.json).tell(typeof event['key'] === 'string' ? [`${printable(event['key'])}\t${valueText(event['value'])}`] : [], event)
   const first = await reachFleet(dir)
   const nodes: ReachedNode[] = [first]
   let refusal: unknown
@@ -134,15 +140,9 @@ async function ask(op: string, args: ControlArguments, flags: StateFlags): Promi
       }
     }
   } finally {
-    for (const { caller } of nodes) caller.close()
+    closeAll(nodes)
   }
   throw refusal
-}
-
-function print({ json }: StateFlags, lines: readonly string[], record: object): void {
-  const output = outputFor(json)
-  for (const line of lines) output.line(line)
-  output.record(record)
 }
 
 const valueText = (value: unknown): string => (value === undefined ? '(deleted)' : JSON.stringify(value))

@@ -1,4 +1,3 @@
-import { createConnection, type Socket } from 'node:net'
 import { resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { MembershipOptions, Session, SessionMembership, TreeProgress, TreeReport } from '@dwcp/core/transfer'
@@ -7,7 +6,7 @@ import { cliError, EXIT } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor } from '../output.js'
 import { createProgressDisplay, type ProgressDisplay } from '../progress-display.js'
-import { formatByteRate, formatBytes, formatDuration } from '../units.js'
+import { formatBytes, formatSpeed } from '../units.js'
 import type { CopyFlags } from './transfer-flags.js'
 
 export interface Attempt {
@@ -15,19 +14,25 @@ export interface Attempt {
   readonly onProgress: (progress: TreeProgress) => void
 }
 
-export interface CopyJob {
-  readonly title: string
+/** The other end of a transfer: a server, or an agent over ssh that ends when this is disposed. */
+export interface Remote extends AsyncDisposable {
   readonly connect: (signal: AbortSignal) => Promise<Session>
-  /** Starts the transfer. It is called before the session is connected. */
-  readonly run: (session: Promise<Session>, attempt: Attempt) => Promise<TreeReport>
   /** The directory of this end's identity, which is updated over the session. */
   readonly identity?: string | undefined
   /** Where the server listens, which is asked for a certificate if this end's has expired. */
-  readonly address?: Address | undefined
+  readonly address?: Address
+  /** The requested paths, as the latest agent has resolved them. */
+  readonly paths?: readonly string[]
+}
+
+interface CopyJob {
+  readonly title: string
+  /** Starts the transfer. It is called before the session is connected. */
+  readonly run: (session: Promise<Session>, attempt: Attempt) => Promise<TreeReport>
   /**
    * The report means that the other end has everything, so the session can be destroyed. An orderly end would only take another round trip.
    */
-  readonly endsWithReport?: true
+  readonly endsWithReport?: boolean
 }
 
 const PROGRESS_EVERY_MS = 500
@@ -35,16 +40,15 @@ const PAUSES_MS = [250, 500, 1000, 2000, 5000] as const
 const CONNECTION_ERRORS = ['ERR_AMST_CLOSED', 'ERR_AMST_PEER_LOST', 'ERR_AMST_TIMEOUT', 'ERR_AMST_UNREACHABLE']
 
 /** Transfers a tree, with a new session after each lost connection, and prints the result. */
-export async function copy(copying: CopyJob, { json = false, retryFor }: Pick<CopyFlags, 'json' | 'retryFor'>): Promise<void> {
-  using interruption = listenForInterruption()
-  const { signal } = interruption
+export async function copy({ address, connect, identity }: Remote, { json, retryFor }: CopyFlags, copying: CopyJob): Promise<void> {
+  using signal = listenForInterruption()
   const output = outputFor(json)
   using display = await createProgressDisplay(output)
-  await using membership = await openMembership(copying.identity, { addresses: () => (copying.address ? [copying.address] : []) })
+  await using membership = await openMembership(identity, { addresses: () => (address ? [address] : []) })
   const startedMs = performance.now()
   display.begin(copying.title)
   try {
-    const report = await copyWithRetries(copying, { signal, retryFor, output, display, membership })
+    const report = await copyWithRetries(copying, { connect, signal, retryFor, output, display, membership })
     display.end()
     tell(output, report, performance.now() - startedMs)
   } catch (error) {
@@ -53,7 +57,7 @@ export async function copy(copying: CopyJob, { json = false, retryFor }: Pick<Co
   }
 }
 
-interface CopyContext {
+interface CopyContext extends Pick<Remote, 'connect'> {
   readonly signal: AbortSignal
   readonly retryFor: number
   readonly output: Output
@@ -68,7 +72,7 @@ async function copyWithRetries(copying: CopyJob, course: CopyContext): Promise<T
   // The loop is bounded by `retryFor`: it gives up when for that long no connection was possible, or none held until bytes were
   // transferred.
   for (;;) {
-    const connecting = lost === undefined ? copying.connect(signal) : reconnect(copying, course, lost)
+    const connecting = lost === undefined ? course.connect(signal) : reconnect(course, lost)
     let movedBytes = 0
     const onProgress = (progress: TreeProgress): void => {
       movedBytes = progress.bytesMoved
@@ -114,7 +118,7 @@ export async function openMembership(
   return keepSessionMembership({ directory: resolve(identity), ...options })
 }
 
-async function reconnect({ connect }: CopyJob, { signal, retryFor }: CopyContext, { reason, sinceMs }: LostConnection): Promise<Session> {
+async function reconnect({ connect, signal, retryFor }: CopyContext, { reason, sinceMs }: LostConnection): Promise<Session> {
   for (let tries = 0; performance.now() - sinceMs < retryFor; tries += 1) {
     await setTimeout(PAUSES_MS[Math.min(tries, PAUSES_MS.length - 1)], undefined, { signal }).catch(() => undefined)
     signal.throwIfAborted()
@@ -143,26 +147,14 @@ function progressReporter(output: Output, display: ProgressDisplay): (progress: 
 function tell(output: Output, report: TreeReport, totalMs: number): void {
   const { red } = output.palette
   for (const { path, code } of report.failures) output.line(`${red('failed')}  ${path}  ${code}`)
-  output.line(reportText(report, totalMs))
-  output.record({ ...report, totalMs })
+  output.tell(reportText(report, totalMs), { ...report, totalMs })
   if (report.failed > 0) process.exitCode = EXIT.failed
 }
 
 export function reportText({ keptFiles, movedFiles, movedBytes, failed }: TreeReport, totalMs: number): string {
   const kept = keptFiles > 0 ? `, ${count(keptFiles)} there already` : ''
   const rest = failed > 0 ? `, ${failed} failed` : ''
-  return `${count(movedFiles)}, ${formatBytes(movedBytes)} in ${formatDuration(totalMs)}, ${formatByteRate((movedBytes * 1000) / totalMs)}${kept}${rest}`
+  return `${count(movedFiles)}, ${formatBytes(movedBytes)} in ${formatSpeed(movedBytes, totalMs)}${kept}${rest}`
 }
 
 const count = (files: number): string => `${files} ${files === 1 ? 'file' : 'files'}`
-
-/**
- * Connects while the rest of the program is still being loaded, which saves the wait for a round trip. Disposing it closes the connection
- * in any case.
- */
-export function connectEarly(address: Address): Disposable & { readonly socket: Socket } {
-  const socket = createConnection({ host: address.host, port: address.port })
-  // The later owner of the socket notices an error itself.
-  socket.on('error', () => undefined)
-  return { socket, [Symbol.dispose]: () => void socket.destroy() }
-}

@@ -1,6 +1,6 @@
 import type { Address } from '@dwcp/interface'
-import { parseAddress } from '../address.js'
 import { usageError } from '../errors.js'
+import { parseAddress } from '../flag-values.js'
 
 export const TRANSFER_PORT = 7410
 

@@ -4,16 +4,15 @@ import { credentialWarnings, disposable, errorRecord, withoutUndefined, writeAdd
 import type { ServedTree, Session } from '@dwcp/core/transfer'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import type { LogLevel } from '../node/node-log.js'
+import { createServeLog, type LogLevel, type ServeLog } from '../node/node-log.js'
 import { type Output, outputFor } from '../output.js'
 import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
 import { requireUtf8 } from '../typed-bytes.js'
 import { openMembership, reportText } from './copy.js'
-import { createServeLog, type ServeLog } from './serve-log.js'
-import { type ServeV1Flags, serveV1 } from './serve-v1.js'
 import { readIdentity, type StoreFlags, type TransferFlags } from './transfer-flags.js'
+import { type ServeV1Flags, serveV1 } from './v1.js'
 
 /**
  * A client that has lost its connection opens a new session and compares what is there already. So the server ends a session as soon as
@@ -34,7 +33,7 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
   const { address: addresses, dir, host, port, links, maxEntries, maxSize, rate, readOnly: isReadOnly = false } = flags
   const wrong = addresses?.find((address) => isIP(address) === 0)
   if (wrong !== undefined) throw usageError(`--address ${wrong}: write an IP address`)
-  using interruption = listenForInterruption()
+  using signal = listenForInterruption()
   const identity = await readIdentity(flags)
   const output = outputFor(flags.json)
   const log = createServeLog(output, flags.logLevel ?? 'info')
@@ -58,22 +57,14 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
     limits: LIMITS,
     ...withoutUndefined({ rateBytesPerSecond: rate, addresses, enroll: membership?.enroll(invitation?.enroll) }),
   })
-  const { signal } = interruption
   signal.addEventListener('abort', () => void server.close(), { once: true })
   if (signal.aborted) return
   output.line(
     `${output.palette.bold(dir)} is served on ${output.palette.cyan(writeAddress(server.address))}${isReadOnly ? ', read only' : ''}`,
   )
   if (invitation) output.line(invitationText(invitation))
-  output.record({
-    event: 'listening',
-    id: identity.nodeId,
-    address: server.address,
-    directory: dir,
-    readOnly: isReadOnly,
-    pid: process.pid,
-    ...invitationRecord(invitation),
-  })
+  const facts = { id: identity.nodeId, address: server.address, directory: dir, readOnly: isReadOnly, pid: process.pid }
+  output.record({ event: 'listening', ...facts, ...invitationRecord(invitation) })
   using _dates = warnOfDates(identity, flags.identity, log.warn)
   await using v1 = flags.v1 === undefined ? undefined : await serveV1(flags, output, log)
   signal.addEventListener('abort', () => void v1?.close(), { once: true })
@@ -91,8 +82,7 @@ function warnOfDates(security: Security, membership: string | undefined, output:
     for (const { kind, message } of credentialWarnings({ ...security, membership }, Date.now())) {
       if (said.has(message) || (kind === 'certificate' && membership !== undefined)) continue
       said.add(message)
-      output.line(output.palette.yellow(message))
-      output.record({ event: 'warning', kind, message })
+      output.tell(output.palette.yellow(message), { event: 'warning', kind, message })
     }
   }
   look()
@@ -110,8 +100,7 @@ async function tell({ error: broken, info, warn }: ServeLog, session: Session, {
     const totalMs = performance.now() - startedMs
     for (const { path: one, code } of done.failures) warn.line(`${title}: ${warn.palette.red('failed')}  ${one}  ${code}`)
     const output = done.failures.length > 0 ? warn : info
-    output.line(`${title}: ${reportText(done, totalMs)}`)
-    output.record({ event: 'done', peer, direction, path, totalMs, ...done })
+    output.tell(`${title}: ${reportText(done, totalMs)}`, { event: 'done', peer, direction, path, totalMs, ...done })
   } catch (error) {
     const record = errorRecord(error)
     broken.line(`${title}: ${broken.palette.red('broke off')}, ${record.code}: ${record.message}`)

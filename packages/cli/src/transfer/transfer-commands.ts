@@ -1,15 +1,13 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { addDirectoryFlag } from '../node/node-flags.js'
+import { InvalidArgumentError } from 'commander'
+import type { Command } from '../command.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { LOG_LEVELS } from '../node/node-log.js'
-import type { ControlFlags } from '../specs/reach-control.js'
 import { getSpecs } from '../specs/spec-commands.js'
 import { parseBytes } from '../units.js'
-import type { GetFlags } from './get.js'
 import { TRANSFER_PORT } from './location.js'
-import type { SendFlags } from './send.js'
 import type { ServeFlags } from './serve.js'
-import { V1_PORT } from './serve-v1.js'
-import { addCopyFlags, addStoreFlags, addTransferFlags, parsePort } from './transfer-flags.js'
+import { addCopyFlags, addStoreFlags, addTransferFlags, type CopyFlags, parsePort } from './transfer-flags.js'
+import { sendFileV1, V1_PORT } from './v1.js'
 
 const RESUME = 'If it fails, run it again: it skips complete files, and continues large ones.'
 
@@ -51,8 +49,8 @@ export function addTransferCommands(program: Command): void {
       'the networks of accepted v1 senders, such as 10.0.0.0/24; everyone there must be trusted, because v1 has no TLS',
     )
     .option('--max-entries <number>', 'the most files, directories and links in one transfer', parseCount)
-    .option('--max-size <bytes>', 'the most bytes in one transfer, such as 100GiB', (text) => parseBytes(text, '--max-size'))
-    .addOption(new Option('--log-level <level>', 'the lowest level that is printed').choices(LOG_LEVELS).default('info'))
+    .parsed('--max-size <bytes>', 'the most bytes in one transfer, such as 100GiB', parseBytes)
+    .choice('--log-level <level>', 'the lowest level that is printed', LOG_LEVELS, 'info')
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serveDirectory(flags))
   addStoreFlags(addCopyFlags(program.command('send')), 'the symbolic links that the other side accepts over ssh')
@@ -65,9 +63,9 @@ export function addTransferCommands(program: Command): void {
       'the files and directories to send, and last the destination: dwcp://host:port/directory or user@host:directory. A slash after a directory sends its content only.',
     )
     .addHelpText('after', SEND_EXAMPLES)
-    .action(async (words: readonly string[], flags: SendFlags) => {
-      if (flags.v1 === true) await (await import('./send-v1.js')).sendFileV1(words, flags)
-      else await (await import('./send.js')).sendPaths(words, flags)
+    .action(async (words: readonly string[], flags: CopyFlags & { readonly v1?: boolean }) => {
+      if (flags.v1 === true) await sendFileV1(words, flags)
+      else await (await import('./send-and-get.js')).sendPaths(words, flags)
     })
   addDirectoryFlag(addStoreFlags(addCopyFlags(program.command('get'))))
     .summary('get files and directories, or list the specs')
@@ -80,9 +78,9 @@ export function addTransferCommands(program: Command): void {
       'dwcp://host:port/path or user@host:path, all of one host, and last the local directory. A slash after a path gets its content only.',
     )
     .addHelpText('after', GET_EXAMPLES)
-    .action(async (words: readonly string[], flags: GetFlags & ControlFlags) =>
+    .action(async (words: readonly string[], flags: CopyFlags & DirectoryFlags) =>
       // Each source has a colon, and no spec has one.
-      words.length > 1 || words[0]?.includes(':') ? (await import('./get.js')).getPaths(words, flags) : getSpecs(words[0], flags),
+      words.length > 1 || words[0]?.includes(':') ? (await import('./send-and-get.js')).getPaths(words, flags) : getSpecs(words[0], flags),
     )
   program.command('transfer-agent', { hidden: true }).action(async () => (await import('./ssh/agent.js')).runAgent())
 }

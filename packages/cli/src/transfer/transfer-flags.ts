@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
-import { withoutUndefined } from '@dwcp/base'
 import type { ConnectOptions } from '@dwcp/core/transfer'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError } from 'commander'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { parseBitRate, parseByteRate, parseDuration } from '../units.js'
@@ -20,7 +20,7 @@ export interface SshFlags {
   readonly dataPort: number
 }
 
-export interface CopyFlags extends TransferFlags, SshFlags {
+export interface CopyFlags extends TransferFlags, SshFlags, StoreFlags {
   readonly checksum?: boolean
   readonly resume: boolean
   readonly streams: number | 'auto'
@@ -38,7 +38,7 @@ export function addTransferFlags(command: Command): Command {
   return addSecurityFlags(command)
     .option('--plain', 'no TLS; both ends must use it; short for --plaintext trusted-network')
     .option('--rate <rate>', 'the highest rate, such as 200m (bits) or 20MiB/s', parseRate)
-    .option('--json', 'print one JSON object on each line')
+    .jsonLines()
 }
 
 export function addCopyFlags(command: Command): Command {
@@ -56,9 +56,7 @@ export function addCopyFlags(command: Command): Command {
 }
 
 export function addStoreFlags(command: Command, what = 'the symbolic links to accept'): Command {
-  return command.addOption(
-    new Option('--links <which>', `${what}: those that stay inside the directory, or all`).choices(['inside', 'all']).default('inside'),
-  )
+  return command.choice('--links <which>', `${what}: those that stay inside the directory, or all`, ['inside', 'all'], 'inside')
 }
 
 /**
@@ -70,14 +68,6 @@ export async function readIdentity(flags: TransferFlags): Promise<Security & { r
   if (flags.plain === true && flags.plaintext !== undefined) throw usageError('--plain and --plaintext: give one')
   const security = await readSecurity(flags.plain === true ? { ...flags, plaintext: 'trusted-network' } : flags)
   return { ...security, nodeId: certifiedName(security) ?? `transfer-${hostname()}` }
-}
-
-export function sessionOptions(
-  identity: Security & { readonly nodeId: string },
-  { expect, ...flags }: CopyFlags,
-  direction: 'send' | 'receive',
-): Omit<ConnectOptions, 'signal'> {
-  return { ...identity, ...flowOptions(flags, direction), ...withoutUndefined({ expect }) }
 }
 
 export type FlowOptions = Pick<ConnectOptions, 'streams' | 'rateBytesPerSecond' | 'receiveBytesPerSecond'>

@@ -10,9 +10,9 @@ import { AGENT, CALLER, decodeOrder, encodeRefusal, encodeWelcome, LINE_BYTES_MA
 
 /** Sends or receives files for the caller that has started this agent over ssh, until the standard input ends. */
 export async function runAgent(): Promise<void> {
-  using interruption = listenForInterruption()
+  using signal = listenForInterruption()
   try {
-    for await (const line of readJsonLines(process.stdin, LINE_BYTES_MAX)) return await serveCaller(decodeOrder(line), interruption.signal)
+    for await (const line of readJsonLines(process.stdin, LINE_BYTES_MAX)) return await serveCaller(decodeOrder(line), signal)
     throw cliError('ERR_CLI_SSH', 'the standard input ended before it said what to do')
   } catch (error) {
     process.stdout.write(encodeRefusal(errorRecord(error)))

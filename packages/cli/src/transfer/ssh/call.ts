@@ -3,10 +3,11 @@ import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { readJsonLines } from '@dwcp/base'
-import { connect, createEphemeralCredentials, type EphemeralCredentials, type Session } from '@dwcp/core/transfer'
+import { onAbort, readJsonLines } from '@dwcp/base'
+import { connect, createEphemeralCredentials, type EphemeralCredentials } from '@dwcp/core/transfer'
 import { cliError } from '../../errors.js'
 import type { PostQuantumFlag } from '../../security-flags.js'
+import type { Remote } from '../copy.js'
 import type { FlowOptions, SshFlags } from '../transfer-flags.js'
 import { wordsOf } from './command-words.js'
 import { AGENT, CALLER, decodeWelcome, encodeOrder, LINE_BYTES_MAX, type Order, type Welcome } from './messages.js'
@@ -17,13 +18,6 @@ export interface SshOptions extends SshFlags, PostQuantumFlag {
   readonly session: FlowOptions
 }
 
-/** Opens sessions with an agent that is started over ssh. The agent ends when this is disposed. */
-export interface SshCaller extends AsyncDisposable {
-  /** The requested paths, as the latest agent has resolved them. */
-  readonly paths: readonly string[]
-  connect(signal: AbortSignal): Promise<Session>
-}
-
 type Ssh = ChildProcessByStdio<Writable, Readable, null>
 
 const END_TIMEOUT_MS = 5000
@@ -32,7 +26,7 @@ const END_TIMEOUT_MS = 5000
  * Starts `dwcp` on another machine over the system's ssh, which authenticates the user. Both ends create a key for this purpose only and
  * exchange their certificates through ssh. The data then flows over a separate session with mutual TLS 1.3 that accepts nobody else.
  */
-export function createSshCaller(options: SshOptions): SshCaller {
+export function createSshCaller(options: SshOptions): Remote {
   const { host, ssh, order, postQuantum } = options
   const session = { ...options.session, ...(postQuantum && { postQuantum }) }
   let credentials: EphemeralCredentials | undefined
@@ -62,8 +56,7 @@ async function start(options: SshOptions, cert: string, signal: AbortSignal): Pr
   ended.catch(() => undefined)
   // Errors of writing to an ended process are ignored, since its exit is noticed anyway.
   child.stdin.on('error', () => undefined)
-  const stop = (): void => void child.kill()
-  signal.addEventListener('abort', stop, { once: true })
+  using _stopped = onAbort(signal, () => void child.kill())
   try {
     child.stdin.write(encodeOrder({ ...order, cert, port }))
     for await (const line of readJsonLines(child.stdout, LINE_BYTES_MAX)) {
@@ -81,8 +74,6 @@ async function start(options: SshOptions, cert: string, signal: AbortSignal): Pr
   } catch (error) {
     await end(child)
     throw signal.aborted ? signal.reason : error
-  } finally {
-    signal.removeEventListener('abort', stop)
   }
 }
 

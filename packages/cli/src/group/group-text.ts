@@ -1,5 +1,5 @@
 // The command knows these rules itself, so that it need not load the protocols to explain them.
-import type { GroupStatus } from '@dwcp/core/consensus'
+import type { Evidence, GroupStatus } from '@dwcp/core/consensus'
 
 export const PBFT_MEMBERS_MIN = 4
 export const PBFT_MEMBERS_MAX = 16
@@ -15,3 +15,6 @@ export function quorumText({ members, protocol }: GroupStatus): string {
   const count = protocol === 'pbft' ? quorumOf(voters.length, protocol) : 'more than half'
   return `${count} of ${voters.join(', ')} must run and reach each other`
 }
+
+export const evidenceText = ({ epoch, kind, member }: Evidence): string =>
+  `${member} has lied: in epoch ${epoch} it signed two ${kind} messages that contradict each other`

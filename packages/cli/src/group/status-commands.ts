@@ -1,12 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Evidence } from '@dwcp/core/consensus'
-import type { Command } from 'commander'
-import { type Output, outputFor } from '../output.js'
+import type { Command } from '../command.js'
+import type { Output } from '../output.js'
 import { failCheck, printProblems } from '../problems.js'
+import { readText } from '../security/text-files.js'
+import { closeAll } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
-import { evidenceText } from './evidence-command.js'
+import { evidenceText, quorumText } from './group-text.js'
 import { addMemberFlags, type MemberFlags, type MemberStatus, reachMembers } from './members.js'
-import { quorumText } from './quorum.js'
 
 /** A group that is electing a leader or switching its protocol has no majority for a moment, which is no reason to fail. */
 const ELECTION_MS = 2000
@@ -21,8 +22,7 @@ export function addStatusCommand(cluster: Command): void {
     .action(showStatus)
 }
 
-async function showStatus({ dir, json = false, timeout }: MemberFlags): Promise<void> {
-  const output = outputFor(json)
+async function showStatus({ dir, timeout }: MemberFlags, { output }: Command): Promise<void> {
   const untilMs = performance.now() + Math.min(timeout, ELECTION_MS)
   let statuses = await statusesIn(dir)
   while (!statuses.some(hasMajority) && performance.now() < untilMs) {
@@ -38,28 +38,14 @@ async function showStatus({ dir, json = false, timeout }: MemberFlags): Promise<
   const evidence = [...new Map(statuses.flatMap((status) => status.evidence ?? []).map((proof) => [proof.key, proof])).values()]
   print(latest, statuses, evidence, output)
   const { epoch, keys, leader = null, members, operators, primary = null, problem = null, protocol, term, view = null } = latest
-  output.record({
-    protocol,
-    epoch,
-    leader,
-    term,
-    primary,
-    view,
-    members,
-    problem,
-    evidence,
-    keys,
-    operators,
-    nodes: statuses,
-    hasMajority: working.length > 0,
-    answering: latest.answering,
-  })
+  const group = { protocol, epoch, leader, term, primary, view, members, problem, evidence, keys, operators }
+  output.record({ ...group, nodes: statuses, hasMajority: working.length > 0, answering: latest.answering })
   if (working.length === 0) failCheck(`the group has no majority: ${whyNoMajority(latest)}`)
 }
 
 async function statusesIn(directories: readonly string[]): Promise<readonly MemberStatus[]> {
   const reached = await reachMembers(directories)
-  for (const { caller } of reached) caller.close()
+  closeAll(reached)
   return reached.map(({ status }) => status)
 }
 
@@ -87,7 +73,7 @@ function print(latest: MemberStatus, statuses: readonly MemberStatus[], evidence
       status === undefined ? '—' : `${status.appliedIndex} of ${status.commitIndex}`,
     ]
   })
-  for (const line of formatTable(['node', 'part', 'role', right('applied')], rows)) output.line(`  ${line}`)
+  output.lines(formatTable(['node', 'part', 'role', right('applied')], rows), '  ')
   output.line(`protocol ${protocol}, epoch ${epoch}`)
   for (const problem of new Set(statuses.flatMap((status) => status.problem ?? []))) output.line(yellow(problem))
   const problems = statuses.flatMap((status) => status.problems ?? []).filter(({ kind }) => !SHOWN_ABOVE.includes(kind))
@@ -99,4 +85,18 @@ function roleOf({ contact, protocol, role }: MemberStatus): string {
   if (contact === 'cut off') return contact
   if (protocol !== 'pbft') return role
   return role === 'leader' ? 'primary' : role === 'follower' ? 'backup' : 'changes view'
+}
+
+export function addEvidenceCommand(cluster: Command): void {
+  cluster
+    .command('check-proof')
+    .description('Checks a proof that a member has lied, without the group. "dwcp cluster status --json" has the proofs and the keys.')
+    .argument('<file>', 'the proof in base64; - reads standard input')
+    .json()
+    .action(async (file: string, _flags: unknown, { output }: Command) => {
+      const { checkEvidence } = await import('@dwcp/core/consensus')
+      const evidence = checkEvidence((await readText(file, 'check-proof')).trim())
+      output.line(evidenceText(evidence))
+      output.tell(`This holds if ${evidence.key} was its key in the cluster "${evidence.cluster}".`, evidence)
+    })
 }

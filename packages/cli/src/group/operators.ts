@@ -1,12 +1,20 @@
-// The keys that sign orders for a PBFT group. Only the command that gives an order reads a private one.
+// The protocol of a group, and the keys that sign orders for it under PBFT. Only the command that gives an order reads a private one.
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { messageOf } from '@dwcp/base'
+import type { NodeGroupOptions } from '@dwcp/core'
+import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
-import { type IdentityFlag, identityDirectory } from '../security/identity-flag.js'
+import { printNotice } from '../output.js'
 import { readText } from '../security/text-files.js'
+import { type IdentityFlag, identityDirectory, type Security } from '../security-flags.js'
 import { stateRoot } from '../state-directory.js'
+
+export interface ProtocolFlags extends Pick<NodeGroupOptions, 'protocol'> {
+  readonly operator?: readonly string[]
+}
 
 export interface SigningFlags extends IdentityFlag {
   readonly operatorKey?: string
@@ -14,10 +22,45 @@ export interface SigningFlags extends IdentityFlag {
 
 type Sign = (order: Uint8Array) => Uint8Array
 
+export function addProtocolFlags(command: Command): Command {
+  const protocol = 'the protocol of a new group; auto takes pbft if a member is outside the trusted domain (default: raft)'
+  return command
+    .choice('--protocol <name>', protocol, ['raft', 'pbft', 'auto'])
+    .repeated(
+      '--operator <file>',
+      'a public key or certificate (PEM) whose orders a PBFT group follows; can be repeated (default: the authority of TLS, or else a key of this user)',
+    )
+}
+
+/** The option `operators` of a group. With TLS it is left to the node, which takes the authorities. @throws `ERR_CLI_USAGE` */
+export async function readOperators({ operator }: ProtocolFlags, security: Security): Promise<readonly string[] | undefined> {
+  if (operator !== undefined) return Promise.all(operator.map(readPublicKey))
+  if ('tls' in security) return undefined
+  try {
+    return [await ownOperator()]
+  } catch (error) {
+    // The user of a service may have no home, and its group works without an operator.
+    printNotice(`dwcp: this node names no operator for PBFT, unless you give --operator: ${messageOf(error)}`)
+    return undefined
+  }
+}
+
+async function readPublicKey(file: string): Promise<string> {
+  const pem = await readText(file, '--operator')
+  if (pem.includes('PRIVATE KEY'))
+    throw usageError(`--operator ${file}: a node must not have this private key: give what "openssl pkey -pubout" makes of it`)
+  try {
+    createPublicKey(pem)
+  } catch (cause) {
+    throw usageError(`--operator ${file}: this is no public key or certificate in PEM`, cause)
+  }
+  return pem
+}
+
 const ownDirectory = (): string => join(stateRoot(), '..', 'dwcp-operator')
 
 /** The public key of this user as an operator, in PEM. The pair is made on first use. */
-export async function ownOperator(): Promise<string> {
+async function ownOperator(): Promise<string> {
   const directory = ownDirectory()
   if (!existsSync(directory)) await createPair(directory)
   return readText(join(directory, 'public.pem'), "the operator's key")

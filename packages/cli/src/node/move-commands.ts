@@ -1,14 +1,14 @@
 import { LinkedAbort } from '@dwcp/base'
-import type { FleetMigrationReport } from '@dwcp/core'
+import type { FleetMigrationReport, MigrationProgress, PrefetchReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
-import { type Command, Option } from 'commander'
-import { answerWith } from '../control/call.js'
+import type { Command } from '../command.js'
+import { answerWith, hasFields } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import { cliError, usageError } from '../errors.js'
 import { isFleetView, reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
 import { migrationLines, roundLines } from '../migration-text.js'
-import { type Output, outputFor } from '../output.js'
+import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { type MoveProgress, showMove } from './move-progress.js'
@@ -24,7 +24,7 @@ interface MigrateFlags extends DirectoryFlags {
   readonly connect?: string
 }
 
-export function addMigrateCommand(program: Command): void {
+export function addMoveCommands(program: Command): void {
   addDirectoryFlag(program.command('migrate'))
     .summary('move a running workload to another node')
     .description(
@@ -36,31 +36,57 @@ export function addMigrateCommand(program: Command): void {
       '--to <host:port>',
       'the address or the name of the target, auto for the best node of the fleet, or cluster:NAME for a peer',
     )
-    .option('--downtime <duration>', 'how long the workload may be stopped (default: 100ms, and 300ms for a machine)', (text) =>
-      parseDuration(text, '--downtime'),
-    )
+    .parsed('--downtime <duration>', 'how long the workload may be stopped (default: 100ms, and 300ms for a machine)', parseDuration)
     .option('--exceed-downtime', 'finish the migration even if the workload is stopped for longer')
-    .addOption(new Option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload').conflicts('exceedDowntime'))
+    .option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload')
+    .conflicts('exceedDowntime')
     .option('--connect <uri>', 'the libvirt of the target, such as qemu+ssh://b/system')
-    .option('--json', 'print one JSON object on each line; the last one is the report')
-    .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags) => {
-      using interruption = listenForInterruption()
-      const output = outputFor(flags.json)
+    .json('print one JSON object on each line; the last one is the report')
+    .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags, { output }: Command) => {
+      using signal = listenForInterruption()
       if (domain !== undefined && connect !== undefined) {
         if (flags.dir.some(isApi)) throw usageError('--libvirt runs virsh beside the node, so it cannot go with --api')
         const { migrateDomain } = await import('./migrate-domain.js')
-        return await migrateDomain({ ...flags, domain, connect, virshOptions: words }, output, interruption.signal)
+        return await migrateDomain({ ...flags, domain, connect, virshOptions: words }, output, signal)
       }
       if (domain !== undefined || connect !== undefined) throw usageError('--libvirt and --connect go together: give both')
       const [workload] = words
       if (workload === undefined || words.length > 1) throw usageError('name one workload, as in: dwcp migrate db --to b')
-      await migrate(workload, flags, output, interruption.signal)
+      await migrate(workload, flags, output, signal)
+    })
+  addDirectoryFlag(program.command('prefetch'))
+    .summary('send most of a workload to another node in advance')
+    .description(
+      'Gives another node a baseline of a running machine or program, with only the share of the link that other traffic leaves. The workload runs on where it is, and a later migration to that node sends only what has changed since.',
+    )
+    .argument('<workload>')
+    .requiredOption('--to <host:port>', 'the address or the name of the target')
+    .json('print one JSON object on each line; the last one is the report')
+    .action(async (workload: string, { dir, to }: Pick<MigrateFlags, 'dir' | 'to'>, { output }: Command) => {
+      using signal = listenForInterruption()
+      const { caller } = await findOrderTaker('prefetch', workload, dir)
+      using display = await createProgressDisplay(output)
+      display.begin(`${workload} → ${to}`)
+      const onEvent = (event: object): void => {
+        if (!hasFields<MigrationProgress>(event, 'phase', 'rawBytes')) return
+        display.migration(event)
+        output.record({ event: 'progress', workload, ...event })
+      }
+      const answer = await caller.call('prefetch', { workload, to }, { signal, onEvent }).finally(() => caller.close())
+      const report = answerWith<PrefetchReport>(answer, 'to', 'wireBytes')
+      display.end()
+      output.line(
+        `${output.palette.green('✓')} ${output.palette.bold(report.to)} has a baseline of ${workload}, which runs on ${report.from}`,
+      )
+      output.line(`  ${formatBytes(report.rawBytes)} as ${formatBytes(report.wireBytes)} in ${formatDuration(report.totalMs)}`)
+      output.record({ event: 'prefetched', ...report })
     })
 }
 
 async function migrate(workload: string, flags: MigrateFlags, output: Output, signal: AbortSignal): Promise<void> {
   const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
-  const { caller, directory, ...taker } = await findOrderTaker('migrate', workload, flags.dir)
+  using taker = await findOrderTaker('migrate', workload, flags.dir)
+  const { caller, directory } = taker
   // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.
   const isByName = flags.to.startsWith('cluster:') || (isApi(directory) && !flags.to.includes(':'))
   const owner = taker.owner ?? (isByName ? 'its node' : undefined)
@@ -89,7 +115,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
       `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
     )
     if (report.placement) output.line(`  ${report.placement.reason}`)
-    for (const line of [...roundLines(report), ...migrationLines(report)]) output.line(`  ${line}`)
+    output.lines([...roundLines(report), ...migrationLines(report)], '  ')
     output.record({ event: 'migrated', ...report })
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
@@ -100,7 +126,6 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${where}`, error)
   } finally {
     watching.abort()
-    caller.close()
   }
 }
 
@@ -111,12 +136,12 @@ async function watchRemote(
   signal: AbortSignal,
   onProgress: (now: MoveProgress) => void,
 ): Promise<void> {
-  const { caller } = await reachFleet([directory])
+  using node = await reachFleet([directory])
   const onEvent = (event: object): void => {
     const migration = isFleetView(event) ? event.workloads.find(({ id }) => id === workload)?.migration : undefined
     if (migration !== undefined && !signal.aborted) onProgress(migration)
   }
-  await caller.call('fleet-watch', {}, { signal, onEvent }).finally(() => caller.close())
+  await node.caller.call('fleet-watch', {}, { signal, onEvent })
 }
 
 function printRemote(report: FleetMigrationReport, output: Output): void {
@@ -126,6 +151,5 @@ function printRemote(report: FleetMigrationReport, output: Output): void {
   )
   if (placement) output.line(`  ${placement.reason}`)
   output.line(`  it came from ${from} in ${formatDuration(totalMs)}, and stood still for ${formatDuration(pausedMs)}`)
-  output.line(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`)
-  output.record({ event: 'migrated', ...report })
+  output.tell(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`, { event: 'migrated', ...report })
 }

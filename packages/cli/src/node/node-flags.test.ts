@@ -1,6 +1,6 @@
-import { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { addDurableFlags, readDurable } from './durable-flags.ts'
+import { Command } from '../command.ts'
+import { addDurableFlags, readDurable } from './node-flags.ts'
 
 test('the flags of a durable workload become its options', () => {
   const words = ['--durable', '--replicas', '2', '--wait-for-copies', '--take-over', '1.5s']

@@ -1,11 +1,16 @@
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errorRecord, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { V1Refusal, V1Server, V1Transfer } from '@dwcp/core/transfer'
 import { isDwcpError } from '@dwcp/interface'
 import { usageError } from '../errors.js'
-import type { Output } from '../output.js'
-import { formatBytes } from '../units.js'
-import type { ServeLog } from './serve-log.js'
+import { listenForInterruption } from '../interruption.js'
+import type { ServeLog } from '../node/node-log.js'
+import { type Output, outputFor } from '../output.js'
+import { createProgressDisplay } from '../progress-display.js'
+import { formatBytes, formatSpeed } from '../units.js'
+import { parseLocation } from './location.js'
+import type { CopyFlags } from './transfer-flags.js'
 
 /** The flags of `dwcp serve` that also count for v1 senders, and those for them alone. */
 export interface ServeV1Flags {
@@ -22,6 +27,18 @@ export const V1_PORT = 7411
 const TRANSFER_BYTES_MAX = 2 ** 32 - 1
 /** A sender is refused on each of its connections, but the refusal is printed only once in this time. */
 const REFUSAL_MS = 10_000
+
+/** The flags for features that v1 does not have. */
+const NOT_IN_V1 = {
+  identity: '--identity',
+  tlsKey: '--tls-key',
+  tlsCert: '--tls-cert',
+  tlsCa: '--tls-ca',
+  postQuantum: '--post-quantum',
+  expect: '--expect',
+  checksum: '--checksum',
+  rate: '--rate',
+} as const satisfies Partial<Record<keyof CopyFlags, string>>
 
 /**
  * Receives files from v1 senders. Each gets a new name, since v1 sends no names.
@@ -55,8 +72,7 @@ function refusalPrinter(output: Output): (refusal: V1Refusal) => void {
     const atMs = performance.now()
     if (text === last.said && atMs - last.atMs < REFUSAL_MS) return
     last = { said: text, atMs }
-    output.line(text)
-    output.record({ event: 'refused', peer: from, protocol: 'v1', error })
+    output.tell(text, { event: 'refused', peer: from, protocol: 'v1', error })
   }
 }
 
@@ -90,4 +106,42 @@ async function saveTransfer(transfer: V1Transfer, path: string, log: ServeLog): 
     log.error.line(`from ${from}, v1: ${log.error.palette.red('broke off')}, ${record.code}: ${record.message}`)
     log.error.record({ event: 'broke-off', peer: from, direction: 'in', path, protocol: 'v1', error: record })
   }
+}
+
+/**
+ * Sends one file to a v1 node, which has no names, no TLS, no checksums and no resumption.
+ *
+ * @throws `ERR_CLI_USAGE`, and the errors of `sendV1`.
+ */
+export async function sendFileV1(words: readonly string[], flags: CopyFlags): Promise<void> {
+  const [file, place, ...more] = words
+  if (file === undefined || place === undefined || more.length > 0)
+    throw usageError('--v1 sends one file: dwcp send --v1 FILE dwcp://host:port')
+  for (const [name, flag] of Object.entries(NOT_IN_V1))
+    if (Object.entries(flags).some(([given, value]) => given === name && value !== undefined))
+      throw usageError(`--v1 and ${flag}: v1 does not support it, so leave one of them out`)
+  const location = parseLocation(place)
+  if (location.kind !== 'served' || location.path !== '')
+    throw usageError(`${place}: write dwcp://host:port after --v1, which carries no paths`)
+  if (!(await stat(file)).isFile()) throw usageError(`${file}: --v1 sends one file, and no directories`)
+  const { address } = location
+  const { fileSource, sendV1 } = await import('@dwcp/core/transfer')
+  using signal = listenForInterruption()
+  const output = outputFor(flags.json)
+  using display = await createProgressDisplay(output)
+  const source = await fileSource(file)
+  const startedMs = performance.now()
+  display.begin(file)
+  const isTrusted = flags.plain === true || flags.plaintext === 'trusted-network'
+  const sent = await sendV1(address, source, {
+    plaintext: isTrusted ? 'trusted-network' : true,
+    signal,
+    ...(flags.streams === 'auto' ? {} : { connections: flags.streams }),
+    onProgress: ({ doneBytes, lengthBytes }) => display.amount(doneBytes, lengthBytes, doneBytes),
+  })
+  display.end()
+  const totalMs = performance.now() - startedMs
+  const { lengthBytes, wasClosedByPeer } = sent
+  const end = wasClosedByPeer ? 'the peer closed in order' : 'whether it has all, v1 does not say'
+  output.tell(`${formatBytes(lengthBytes)} in ${formatSpeed(lengthBytes, totalMs)}: ${end}`, { ...sent, totalMs })
 }

@@ -1,17 +1,17 @@
 import type { WorkloadStatus } from '@dwcp/core'
-import type { Command } from 'commander'
-import { answerWith, closing } from '../control/call.js'
+import type { Command } from '../command.js'
+import { answerWith } from '../control/call.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
 
-export function addDurableCommands(program: Command): void {
+export function addOrderCommands(program: Command): void {
   addDirectoryFlag(program.command('revive'))
     .summary('let a durable workload go on after its program has failed')
     .description('Lets a durable workload go on from its state before the failure. The requests that it was working on are refused.')
     .argument('<workload>')
-    .option('--json', 'print one JSON object')
+    .json()
     .action((workload: string, flags: DirectoryFlags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
   addDirectoryFlag(program.command('upgrade'))
     .summary('replace the program of a durable workload')
@@ -20,10 +20,22 @@ export function addDurableCommands(program: Command): void {
     )
     .argument('<workload>')
     .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
-    .option('--json', 'print one JSON object')
+    .json()
     .action((workload: string, source: string, flags: DirectoryFlags) =>
       callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),
     )
+  addDirectoryFlag(program.command('end'))
+    .summary('end a workload and delete its state')
+    .description('Ends a workload on a node of this user, or of its fleet. Its state is deleted, and its name can be used again.')
+    .argument('<workload>')
+    .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
+    .json()
+    .action(async (workload: string, { dir, reason }: DirectoryFlags & { readonly reason: string }, { output }: Command) => {
+      using taker = await findOrderTaker('end', workload, dir)
+      const { caller, directory, owner } = taker
+      await caller.call('end', { workload, reason })
+      output.tell(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`, { workload, ended: true, reason, directory })
+    })
 }
 
 async function callOwner(
@@ -32,11 +44,9 @@ async function callOwner(
   { dir, json }: DirectoryFlags,
   success: string,
 ): Promise<void> {
-  const { caller, directory } = await findOrderTaker(operation, workload, dir)
-  using _closed = closing(caller)
+  using taker = await findOrderTaker(operation, workload, dir)
+  const { caller, directory } = taker
   const args = { workload, ...(source !== undefined && (await programArguments(source, directory))) }
   const status = answerWith<WorkloadStatus>(await caller.call(operation, args), 'id', 'state')
-  const output = outputFor(json)
-  output.line(success)
-  output.record({ ...status, directory })
+  outputFor(json).tell(success, { ...status, directory })
 }

@@ -1,6 +1,16 @@
+import { resolve } from 'node:path'
+import { readAddress } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
-import { usageError } from '../errors.js'
-import { parseBytes } from '../units.js'
+import type { Address } from '@dwcp/interface'
+import { usageError } from './errors.js'
+import { parseBytes } from './units.js'
+
+/** Reads `host:port`, with an IPv6 host in brackets. @throws `ERR_CLI_USAGE` */
+export function parseAddress(text: string, name: string): Address {
+  const address = readAddress(text)
+  if (address === undefined) throw usageError(`${name} ${text}: write host:port, such as 127.0.0.1:7400 or [::1]:7400`)
+  return address
+}
 
 /** Reads `name=value,name=value`. @throws `ERR_CLI_USAGE` */
 export function parsePairs(text: string, flag: string): Readonly<Record<string, string>> {
@@ -23,3 +33,5 @@ export function parseResources(text: string, flag: string): Partial<NodeResource
     ...(memory === undefined ? {} : { memoryBytes: parseBytes(memory, flag) }),
   }
 }
+
+export const parsePath = (text: string): string => resolve(text)

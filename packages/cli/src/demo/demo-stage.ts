@@ -1,0 +1,79 @@
+// What the demos share: cleaning up, and two nodes between which workloads move.
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { unlessAborted, writeAddress } from '@dwcp/base'
+import type { ControlCaller } from '../control/call.js'
+import { statusOf } from '../node/running-node.js'
+import { ownCommand, startNodeProcess } from './child.js'
+import { type DemoNetwork, openDemoNetwork } from './demo-network.js'
+import type { DemoLink, DemoNode } from './demo-options.js'
+
+/** Collects what is to be undone, which happens in reverse order. */
+export interface CleanUp {
+  defer(step: () => PromiseLike<unknown>): void
+  use<Part extends AsyncDisposable>(part: Part): Part
+}
+
+export interface StagedNode extends DemoNode {
+  readonly caller: ControlCaller
+}
+
+export interface Stage {
+  readonly network: DemoNetwork
+  readonly a: StagedNode
+  readonly b: StagedNode
+  /** Both nodes, as a report names them. */
+  readonly nodes: readonly DemoNode[]
+}
+
+interface StageOptions {
+  readonly link?: DemoLink
+  readonly keep?: boolean
+  readonly signal: AbortSignal
+  /** Further flags of `dwcp node`. */
+  readonly flags?: readonly string[]
+}
+
+/** Runs a demo and then cleans up, unless it has succeeded and is to be kept. An abort cleans up at once, which makes the demo fail. */
+export async function withCleanUp<Report>({ keep, signal }: StageOptions, run: (cleanUp: CleanUp) => Promise<Report>): Promise<Report> {
+  const undo: (() => PromiseLike<unknown>)[] = []
+  const undoAll = async (): Promise<void> => {
+    for (let step = undo.pop(); step !== undefined; step = undo.pop()) await step()
+  }
+  const show = run({
+    defer: (step) => undo.push(step),
+    use(part) {
+      undo.push(() => part[Symbol.asyncDispose]())
+      return part
+    },
+  })
+  try {
+    const report = await unlessAborted(signal, show)
+    if (!keep) await undoAll()
+    return report
+  } catch (error) {
+    await undoAll()
+    // `show` fails soon, because its processes are gone. Whatever it has started in the meantime is undone too.
+    await show.catch(() => undefined)
+    await undoAll()
+    throw error
+  }
+}
+
+/** Opens the network, and starts a node on each side of it, with its folder in `directory`. */
+export async function openStage(directory: string, options: StageOptions, cleanUp: CleanUp): Promise<Stage> {
+  const { link = { kind: 'loopback' }, keep = false, signal, flags = [] } = options
+  const network = cleanUp.use(await openDemoNetwork(link, keep))
+  const plaintext = network.plaintext === true ? 'loopback' : network.plaintext
+  const start = async (side: 'a' | 'b'): Promise<StagedNode> => {
+    const [id, home] = [`demo-${side}`, join(directory, side)]
+    await mkdir(home)
+    const words = ['--node-id', id, '--dir', home, '--listen', `${network.address(side)}:0`, '--plaintext', plaintext, '--json']
+    const command = network.command(side, ownCommand('node', ...words, ...(keep ? [] : ['--attached']), ...flags))
+    const { caller } = cleanUp.use(await startNodeProcess(command, { directory: home, signal, stay: keep }))
+    const { address, pid } = await statusOf({ caller })
+    return { id, address: writeAddress(address), pid, directory: home, caller }
+  }
+  const [a, b] = [await start('a'), await start('b')]
+  return { network, a, b, nodes: [a, b].map(({ caller: _caller, ...node }) => node) }
+}

@@ -1,0 +1,82 @@
+import { Readable } from 'node:stream'
+import { writeWholeFile } from '@dwcp/base'
+import type { RunOptions, StartedWorkload } from '@dwcp/core'
+import type { Command } from '../command.js'
+import { answerWith } from '../control/call.js'
+import { isApi } from '../control/control-socket.js'
+import { usageError, versionMismatch } from '../errors.js'
+import { parsePairs, parseResources } from '../flag-values.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
+import { formatBytes } from '../units.js'
+import { addDirectoryFlag, addDurableFlags, addShardsFlag, type DirectoryFlags, type DurableFlags, readDurable } from './node-flags.js'
+import { findOnlyNode, statusOf } from './running-node.js'
+
+interface StartFlags extends DirectoryFlags, DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
+  readonly id?: string
+  readonly machine?: string
+}
+
+export function addStartCommands(program: Command): void {
+  addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))
+    .summary('start a program or a virtual machine on a running node')
+    .description(
+      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
+    )
+    .argument('[file]', 'the program')
+    .option('--machine <name>', 'start the machine of this definition, such as db for db.json in the --machines of its node')
+    .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
+    .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
+    .parsed('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', parseResources)
+    .parsed('--node-labels <pairs>', 'the labels that its node must have, such as region=eu', parsePairs)
+    .choice('--domain <where>', 'trusted keeps it in the trusted domain; any lets a drain take it out (default: any with --on auto)', [
+      'trusted',
+      'any',
+    ])
+    .json()
+    .action(async (source: string | undefined, flags: StartFlags, { output }: Command) => {
+      const { dir, id, machine, shards, on, demand, nodeLabels, domain } = flags
+      const durable = readDurable(flags)
+      if ((source === undefined) === (machine === undefined)) throw usageError('name either a program, or a machine with --machine')
+      if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
+      if (shards && machine !== undefined) throw usageError('--shards is for classes')
+      using taker = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
+      const { caller, directory } = taker
+      // A node of a former version would ignore the demand, and reports no problems.
+      if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
+      const given =
+        source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
+      const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
+      const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
+      const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
+      if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
+      else
+        output.line(`${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`)
+      if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
+      if (status.placement) output.line(`  ${status.placement.reason}`)
+      const node = durable && (await statusOf({ caller }))
+      if (node?.id.endsWith(`-${node.pid}`))
+        output.line(`  this node is named after its process: to find its workloads again, restart it with --node-id ${node.id}`)
+      output.record({ ...status, directory })
+    })
+  program
+    .command('build')
+    .summary('build a class into a WebAssembly module')
+    .description(
+      'Builds a class in TypeScript or JavaScript, with the libraries that it imports, into one module. run, start and upgrade take either the class or the module.',
+    )
+    .argument('<file>', 'the file whose default export is the class')
+    .option(
+      '-o, --output <file.wasm>',
+      'where to write the module; a file of that name is replaced (default: <name>.wasm in this directory)',
+    )
+    .json()
+    .action(async (source: string, flags: { readonly output?: string }, { output }: Command) => {
+      const { output: file = `${defaultName(source)}.wasm` } = flags
+      if (!isClassFile(source)) throw usageError(`${source}: give a .ts or .js file whose default export is a class`)
+      if (isClassFile(file)) throw usageError(`--output ${file} would replace source code: name a .wasm file`)
+      const { module } = await loadProgram(source)
+      await writeWholeFile(file, Readable.from([module]), { force: true, refuse: usageError })
+      output.tell(`${file} has ${formatBytes(module.length)}`, { file, bytes: module.length })
+    })
+}

@@ -19,7 +19,7 @@ export class Command extends PlainCommand {
   }
 
   json(description = 'print one JSON object'): this {
-    return this.json(description)
+    return this.option('--json', description)
   }
 
   jsonLines(): this {
@@ -31,9 +31,9 @@ export class Command extends PlainCommand {
     return this.addOption(option.argParser((given) => parse(given, `--${option.name()}`)))
   }
 
-  /** Adds an option whose values are collected in a list. `parse` may make several of one text. */
-  repeated(flags: string, description: string, parse: Parse<unknown> = String, none?: readonly []): this {
-    const option = new Option(flags, description).default(none)
+  /** Adds an option whose values are collected in a list. `parse` may make several of one text. With `none`, the list may be empty. */
+  repeated(flags: string, description: string, parse: Parse<unknown> = String, none?: string): this {
+    const option = new Option(flags, description).default(none && [], none)
     return this.addOption(option.argParser((given, before: readonly unknown[] = []) => before.concat(parse(given, `--${option.name()}`))))
   }
 

@@ -49,6 +49,10 @@ test('the help of the whole groups all commands by job', async () => {
   expect(stdout).not.toContain('\nCommands:')
 })
 
+test('an option that can be repeated has one default in the help', async () => {
+  expect((await run('help', 'ps')).stdout).not.toContain('(default: [])')
+})
+
 test('the help of the whole lists the exit statuses', async () => {
   expect((await run('--help')).stdout).toContain('3 not possible on this host')
 })

@@ -15,7 +15,7 @@ export function addDeltaCommand(program: Command): void {
     .summary('write TARGET as its difference from the bases')
     .description(`Encodes TARGET as its difference from the base files. They can be of any size. ${FORMAT}`)
     .argument('<target>', 'the file or block device to encode; - reads the standard input')
-    .repeated('--base <file>', 'a file that the receiver has; can be repeated, in the same order on both sides', String, [])
+    .repeated('--base <file>', 'a file that the receiver has; can be repeated, in the same order on both sides', String, 'none')
     .requiredOption('-o, --output <file>', 'where to write; - is the standard output')
     .choice('--level <level>', 'favour speed or size', LEVELS, 'balanced')
     .option('--compatible', 'write a format that dwcp 3.0.0-alpha.0 can read; images of memories take more bytes')
@@ -29,7 +29,7 @@ export function addDeltaCommand(program: Command): void {
       'Restores the file that was encoded. The output file appears only when all of it is verified. The standard output gets each block once it is verified, and the exit status tells whether the whole is right.',
     )
     .argument('<delta>', 'what `dwcp delta encode` wrote; - reads the standard input')
-    .repeated('--base <file>', 'the base files of the encoding, in the same order', String, [])
+    .repeated('--base <file>', 'the base files of the encoding, in the same order', String, 'none')
     .requiredOption('-o, --output <file>', 'where to write; - is the standard output')
     .option('--force', 'replace the output file if it exists')
     .json()

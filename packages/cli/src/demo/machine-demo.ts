@@ -8,8 +8,7 @@ import type { Output } from '../output.js'
 import type { ProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatCount, formatDuration } from '../units.js'
 import type { DemoMigration, DemoOptions, DemoReport, Proof } from './demo-options.js'
-import type { Totals } from './demo-report.js'
-import { placeLines, proofText, totalsOf } from './demo-report.js'
+import { placeLines, proofText, type Totals, totalsOf } from './demo-report.js'
 import { type CleanUp, openStage, type StagedNode, withCleanUp } from './demo-stage.js'
 
 /** Its downtime is the longest time between two answers to the client, during the migration and just after it. */

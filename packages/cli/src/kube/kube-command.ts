@@ -5,7 +5,6 @@ import { usageError } from '../errors.js'
 import { parseAddress, parsePairs } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
 import { NODE_PORT, type NodeFlags, nodeFlags, startForeground } from '../node/commands.js'
-import { outputFor } from '../output.js'
 
 interface ApiFlag {
   readonly kubeApi?: string
@@ -14,7 +13,6 @@ interface ApiFlag {
 interface ExtenderFlags extends ApiFlag {
   readonly listen: string
   readonly objectives?: Readonly<Record<string, string>>
-  readonly json?: boolean
 }
 
 const API_FLAG = ['--kube-api <url>', 'the address of "kubectl proxy" (default: the API of this pod, with its service account)'] as const
@@ -64,11 +62,11 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
   await startForeground({ ...flags, peer, group: group.includes(nodeId) ? group : [], admits: true }, NODE_PORT)
 }
 
-async function runExtender({ json, kubeApi, listen, objectives }: ExtenderFlags): Promise<void> {
+async function runExtender({ kubeApi, listen, objectives }: ExtenderFlags, { output }: Command): Promise<void> {
   const [{ KubeApi }, { serveExtender }] = await Promise.all([import('./kube-api.js'), import('./extender.js')])
   using signal = listenForInterruption()
   const placer = objectives
     ? { objectives: Object.fromEntries(Object.entries(objectives).map(([name, weight]) => [name, Number(weight)])) }
     : {}
-  await serveExtender(new KubeApi(kubeApi, signal), { listen: parseAddress(listen, '--listen'), placer, output: outputFor(json), signal })
+  await serveExtender(new KubeApi(kubeApi, signal), { listen: parseAddress(listen, '--listen'), placer, output, signal })
 }

@@ -64,7 +64,7 @@ export function addMoveCommands(program: Command): void {
     .json('print one JSON object on each line; the last one is the report')
     .action(async (workload: string, { dir, to }: Pick<MigrateFlags, 'dir' | 'to'>, { output }: Command) => {
       using signal = listenForInterruption()
-      const { caller } = await findOrderTaker('prefetch', workload, dir)
+      using taker = await findOrderTaker('prefetch', workload, dir)
       using display = await createProgressDisplay(output)
       display.begin(`${workload} → ${to}`)
       const onEvent = (event: object): void => {
@@ -72,7 +72,7 @@ export function addMoveCommands(program: Command): void {
         display.migration(event)
         output.record({ event: 'progress', workload, ...event })
       }
-      const answer = await caller.call('prefetch', { workload, to }, { signal, onEvent }).finally(() => caller.close())
+      const answer = await taker.caller.call('prefetch', { workload, to }, { signal, onEvent })
       const report = answerWith<PrefetchReport>(answer, 'to', 'wireBytes')
       display.end()
       output.line(

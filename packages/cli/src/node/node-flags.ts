@@ -28,7 +28,7 @@ const LEAST_TAKE_OVER_MS = 500
 /** Adds `--dir` and `--api`, which select the nodes to talk to and may be repeated. The action finds both in `dir`. */
 export function addDirectoryFlag(command: Command): Command {
   return command
-    .repeated('--dir <directory>', 'the directory of the node; can be repeated (default: all nodes of this user)', parsePath, [])
+    .repeated('--dir <directory>', 'the directory of the node; can be repeated', parsePath, 'all nodes of this user')
     .repeated('--api <url>', 'the HTTP API of the node instead, with the token in DWCP_TOKEN; can be repeated', parseApiUrl)
     .hook('preAction', () => {
       const { dir, api = [] } = command.opts<{ dir: readonly string[]; api?: readonly string[] }>()

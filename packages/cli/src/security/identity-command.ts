@@ -105,10 +105,11 @@ async function install(source: string, flags: Pick<RequestFlags, 'token' | 'iden
   showInstallation(await installBundle(identityDirectory(flags), text, withoutUndefined({ token: joinToken })), output)
 }
 
+export const memberText = ({ nodeId, cluster, notAfterMs }: Omit<Installation, 'refused'>, { palette }: Output): string =>
+  `${palette.bold(nodeId)} is a member of cluster ${cluster}, with a certificate until ${new Date(notAfterMs).toISOString()}`
+
 function showInstallation({ nodeId, cluster, notAfterMs, refused }: Installation, output: Output): void {
-  output.line(
-    `${output.palette.bold(nodeId)} is a member of cluster ${cluster}, with a certificate until ${new Date(notAfterMs).toISOString()}`,
-  )
+  output.line(memberText({ nodeId, cluster, notAfterMs }, output))
   for (const { message } of refused) output.line(`left out: ${message}`)
   output.record({ nodeId, cluster, notAfterMs, refused: refused.map(({ code, message }) => ({ code, message })) })
 }

@@ -1,7 +1,6 @@
 import { access, constants, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { Option } from 'commander'
 import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
@@ -10,6 +9,7 @@ import { type Output, printNotice } from '../output.js'
 import { addIdentityFlag, addPostQuantumFlag, type IdentityFlag, identityDirectory, type PostQuantumFlag } from '../security-flags.js'
 import { formatTable } from '../table.js'
 import { parseDuration } from '../units.js'
+import { memberText } from './identity-command.js'
 import { readText, writeText } from './text-files.js'
 
 interface RightsFlags extends IdentityFlag {
@@ -33,7 +33,7 @@ export function addTrustCommand(program: Command): void {
   withRights(withCommon(trust.command('invite')))
     .description('Prints a token that admits one node. The first node that uses it in time is admitted.')
     .option('--node-id <name>', 'the only name that may use the token')
-    .addOption(lifetime('how long the token is valid', { least: '1s', most: '24h', usual: '10min' }))
+    .parsed('--lifetime <duration>', 'how long the token is valid, 1s to 24h (default: 10min)', durationIn('1s', '24h'))
     .action(invite)
   addPostQuantumFlag(withCommon(trust.command('join')))
     .description('Joins a cluster with a token, through a server that was started with "dwcp serve --invite".')
@@ -46,7 +46,7 @@ export function addTrustCommand(program: Command): void {
       'Admits a node by its request, and prints the bundle that the node must install. It also accepts statements that the authority has signed, and a shared authority.',
     )
     .argument('<file>', 'the output of "dwcp identity request", "dwcp trust export" or "dwcp trust share", or - for standard input')
-    .addOption(lifetime('how long the certificate is valid', { least: '1min', most: '366d', usual: '7d' }))
+    .parsed('--lifetime <duration>', 'how long the certificate is valid, 1min to 366d (default: 7d)', durationIn('1min', '366d'))
     .option('-o, --output <file>', 'the file for the bundle (default: standard output)')
     .action(add)
   withCommon(trust.command('list')).description('Lists the members, the open invitations, and the revoked keys.').action(list)
@@ -103,13 +103,9 @@ async function joinByToken(
   const to = parseAddress(address, '<host:port>')
   const token = given === '-' ? (await readText('-', '<token>')).trim() : given
   using signal = listenForInterruption()
-  const joined = await joinCluster(identityDirectory(flags), token, to, {
-    signal,
-    ...withoutUndefined({ nodeId: flags.nodeId, postQuantum: flags.postQuantum }),
-  })
-  const until = new Date(joined.notAfterMs).toISOString()
-  output.line(`${output.palette.bold(joined.nodeId)} is a member of cluster ${joined.cluster}, with a certificate until ${until}`)
-  output.record({ nodeId: joined.nodeId, cluster: joined.cluster, notAfterMs: joined.notAfterMs })
+  const options = { signal, ...withoutUndefined({ nodeId: flags.nodeId, postQuantum: flags.postQuantum }) }
+  const { nodeId, cluster, notAfterMs } = await joinCluster(identityDirectory(flags), token, to, options)
+  output.tell(memberText({ nodeId, cluster, notAfterMs }, output), { nodeId, cluster, notAfterMs })
 }
 
 async function add(source: string, flags: RightsFlags & { readonly output?: string }, { output }: Command): Promise<void> {
@@ -211,23 +207,16 @@ function withCommon(command: Command): Command {
 
 function withRights(command: Command): Command {
   return command
-    .repeated('--role <name>', 'a role of the node; can be repeated', String, [])
+    .repeated('--role <name>', 'a role of the node; can be repeated', String, 'none')
     .choice('--domain <domain>', 'the trust domain of the node', ['trusted', 'untrusted'])
 }
 
-interface Bounds {
-  readonly least: string
-  readonly most: string
-  readonly usual: string
-}
-
-function lifetime(says: string, { least, most, usual }: Bounds): Option {
-  const [leastMs, mostMs] = [parseDuration(least, '--lifetime'), parseDuration(most, '--lifetime')]
-  return new Option('--lifetime <duration>', `${says}, ${least} to ${most} (default: ${usual})`).argParser((text) => {
-    const ms = parseDuration(text, '--lifetime')
-    if (ms >= leastMs && ms <= mostMs) return ms
-    throw usageError(`--lifetime ${text}: write ${least} to ${most}`)
-  })
+function durationIn(least: string, most: string): (text: string, flag: string) => number {
+  return (text, flag) => {
+    const ms = parseDuration(text, flag)
+    if (ms >= parseDuration(least, flag) && ms <= parseDuration(most, flag)) return ms
+    throw usageError(`${flag} ${text}: write ${least} to ${most}`)
+  }
 }
 
 function table(output: Output, titles: readonly string[], rows: readonly (readonly string[])[]): void {

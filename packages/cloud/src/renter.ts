@@ -153,11 +153,8 @@ export class Renter {
         await sleepUntilAborted(clock, RETRY_MS, closing)
       }
     }
-    if (!this.#calls.has(subject))
-      this.#calls.set(
-        subject,
-        run().finally(() => this.#calls.delete(subject)),
-      )
+    const forget = (): unknown => this.#calls.delete(subject)
+    if (!this.#calls.has(subject)) this.#calls.set(subject, run().finally(forget))
   }
 
   /** The states and the bills of the pools, as far as they differ from what is written. */

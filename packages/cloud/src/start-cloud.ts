@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
 import {
   checkArray,
   checkFunction,
@@ -8,6 +7,7 @@ import {
   completeLogger,
   LinkedAbort,
   messageOf,
+  SharedAbort,
   sleepUntilAborted,
   unlessAborted,
   writeAddress,
@@ -62,9 +62,8 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
     checkArray('renting.nodeFlags', renting.nodeFlags ?? [])
   }
   const logger = completeLogger(options.logger)
-  const closing = new AbortController()
+  const closing = new SharedAbort()
   const { signal } = closing
-  setMaxListeners(0, signal)
   const added = node.operations.add(costOperations(control, clock))
   const renter = renting && openRenter(node, control, renting, { clock, logger, signal })
   /** `work` may ask for a shorter pause. */
@@ -164,15 +163,11 @@ function openRenter(
 function flagsOf(node: DwcpNode, { labels, machine }: Order): readonly string[] {
   const { members } = node.group.status()
   const lasting = node.fleet.nodes().filter((one) => (one.isSelf || members.incoming.includes(one.id)) && !(POOL_LABEL in one.labels))
+  const pairs = Object.entries(labels).map((pair) => pair.join('='))
   return [
     ...['--group', '-'],
     ...lasting.flatMap(({ address }) => (address === undefined ? [] : ['--join', writeAddress(address)])),
     ...['--capacity', `cpu=${machine.cpu},memory=${bytesIn(machine.memory)}B`],
-    ...[
-      '--labels',
-      Object.entries(labels)
-        .map((pair) => pair.join('='))
-        .join(','),
-    ],
+    ...['--labels', pairs.join(',')],
   ]
 }

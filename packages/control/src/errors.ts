@@ -16,3 +16,5 @@ export type ControlErrorCode =
 export function controlError(code: ControlErrorCode, message: string): DwcpError<ControlErrorCode> {
   return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE' })
 }
+
+export const backupError = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)

@@ -6,7 +6,7 @@ export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, ty
 export type { ControlErrorCode } from './errors.js'
 export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
-export type { LoopState } from './loop/loop-state.js'
+export type { LoopState } from './loop/observe.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
 export { type PeerChoice, rankPeers } from './plan/overflow.js'
@@ -26,7 +26,6 @@ export type {
   WorkloadReport,
   WorkloadState,
 } from './plan/plan-types.js'
-export { quotaOf } from './specs/peer-spec.js'
 export { readSpecs } from './specs/read-specs.js'
 export type {
   BackupSpec,
@@ -47,5 +46,5 @@ export { bytesIn, millisecondsIn, namesOf } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
 export type { BackupStats } from './store/backup-outcomes.js'
 export { type BorderNote, type BorderRecord, type Borders, PeerOfferSchema } from './store/peers.js'
-export { type QuotaUse, whyOverQuota } from './tenants/quota.js'
+export { type QuotaUse, quotaOf, whyOverQuota } from './tenants/quota.js'
 export type { Rules } from './tenants/rules.js'

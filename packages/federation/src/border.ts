@@ -2,8 +2,7 @@ import { LatestQueue, readAddress, untilAborted, withoutUndefined } from '@dwcp/
 import type { PeerSpec } from '@dwcp/control'
 import { type AmstTransport, createTransport } from '@dwcp/core/transfer'
 import type { Address, ClusterId, Logger, NodeId } from '@dwcp/interface'
-import { clusterOf, nameAbroad, nodeOf } from './names.js'
-import type { Parts } from './parts.js'
+import { clusterOf, nameAbroad, nodeOf, type Parts } from './parts.js'
 import { CardTrust } from './peer-trust.js'
 
 /** A link that is cut is given up and dialled again soon, since TCP itself waits ever longer between its attempts. */

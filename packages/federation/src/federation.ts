@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import { checkObject, checkString, completeLogger, unlessAborted, writeAddress } from '@dwcp/base'
+import { checkObject, checkString, completeLogger, SharedAbort, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DwcpNode } from '@dwcp/core'
 import { openIdentity, openTrustStore } from '@dwcp/core/security'
@@ -48,8 +47,7 @@ export async function startFederation(node: DwcpNode, control: Control, options:
   checkObject('options', options)
   checkString('directory', options.directory)
   if (options.listen !== undefined) checkObject('listen', options.listen)
-  const closing = new AbortController()
-  setMaxListeners(0, closing.signal)
+  const closing = new SharedAbort()
   const owned: (() => unknown)[] = []
   const close = async (): Promise<void> => {
     closing.abort(new DwcpError('ERR_CORE_CLOSED', `the federation of ${node.id} is closed`))

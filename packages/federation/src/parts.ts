@@ -1,7 +1,7 @@
 import type { Control } from '@dwcp/control'
 import type { DwcpNode } from '@dwcp/core'
 import type { NodeIdentity, NodeTrust } from '@dwcp/core/security'
-import type { Clock, ClusterId, Logger } from '@dwcp/interface'
+import type { Clock, ClusterId, Logger, NodeId } from '@dwcp/interface'
 
 /** What the parts of the federation on one member share. */
 export interface Parts {
@@ -15,3 +15,12 @@ export interface Parts {
   readonly logger: Logger
   readonly closing: AbortSignal
 }
+
+/** Between clusters a node is called `<cluster>.<node>`. The name of a cluster has no dot, and that of a node may have some. */
+export const nameAbroad = (cluster: ClusterId, node: NodeId): NodeId => `${cluster}.${node}`
+
+/** The cluster in a name such as `paris.east`. */
+export const clusterOf = (name: NodeId): ClusterId => name.slice(0, name.indexOf('.'))
+
+/** The node in a name such as `paris.east`. */
+export const nodeOf = (name: NodeId): NodeId => name.slice(name.indexOf('.') + 1)

@@ -4,7 +4,7 @@ import type { PeerSpec } from '@dwcp/control'
 import { type ForeignTrust, foreignTrust } from '@dwcp/core/security'
 import type { Clock, CredentialSource, KeyId, NodeId, PeerTrust, Principal, TlsCredentials, TrustChange } from '@dwcp/interface'
 import { federationError } from './errors.js'
-import { nameAbroad } from './names.js'
+import { nameAbroad } from './parts.js'
 
 /** How many statements of one cluster are sent and kept. The oldest revocations are dropped first. */
 export const STATEMENTS_MAX = 64

@@ -116,16 +116,10 @@ class PoolPlanner {
   /** A machine is idle while the others could take all that it has. */
   #spare(name: string, order: Order, hasTurn: boolean): void {
     const [condition, pool] = [`idle ${name}`, this.#pools.get(order.pool)]
-    const idleMs = pool === undefined ? 0 : millisecondsIn(pool.idle ?? '10min')
+    const idle = pool === undefined ? '0s' : (pool.idle ?? '10min')
     const isIdle = hasTurn ? this.#canGo(name) : this.#view.since.has(condition)
-    if (!isIdle || this.#nowMs - this.#begin(condition) < idleMs || !hasTurn) return
-    this.#change(
-      'drain',
-      name,
-      order,
-      'draining',
-      pool === undefined ? 'its pool was deleted' : `it has not been needed for ${pool.idle ?? '10min'}`,
-    )
+    if (!isIdle || this.#nowMs - this.#begin(condition) < millisecondsIn(idle) || !hasTurn) return
+    this.#change('drain', name, order, 'draining', pool === undefined ? 'its pool was deleted' : `it has not been needed for ${idle}`)
   }
 
   #drain(name: string, order: Order): void {

@@ -41,25 +41,12 @@ export function localProvider(options: LocalOptions): MachineProvider {
     async create({ name, userData }, signal) {
       signal.throwIfAborted()
       if (isOn(name)) return { id: name, name }
-      const {
-        join: [token = '', address = '', ...naming],
-        node,
-      } = readUserData(userData)
+      const boot = readUserData(userData)
+      const [token = '', address = '', ...naming] = boot.join
       const home = join(directory, name)
       const joins = quoted([...command, 'trust', 'join', '-', address, ...naming, '--identity', 'identity'])
-      const runs = quoted([
-        ...command,
-        'node',
-        ...node,
-        '--identity',
-        'identity',
-        '--dir',
-        home,
-        '--drain-timeout',
-        '0s',
-        '--listen',
-        address.replace(/\d+$/, '0'),
-      ])
+      const own = ['--identity', 'identity', '--dir', home, '--drain-timeout', '0s', '--listen', address.replace(/\d+$/, '0')]
+      const runs = quoted([...command, 'node', ...boot.node, ...own])
       // The shell ends its own group of processes, so no process id is stored that another program may have later.
       const script = `(${joins} <token && exec ${runs}) >log 2>&1 &
         trap '' TERM; while [ -e ${power} ]; do sleep 0.2; done; kill 0; wait; rm -rf ${quoted([home])}`

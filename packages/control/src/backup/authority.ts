@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { checkObject, checkString, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import * as v from 'valibot'
-import { controlError } from '../errors.js'
+import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
 import { Place } from './place.js'
 
@@ -36,7 +36,7 @@ export async function openAuthority(file: string, passphraseFile: string): Promi
       parseJson(Buffer.concat([decipher.update(sealed.subarray(SALT_BYTES + NONCE_BYTES, -TAG_BYTES)), decipher.final()])),
     )
   } catch {
-    throw controlError('ERR_CONTROL_BACKUP', `the passphrase in ${passphraseFile} is not the one of this backup`)
+    throw backupError(`the passphrase in ${passphraseFile} is not the one of this backup`)
   }
 }
 
@@ -66,14 +66,14 @@ export async function restoreAuthority(
   checkString('from', from)
   checkString('passphraseFile', passphraseFile)
   if (existsSync(directory) && (await readdir(directory)).length > 0)
-    throw controlError('ERR_CONTROL_BACKUP', `${directory} is not empty: an identity is never replaced`)
+    throw backupError(`${directory} is not empty: an identity is never replaced`)
   const parent = dirname(resolve(directory))
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
   await using backup = await new Place(from, { work, signal }).open(at)
   const { id, node, parts } = backup.manifest
   if (!parts.some(({ name }) => name === 'authority'))
-    throw controlError('ERR_CONTROL_BACKUP', `the backup ${id} was taken without a passphrase, so it has no authority: use dwcp trust init`)
+    throw backupError(`the backup ${id} was taken without a passphrase, so it has no authority: use dwcp trust init`)
   for (const { name } of parts) await backup.file(name)
   const files = await openAuthority(await backup.file('authority'), passphraseFile)
   await mkdir(parent, { recursive: true })
@@ -93,10 +93,7 @@ async function keyFrom(file: string, salt: Uint8Array): Promise<Buffer> {
     .normalize()
     .split(/[\r\n]/)
   if (passphrase.length < PASSPHRASE_LENGTH_MIN)
-    throw controlError(
-      'ERR_CONTROL_BACKUP',
-      `the first line of ${file} must be a passphrase of ${PASSPHRASE_LENGTH_MIN} characters or more`,
-    )
+    throw backupError(`the first line of ${file} must be a passphrase of ${PASSPHRASE_LENGTH_MIN} characters or more`)
   return new Promise((done, fail) =>
     scrypt(passphrase, salt, 32, { N: 2 ** 17, maxmem: 256 << 20 }, (error, key) => (error ? fail(error) : done(key))),
   )

@@ -4,7 +4,7 @@ import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, withoutUndefine
 import { type AddedOperation, defineOperation, type OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
-import { controlError } from '../errors.js'
+import { backupError } from '../errors.js'
 import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import { whoIs } from '../operations/write-specs.js'
@@ -14,10 +14,9 @@ import { RecordSchema } from '../store/audit-log.js'
 import { lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest } from './directory.js'
-import { drill, restoreStore } from './drill.js'
 import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
-import { Place } from './place.js'
-import { restoreCluster, restoreWorkload } from './restore.js'
+import { Place, type Progress } from './place.js'
+import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
 import { startLoneNode } from './stored-keys.js'
 import { takeBackup } from './take.js'
 
@@ -63,6 +62,8 @@ const Source = { from: Text, tenant: Tenant, environment }
 type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>> & {
   readonly environment?: Readonly<Record<string, string>> | undefined
 }
+/** What the work has learnt for its record, also if it fails. */
+type Findings = { tenant?: string | undefined; subject?: string | undefined; spec?: BackupSpec }
 type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
 
 /** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time. */
@@ -83,24 +84,14 @@ export class Backups {
         summary:
           'Writes a backup to a directory of the node or to `restic:` and a repository. Without `to`, it does what the backup spec says.',
         ...local,
-        args: v.object({
-          to: Text,
-          tenant: Tenant,
-          jurisdiction: Text,
-          passphraseFile: Text,
-          keep: v.optional(Count),
-          environment,
-        }),
+        args: v.object({ to: Text, tenant: Tenant, jurisdiction: Text, passphraseFile: Text, keep: v.optional(Count), environment }),
         result: Report,
         handle: async ({ to, ...order }, call) => {
           if (to !== undefined) return this.#run(to, order, callerOf(call))
           const spec = await this.#onlySpec(order.tenant, call.signal)
-          if (spec === undefined) throw controlError('ERR_CONTROL_BACKUP', 'no single spec says where the backup is to go: give --to')
+          if (spec === undefined) throw backupError('no single spec says where the backup is to go: give --to')
           if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
-            throw controlError(
-              'ERR_CONTROL_BACKUP',
-              `the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`,
-            )
+            throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`)
           return this.#run(spec.to, { ...spec, ...withoutUndefined(order) }, callerOf(call), spec)
         },
       }),
@@ -132,7 +123,7 @@ export class Backups {
           return this.#attempt('drill', from, args, callerOf(call), async (place, options, found) => {
             found.tenant = tenantOf((await place.ids()).at(-1) ?? '') ?? args.tenant
             await using backup = await place.open(args.at)
-            await drill(backup, { ...args, ...options })
+            await drill(backup, args.passphraseFile, options)
             return reportOf(backup.manifest, place)
           })
         },
@@ -159,7 +150,7 @@ export class Backups {
         args: v.object({ ...Source, at: Text, workload: Text, as: Name, isConfirmed: v.literal(true) }),
         result: Report,
         handle: async ({ workload, as = workload, ...args }, call) => {
-          if (workload === undefined && as !== undefined) throw controlError('ERR_CONTROL_BACKUP', `say which workload is to become ${as}`)
+          if (workload === undefined && as !== undefined) throw backupError(`say which workload is to become ${as}`)
           const from = await this.#from(args, call.signal)
           return this.#attempt('restore', from, args, callerOf(call), async (place, options, found) => {
             found.subject = as
@@ -207,18 +198,14 @@ export class Backups {
     where: string,
     order: Order,
     { emit, signal: cancel, who }: Caller,
-    work: (
-      place: Place,
-      options: { readonly signal: AbortSignal; readonly onPart: (name: string) => void },
-      found: { tenant?: string | undefined; subject?: string | undefined },
-    ) => Promise<BackupReport>,
+    work: (place: Place, progress: Progress, found: Findings) => Promise<BackupReport>,
   ): Promise<BackupReport> {
     const { audit, node, report, store } = this.#parts
     return this.#turns.run(async () => {
       using ending = new LinkedAbort(cancel, store.closing)
       const { signal } = ending
       const place = this.#place(where, order, signal)
-      const found: { tenant?: string | undefined; subject?: string | undefined; spec?: BackupSpec } = { tenant: order.tenant }
+      const found: Findings = { tenant: order.tenant }
       const record = async (done: BackupReport | undefined, error?: string): Promise<void> => {
         const { spec, subject, tenant } = found
         const time = new Date(store.clock.nowMs()).toISOString()
@@ -230,8 +217,7 @@ export class Backups {
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
         const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }
         if (kind === 'restore' || signal.aborted) return audit.record(entry)
-        const revision = await audit.commit([entry], [put(kind, tenant), ...(spec ? [put('spec', spec.name)] : [])])
-        await store.reach(revision ?? 0, undefined)
+        await audit.apply([entry], [put(kind, tenant), ...(spec ? [put('spec', spec.name)] : [])])
       }
       try {
         // What a killed process has unpacked is of no use.
@@ -253,7 +239,7 @@ export class Backups {
   /** The place that was given, or else that of the spec, or else that of the last backup. */
   async #from({ from, tenant }: Order & { readonly from?: string | undefined }, signal: AbortSignal): Promise<string> {
     const place = from ?? (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(this.#parts.store, 'backup', tenant)?.place
-    if (place === undefined) throw controlError('ERR_CONTROL_BACKUP', 'this cluster has taken no backup: say where they are with --from')
+    if (place === undefined) throw backupError('this cluster has taken no backup: say where they are with --from')
     return place
   }
 

@@ -3,7 +3,7 @@ import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { ignoring, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
@@ -34,7 +34,7 @@ export const damaged = (id: string, why: unknown): Error =>
 
 /** The backups of a directory, oldest first. */
 export async function idsIn(root: string): Promise<readonly string[]> {
-  const names = await readdir(root).catch((error: unknown) => (isSystemError(error, 'ENOENT') ? [] : Promise.reject(error)))
+  const names = (await readdir(root).catch(ignoring('ENOENT'))) ?? []
   return names.filter((name) => ID.test(name)).sort()
 }
 

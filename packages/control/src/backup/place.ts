@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
 import { asError, isSystemError } from '@dwcp/base'
 import * as v from 'valibot'
-import { controlError } from '../errors.js'
+import { backupError } from '../errors.js'
 import { damaged, idsIn, readManifest, unpack } from './directory.js'
 import { ID, type Manifest, timeOf } from './manifest.js'
 
@@ -14,6 +14,12 @@ const Snapshots = v.pipe(v.string(), v.parseJson(), v.nullable(v.array(v.object(
 
 const isPlace = (text: string): boolean => isAbsolute(text) || (text.startsWith(RESTIC) && text.length > RESTIC.length)
 const withoutPasswords = (text: string): string => text.replaceAll(/(:\/\/[^/:@\s]*):\S*@/g, '$1@')
+
+/** How work on a backup is cancelled, and how it says what it is at. */
+export interface Progress {
+  readonly signal: AbortSignal
+  readonly onPart: (name: string) => void
+}
 
 /** A backup whose manifest is sound. Disposal deletes what was unpacked. */
 export interface OpenBackup extends AsyncDisposable {
@@ -41,7 +47,7 @@ export class Place {
   readonly #options: PlaceOptions
 
   constructor(place: string, options: PlaceOptions) {
-    if (!isPlace(place)) throw controlError('ERR_CONTROL_BACKUP', 'give the absolute path of a directory, or restic: and a repository')
+    if (!isPlace(place)) throw backupError('give the absolute path of a directory, or restic: and a repository')
     this.name = withoutPasswords(place)
     this.repository = isAbsolute(place) ? undefined : place.slice(RESTIC.length)
     this.directory = this.repository === undefined ? place : join(options.work, `restic-${hash('sha256', this.name).slice(0, 16)}`)
@@ -78,14 +84,10 @@ export class Place {
   async open(at: string | undefined): Promise<OpenBackup> {
     const { signal, work } = this.#options
     const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at)
-    if (Number.isNaN(atMs)) throw controlError('ERR_CONTROL_BACKUP', 'write the time like 2030-01-31T12:00:00Z')
+    if (Number.isNaN(atMs)) throw backupError('write the time like 2030-01-31T12:00:00Z')
     const ids = await this.ids()
     const id = ids.findLast((one) => Date.parse(timeOf(one)) <= atMs)
-    if (id === undefined)
-      throw controlError(
-        'ERR_CONTROL_BACKUP',
-        `${this.name} has no backup${ids[0] ? ` before ${at}: its first is of ${timeOf(ids[0])}` : ''}`,
-      )
+    if (id === undefined) throw backupError(`${this.name} has no backup${ids[0] ? ` before ${at}: its first is of ${timeOf(ids[0])}` : ''}`)
     const scratch = await newScratch(work)
     const dispose = (): Promise<void> => rm(scratch, { recursive: true, force: true })
     try {
@@ -122,7 +124,7 @@ export class Place {
       execFile('restic', args, { cwd, env, signal, killSignal: 'SIGINT', maxBuffer: 256 << 20 }, (error, output, complaint) => {
         if (error === null) return resolve(output)
         const why = isSystemError(error, 'ENOENT') ? 'it is not installed on the machine of the node' : complaint.trim().slice(-600)
-        reject(signal.reason ?? controlError('ERR_CONTROL_BACKUP', `restic ${args[0]} has failed: ${withoutPasswords(why)}`))
+        reject(signal.reason ?? backupError(`restic ${args[0]} has failed: ${withoutPasswords(why)}`))
       }).stdin?.end()
     })
   }

@@ -1,21 +1,17 @@
-import { isRecord, messageOf } from '@dwcp/base'
+import { isRecord, messageOf, readFileLimited } from '@dwcp/base'
 import type { CheckpointReport } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
-import { isDwcpError } from '@dwcp/interface'
-import { controlError } from '../errors.js'
+import { isDwcpError, systemClock } from '@dwcp/interface'
+import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
-import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive } from '../store/store.js'
+import { AuditLog } from '../store/audit-log.js'
+import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
-import { lendPieces } from './directory.js'
-import { restoreState, restoreStore } from './drill.js'
+import { LIMIT, openAuthority } from './authority.js'
+import { damaged, lendPieces, readPieces } from './directory.js'
 import { type Part, workloadsIn } from './manifest.js'
-import type { OpenBackup } from './place.js'
-import { lastingEntries, startLoneNode } from './stored-keys.js'
-
-interface RestoreOptions {
-  readonly signal: AbortSignal
-  readonly onPart: (name: string) => void
-}
+import type { OpenBackup, Progress } from './place.js'
+import { digestOfStore, type LoneNode, lastingEntries, startLoneNode } from './stored-keys.js'
 
 /** A workload of a backup that is verified, and can be started. */
 interface Ready extends Pick<CheckpointReport, 'options'> {
@@ -31,15 +27,13 @@ const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}mem
 const SPECS = `${LIVE}specs/`
 const NODE_SPECS = `${SPECS}node/`
 
-const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
-
 /**
  * Restores a backup into an empty cluster. Each workload begins with a new grant. The store comes last, since the loop would start the
  * workloads of its specs empty; that also deletes the key which says that a restore is under way.
  *
  * @returns the names of the workloads
  */
-export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart, signal }: RestoreOptions): Promise<readonly string[]> {
+export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart, signal }: Progress): Promise<readonly string[]> {
   const { node, store } = parts
   const { id } = backup.manifest
   const { restoringKey } = node.backups
@@ -78,7 +72,7 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
     const [why, where] = isDwcpError(error, 'ERR_ASS_FULL')
       ? [`${node.id} has written its share of the shared state`, ' on another member']
       : [messageOf(error), '']
-    throw refusal(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it goes on`)
+    throw backupError(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it goes on`)
   }
   await store.sync(signal)
   return ready.map((workload) => workload.id)
@@ -88,14 +82,14 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
 export async function restoreWorkload(
   parts: Parts,
   backup: OpenBackup,
-  { as, onPart, signal, workload }: RestoreOptions & { readonly workload: string; readonly as: string },
+  { as, onPart, signal, workload }: Progress & { readonly workload: string; readonly as: string },
 ): Promise<readonly string[]> {
   const { contents, node, store } = parts
   const all = workloadsIn(backup.manifest)
   const shards = all.filter((part) => part.workload === workload || part.workload.replace(/~\d+$/, '') === workload)
   const names = all.slice(0, 10).map((part) => part.workload)
   if (shards.length === 0)
-    throw refusal(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
+    throw backupError(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
   await store.sync(signal)
   const ready: Ready[] = []
   const bindings: TransactionStep[] = []
@@ -103,7 +97,7 @@ export async function restoreWorkload(
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
     if (contents.declared.has(id) || (grant !== undefined && grant.ended === undefined))
-      throw refusal(`the name ${id} is taken: choose another with --as`)
+      throw backupError(`the name ${id} is taken: choose another with --as`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     const spec = { kind: 'workload', name: id, jurisdictions: part.jurisdictions }
     if (spec.jurisdictions) bindings.push(putLive(`bindings/workload/${id}`, { spec, epoch: grant?.epoch ?? 0 }))
@@ -122,14 +116,14 @@ export async function restoreWorkload(
 /** A cluster that has begun to restore this very backup counts as empty. */
 async function requireEmpty({ node, store }: Parts, kv: Kv, id: string, signal: AbortSignal): Promise<void> {
   const { settings } = await store.use(signal, (_kv, options) => kv.status(options))
-  if (settings === undefined) throw refusal('the control plane keeps its keys in etcd, which has snapshots of its own')
+  if (settings === undefined) throw backupError('the control plane keeps its keys in etcd, which has snapshots of its own')
   const begun = await kv.get(node.backups.restoringKey, { signal })
   const begunId = begun && new TextDecoder().decode(begun.value)
   if (begunId === id) return
   if (begunId !== undefined)
-    throw refusal(`the restore of ${begunId} is not finished: choose that backup by its time, or begin with empty machines`)
+    throw backupError(`the restore of ${begunId} is not finished: choose that backup by its time, or begin with empty machines`)
   const notEmpty = (what: string): Error =>
-    refusal(`this cluster is not empty: it has ${what}. Restore on new machines, or restore one workload`)
+    backupError(`this cluster is not empty: it has ${what}. Restore on new machines, or restore one workload`)
   const running = (await node.ownership.grants()).find(({ ended }) => ended === undefined)
   if (running !== undefined) throw notEmpty(`the workload ${running.workload}`)
   for await (const { key } of lastingEntries(kv, signal))
@@ -156,7 +150,7 @@ async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: stri
     ...(jurisdictions ? [`is declared to be in ${jurisdictions.join(' or ')}`] : []),
     ...labels.map((label) => `has the label ${label.join('=')}`),
   ]
-  if (fit.length === 0) throw refusal(`${id} needs a member that ${needs.join(' and ') || 'is alive'}, and there is none`)
+  if (fit.length === 0) throw backupError(`${id} needs a member that ${needs.join(' and ') || 'is alive'}, and there is none`)
   return { id, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
 }
 
@@ -166,7 +160,45 @@ async function start({ node }: Parts, { file, id, lengthBytes, nodes, options }:
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
       if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
     })
-    if (started?.isNew === false) throw refusal(`another workload has taken the name ${id}`)
+    if (started?.isNew === false) throw backupError(`another workload has taken the name ${id}`)
     if (started !== undefined) return
   }
+}
+
+/** Restores all of a backup into a node of its own, runs nothing, and compares the digests. @throws `ERR_CONTROL_BACKUP_DAMAGED` */
+export async function drill(backup: OpenBackup, passphraseFile: string | undefined, { onPart, signal }: Progress): Promise<void> {
+  const { id, parts } = backup.manifest
+  await using lone = await startLoneNode(backup.scratch)
+  onPart('the store and the shared state')
+  const { head, problems } = await (await restoreStore(backup, lone, signal)).verify(undefined, signal)
+  await restoreState(backup, lone, signal)
+  if (head !== backup.manifest.auditHead || problems.length > 0)
+    throw damaged(id, `the audit log: ${problems[0] ?? 'it ends at another record'}`)
+  for (const part of workloadsIn(backup.manifest)) {
+    onPart(part.workload)
+    const { memoryDigest, program } = await lone.node.backups
+      .rehearse(lendPieces(await backup.file(part.name)))
+      .catch((error: unknown) => Promise.reject(damaged(id, `${part.name}: ${messageOf(error)}`)))
+    if (program !== part.program || memoryDigest !== part.memoryDigest)
+      throw damaged(id, `${part.name} has another program or memory than the manifest names`)
+  }
+  for (const { name } of parts) await backup.file(name)
+  if (passphraseFile !== undefined) await openAuthority(await backup.file('authority'), passphraseFile)
+}
+
+/** Restores the store into a node that is alone, and reads it back. */
+export async function restoreStore(backup: OpenBackup, { node, store }: LoneNode, signal: AbortSignal): Promise<AuditLog> {
+  const { id, storeDigest } = backup.manifest
+  await (await store()).restore(readPieces(await backup.file('store')), { signal })
+  if ((await digestOfStore(await store(), signal)) !== storeDigest) throw damaged(id, 'the restored store has other keys or values')
+  return new AuditLog(new Store(store, systemClock, signal), node.id, 0)
+}
+
+/** Does the same with the shared state. */
+async function restoreState(backup: OpenBackup, { node }: LoneNode, signal: AbortSignal): Promise<Uint8Array> {
+  const { id, parts } = backup.manifest
+  const state = parts.some(({ name }) => name === 'state') ? await readFileLimited(await backup.file('state'), LIMIT) : Buffer.alloc(0)
+  await node.backups.loadState(state, signal)
+  if (!state.equals((await node.backups.dumpState(signal)).bytes)) throw damaged(id, 'the restored shared state has other values')
+  return state
 }

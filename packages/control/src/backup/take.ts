@@ -3,32 +3,25 @@ import { join } from 'node:path'
 import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
-import { controlError } from '../errors.js'
+import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
+import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
 import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority } from './authority.js'
 import { Draft, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
-import { newScratch, type Place } from './place.js'
+import { newScratch, type Place, type Progress } from './place.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
 
-export interface TakeOptions {
-  readonly tenant?: string | undefined
-  readonly jurisdiction?: string | undefined
-  readonly passphraseFile?: string | undefined
-  readonly keep?: number | undefined
-  readonly signal: AbortSignal
-  readonly onPart: (name: string) => void
-}
+type TakeOptions = Progress & Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>
 
 /** How long a workload is waited for that moves, recovers or is taken over. */
 const PATIENCE_MS = 15_000
 const RETRY_MS = 500
 const SHOWN = 10
 
-const refusal = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)
 const keysOfProgram = (name: string): readonly string[] => [`${ROOT}programs/${name}`, `${LIVE}stored/${name}`, `${LIVE}uploads/${name}`]
 
 /** Writes one backup, or nothing. @throws `ERR_CONTROL_BACKUP`, which says what it would lack */
@@ -36,13 +29,13 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const { node, store } = parts
   const { keep, signal, tenant } = options
   await store.sync(signal)
-  if (await store.use(signal, (kv, within) => kv.get(node.backups.restoringKey, within))) throw refusal('a restore is not finished')
-  if (tenant !== undefined && store.get(`specs/tenant/${tenant}`) === undefined) throw refusal(`no tenant ${tenant} is declared`)
+  if (await store.use(signal, (kv, within) => kv.get(node.backups.restoringKey, within))) throw backupError('a restore is not finished')
+  if (tenant !== undefined && store.get(`specs/tenant/${tenant}`) === undefined) throw backupError(`no tenant ${tenant} is declared`)
   requireResidence(parts, place, options)
   const earlier = await place.prepare()
   const foreign = earlier.find((id) => tenantOf(id) !== tenant)
   if (foreign !== undefined)
-    throw refusal(`${place.name} has the backups of ${tenantOf(foreign) ?? 'a whole cluster'}: choose another place`)
+    throw backupError(`${place.name} has the backups of ${tenantOf(foreign) ?? 'a whole cluster'}: choose another place`)
   await using draft = await Draft.begin(place.directory, node.backups.directory + node.id, store.clock.nowMs(), signal)
   const taking = new Taking(parts, draft, options)
   await taking.authority()
@@ -68,7 +61,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   }
   if (keep !== undefined)
     await (place.repository === undefined ? draft.keepLast(keep) : place.forgetAllBut(keep)).catch((error: unknown) => {
-      throw refusal(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
+      throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
     })
   return manifest
 }
@@ -78,7 +71,7 @@ function requireResidence({ contents: { rules }, node }: Parts, place: Place, { 
   const why =
     whyNotBackedUpIn(rules, tenant, place.name, jurisdiction) ??
     whyNotBackedUpIn(rules, tenant, `${node.id}, which would write the backup,`, rules.node(node.id)?.jurisdiction)
-  if (why !== undefined) throw refusal(why)
+  if (why !== undefined) throw backupError(why)
 }
 
 /** Collects the parts of one backup. */
@@ -222,5 +215,5 @@ class Taking {
 
 function lacks(missing: readonly string[]): Error {
   const more = missing.length > SHOWN ? [`${missing.length - SHOWN} more`] : []
-  return refusal(`no backup was written, since it would lack ${[...missing.slice(0, SHOWN), ...more].join('; and ')}`)
+  return backupError(`no backup was written, since it would lack ${[...missing.slice(0, SHOWN), ...more].join('; and ')}`)
 }

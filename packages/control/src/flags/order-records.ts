@@ -2,7 +2,7 @@ import { isRecord, sleepUntilAborted } from '@dwcp/base'
 import type { DwcpNode, FlagOrder, FleetFlags, OperationCaller } from '@dwcp/core'
 import type { Parts } from '../loop/parts.js'
 import type { AuditEntry } from '../store/audit-log.js'
-import { parseJson, ROOT } from '../store/store.js'
+import { isAtRevision, parseJson, ROOT } from '../store/store.js'
 
 const RETRY_MS = 1000
 
@@ -47,8 +47,7 @@ async function record({ audit, store }: Parts, order: FlagOrder): Promise<number
     const mark = await store.use(undefined, (kv, options) => kv.get(key, options))
     const serial = Number(parseJson(mark?.value) ?? 0)
     if (serial >= order.serial) return serial
-    const conditions = [{ key, field: 'revision', is: '=', to: mark?.revision ?? 0 } as const]
-    await audit.commit([entryOf(order)], [{ put: key, value: String(order.serial) }], { conditions })
+    await audit.commit([entryOf(order)], [{ put: key, value: String(order.serial) }], { conditions: [isAtRevision(key, mark?.revision)] })
   }
 }
 

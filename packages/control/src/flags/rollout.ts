@@ -7,7 +7,7 @@ import type { DutyContext } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import { whoIs } from '../operations/write-specs.js'
 import type { AuditEntry } from '../store/audit-log.js'
-import { deleteLive, LIVE, putLive, type Store } from '../store/store.js'
+import { deleteLive, isAtRevision, LIVE, putLive, type Store } from '../store/store.js'
 import { callFlags } from './order-records.js'
 import { sumOf, whyWorse } from './verdict.js'
 
@@ -50,8 +50,7 @@ const Result = v.object({ rollout: v.optional(RolloutSchema) })
 /** Reads the rollout from this member's mirror, with the condition that holds while it stays so. */
 function read(store: Store): { readonly rollout: Rollout | undefined; readonly unchanged: Condition } {
   const { revision = 0, value } = store.get(ROLLOUT) ?? {}
-  const unchanged = { key: LIVE + ROLLOUT, field: 'revision', is: '=', to: revision } as const
-  return { rollout: v.is(RolloutSchema, value) ? value : undefined, unchanged }
+  return { rollout: v.is(RolloutSchema, value) ? value : undefined, unchanged: isAtRevision(LIVE + ROLLOUT, revision) }
 }
 
 const writeSteps = (rollout: Rollout): readonly TransactionStep[] => [
@@ -67,8 +66,7 @@ export function rolloutOperations({ audit, node, store }: Parts): Readonly<Recor
       await store.reach((await store.use(signal, (kv, options) => kv.get(LIVE + ROLLOUT, options)))?.revision ?? 0, signal)
       const { rollout: present, unchanged } = read(store)
       const rollout = next(present)
-      const revision = await audit.commit([{ ...entry, subject: 'flags' }], writeSteps(rollout), { conditions: [unchanged], signal })
-      if (revision !== undefined) return store.reach(revision, signal).then(() => ({ rollout }))
+      if (await audit.apply([{ ...entry, subject: 'flags' }], writeSteps(rollout), { conditions: [unchanged], signal })) return { rollout }
     }
   }
   const ordering = { right: 'administer', role: 'admin', isChange: false, result: Result } as const

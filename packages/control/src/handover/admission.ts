@@ -5,10 +5,9 @@ import type { Parts } from '../loop/parts.js'
 import { declaredBy } from '../plan/declared.js'
 import { checkSpecs } from '../specs/check-specs.js'
 import { digestOf } from '../specs/modules.js'
-import { quotaOf } from '../specs/peer-spec.js'
 import type { WorkloadSpec } from '../specs/spec.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
-import { whyOverQuota } from '../tenants/quota.js'
+import { quotaOf, whyOverQuota } from '../tenants/quota.js'
 
 /** What goes along with a workload. */
 export interface Papers {

@@ -171,8 +171,7 @@ export class HandOvers {
       const steps = [...stepsFor(workload, record, node.handOvers.holdKey(workload)), ...((await along?.()) ?? []), NEW_VERSION]
       if (event === 'clear' && record.awayAt === undefined) steps.push(deleteLive(specKey({ kind: 'workload', name: workload })))
       const entry = { who: `node:${node.id}`, what: `handover.${event}`, subject: workload, why: `${WHY[event]} the cluster ${cluster}` }
-      const revision = await audit.commit([entry], steps, { conditions })
-      if (revision !== undefined) return store.reach(revision, undefined).then(() => record)
+      if (await audit.apply([entry], steps, { conditions })) return record
     }
   }
 }

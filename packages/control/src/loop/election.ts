@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { disposable, LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { disposable, LinkedAbort, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { POOL_LABEL } from '@dwcp/interface'
 import type { AuditEntry } from '../store/audit-log.js'
@@ -86,8 +86,7 @@ export class Election {
       term.abort()
       this.leader = undefined
       // Without a majority the lease runs out by itself.
-      using late = new LinkedAbort().abortAfter(store.clock, RESIGN_MS, () => undefined)
-      await unlessAborted(late.signal, lock.release()).catch(() => undefined)
+      await unlessLate(store.clock, RESIGN_MS, lock.release())
     }
   }
 

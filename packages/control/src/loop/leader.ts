@@ -5,7 +5,7 @@ import type { Action, History } from '../plan/plan-types.js'
 import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { specKey } from '../store/contents.js'
-import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
+import { deleteLive, isAtRevision, LIVE, NEW_VERSION, putLive } from '../store/store.js'
 import { deleteProgram, readProgram, storedAs, unusedPrograms } from '../store/stored-programs.js'
 import { planNow } from './observe.js'
 import { carryOut, throwForTenant } from './orders.js'
@@ -129,18 +129,12 @@ export class Leader {
     const [digest] = unusedPrograms(store, contents.programs())
     if (digest === undefined) return
     const key = `uploads/${digest}`
-    const isUntouched = { key: LIVE + key, field: 'revision', is: '=', to: store.get(key)?.revision ?? 0 } as const
-    await this.#commit([{ who: 'loop', what: 'collect', subject: digest, why: 'no spec names this program' }], deleteProgram(digest), [
-      store.unchanged(),
-      isUntouched,
-    ])
+    const entry = { who: 'loop', what: 'collect', subject: digest, why: 'no spec names this program' }
+    await this.#commit([entry], deleteProgram(digest), [store.unchanged(), isAtRevision(LIVE + key, store.get(key)?.revision)])
   }
 
-  async #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], conditions: readonly Condition[]): Promise<boolean> {
-    const { audit, store } = this.#parts
-    const revision = await audit.commit(entries, steps, { conditions: [this.#leads, ...conditions], signal: this.#signal })
-    if (revision !== undefined) await store.reach(revision, this.#signal)
-    return revision !== undefined
+  #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], conditions: readonly Condition[]): Promise<boolean> {
+    return this.#parts.audit.apply(entries, steps, { conditions: [this.#leads, ...conditions], signal: this.#signal })
   }
 
   #module(digest: string): Promise<Uint8Array> {

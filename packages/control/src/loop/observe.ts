@@ -2,9 +2,26 @@ import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import { NOTHING } from '../plan/rooms.js'
+import type { AuditEntry } from '../store/audit-log.js'
 import { reportFor } from '../store/hand-over-record.js'
+import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
+
+/** What a member knows at one moment, for packages that carry out a kind of spec themselves. */
+export interface LoopState {
+  readonly specs: readonly StoredSpec[]
+  readonly observed: Observed
+  readonly memos: History['memos']
+  readonly isPaused: boolean
+  /** The values below `dwcp/control/live/` whose keys have this prefix, by the rest of their keys. */
+  notes(prefix: string): ReadonlyMap<string, unknown>
+  /**
+   * Writes records of the audit log and such values in one transaction; `undefined` deletes a value.
+   * @returns false if the specs or the pause have changed since this state was taken, or another `write` has come first.
+   */
+  write(entries: readonly AuditEntry[], notes: Readonly<Record<string, unknown>>): Promise<boolean>
+}
 
 /** Who owns what comes from the group's log. Gossip, which may be late, only adds how nodes and workloads do. */
 export function observe(parts: Parts): Observed {
@@ -61,4 +78,29 @@ export function peersNow({ contents, node }: Parts): readonly Peer[] {
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */
 export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs: readonly StoredSpec[] = parts.contents.specs()): Plan {
   return plan(specs, observe(parts), { ...history, memos: parts.contents.memos() }, parts.store.clock.nowMs())
+}
+
+/** Take it and read it without an `await` in between, since most of it is worked out only when it is read. */
+export function loopState(parts: Parts): LoopState {
+  const { audit, contents, store } = parts
+  const conditions = [store.unchanged()]
+  let observed: Observed | undefined
+  return {
+    get specs() {
+      return contents.specs()
+    },
+    get observed() {
+      observed ??= observe(parts)
+      return observed
+    },
+    get memos() {
+      return contents.memos()
+    },
+    isPaused: contents.isPaused,
+    notes: (prefix) => new Map(store.under(prefix).map(([key, { value }]) => [key, value])),
+    async write(entries, notes) {
+      const steps = Object.entries(notes).map(([key, value]) => (value === undefined ? deleteLive(key) : putLive(key, value)))
+      return audit.apply(entries, [...steps, NEW_VERSION], { conditions })
+    },
+  }
 }

@@ -8,7 +8,7 @@ import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
 import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
-import { isOwnName, isOwnSpec } from '../tenants/names.js'
+import { isOwnName, isOwnSpec } from '../tenants/rules.js'
 import { recordsFor, Status } from './read-status.js'
 import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
 
@@ -182,8 +182,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       result: v.object({}),
       async handle({ isPaused }, call) {
         const steps = [isPaused ? putLive('paused', true) : deleteLive('paused'), NEW_VERSION]
-        const revision = await audit.commit([{ who: whoIs(call), what: isPaused ? 'pause' : 'resume' }], steps, call)
-        await store.reach(revision ?? 0, call.signal)
+        await audit.apply([{ who: whoIs(call), what: isPaused ? 'pause' : 'resume' }], steps, call)
         return {}
       },
     }),

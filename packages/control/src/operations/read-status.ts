@@ -8,7 +8,7 @@ import { type BackupSpec, namesOf, type Spec, type TenantSpec } from '../specs/s
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
-import { isOwnName } from '../tenants/names.js'
+import { isOwnName } from '../tenants/rules.js'
 import { unknownSpec } from './write-specs.js'
 
 /** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
@@ -78,16 +78,8 @@ export class Status {
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
-    return {
-      kind,
-      name,
-      spec,
-      state: worst.state,
-      why,
-      node: reports.length === 1 ? worst.node : undefined,
-      workloads: reports.length,
-      running,
-    }
+    const node = reports.length === 1 ? worst.node : undefined
+    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running }
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */

@@ -10,12 +10,12 @@ import { declaredBy } from '../plan/declared.js'
 import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
-import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
+import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
 import { NO_RECORD, stepsFor } from '../store/hand-over-record.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
-import { isOwnName, isOwnSpec } from '../tenants/names.js'
+import { isOwnName, isOwnSpec } from '../tenants/rules.js'
 import { checkTenants, nameInUse } from './check-tenants.js'
 
 /** What `apply` has done to a spec, or would do. */
@@ -39,6 +39,8 @@ export interface ApplyReport {
   }[]
 }
 
+type Order = { readonly specs: readonly unknown[]; readonly dryRun?: boolean | undefined; readonly retry?: boolean | undefined }
+
 /** Each spec takes two of the 128 steps of a transaction. */
 const BATCH = 60
 /** These travel with a workload from its start on. */
@@ -50,11 +52,7 @@ export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'us
 /** Checks all specs, and then writes those that differ from the stored ones. */
 export async function writeSpecs(
   parts: Parts,
-  {
-    dryRun = false,
-    retry = false,
-    specs: given,
-  }: { readonly specs: readonly unknown[]; readonly dryRun?: boolean | undefined; readonly retry?: boolean | undefined },
+  { specs: given, dryRun = false, retry = false }: Order,
   call: OperationCall,
 ): Promise<ApplyReport> {
   const { audit, store } = parts
@@ -91,20 +89,14 @@ export async function writeSpecs(
       details: { ...spec },
     }))
     const steps = batch.map(({ spec }) => putLive(specKey(spec), { spec }))
-    const revision = await audit.commit(entries, [...steps, NEW_VERSION], { conditions: [unchanged], signal })
-    if (revision === undefined) continue
+    if (!(await audit.apply(entries, [...steps, NEW_VERSION], { conditions: [unchanged], signal }))) continue
     for (const { spec } of batch) written.add(specKey(spec))
-    await store.reach(revision, signal)
     if (due.length === batch.length) return report
   }
 }
 
 /** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
-export async function deleteSpec(
-  parts: Parts,
-  { kind, name }: { readonly kind: string; readonly name: string },
-  call: OperationCall,
-): Promise<void> {
+export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<void> {
   const { audit, contents, store } = parts
   const { signal, tenant } = call
   requireRole(kind, call)
@@ -122,8 +114,7 @@ export async function deleteSpec(
     const key = specKey({ kind, name })
     const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
-    const revision = await audit.commit([entry], [step, ...forgotten, NEW_VERSION], { conditions: [unchanged], signal })
-    if (revision !== undefined) return store.reach(revision, signal)
+    if (await audit.apply([entry], [step, ...forgotten, NEW_VERSION], { conditions: [unchanged], signal })) return
   }
 }
 
@@ -153,15 +144,12 @@ export function unknownSpec({ contents, node }: Parts, kind: string | undefined,
 }
 
 function requireRole(kind: string, { role, tenant }: OperationCall): void {
-  if (kind !== 'workload' && tenant !== undefined)
-    throw new DwcpError('ERR_CORE_DENIED', 'a tenant can change only the specs of its workloads')
+  const denied = (message: string): Error => new DwcpError('ERR_CORE_DENIED', message)
+  if (kind === 'workload') return
+  if (tenant !== undefined) throw denied('a tenant can change only the specs of its workloads')
   if (kind === 'backup' && role !== undefined)
-    throw new DwcpError(
-      'ERR_CORE_DENIED',
-      "a backup spec names paths, so it cannot be changed from afar: give the order on a member's machine",
-    )
-  if (kind !== 'workload' && role !== undefined && role !== 'admin')
-    throw new DwcpError('ERR_CORE_DENIED', `a ${kind} spec needs the role admin`)
+    throw denied("a backup spec names paths, so it cannot be changed from afar: give the order on a member's machine")
+  if (role !== undefined && role !== 'admin') throw denied(`a ${kind} spec needs the role admin`)
 }
 
 async function withDigests(parts: Parts, specs: readonly Spec[], isDry: boolean, call: OperationCall): Promise<readonly Spec<string>[]> {

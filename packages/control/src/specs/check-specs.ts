@@ -1,9 +1,9 @@
+import { X509Certificate } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import { isRecord, nearestWord, readAddress } from '@dwcp/base'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
-import { hasOwnAuthority } from './peer-spec.js'
-import { bytesIn, millisecondsIn, namesOf, type PoolSpec, type Quota, type Spec } from './spec.js'
+import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
 
 /** A mistake in a list of specs. Its `path` begins with the index of the spec. */
 export interface Mistake {
@@ -134,96 +134,81 @@ const PeerSchema = fields({
 const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
 
 /** The schema of each kind of spec. */
-const KINDS: ReadonlyMap<unknown, v.GenericSchema<unknown, Spec>> = new Map<string, v.GenericSchema<unknown, Spec>>([
-  [
-    'workload',
-    fields({
-      kind: v.literal('workload'),
-      name: Name,
-      program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
-      machine: v.optional(Name),
-      count: v.optional(integer(1, WORKLOADS_MAX)),
-      shards: v.optional(integer(1, 256)),
-      durable: Flag,
-      replicas: v.optional(integer(0, 8)),
-      whenFewer: v.optional(oneOf('go on', 'wait')),
-      demand: Resources,
-      nodeLabels: v.optional(Labels),
-      domain: v.optional(oneOf('trusted', 'any')),
-      jurisdictions: Jurisdictions,
-      peers: listOf(ClusterName, 'paris'),
-      export: Flag,
-      upgradePause: Duration,
-    }),
-  ],
-  ['peer', PeerSchema],
-  [
-    'backup',
-    fields({
-      kind: v.literal('backup'),
-      name: Name,
-      to: textThat((text) => /^(\/|restic:(\/|\w+:))/.test(text), 'an absolute path, or restic: and a repository'),
-      every: textThat((text) => millisecondsIn(text) >= 1000, 'a duration of a second or more, such as 1h'),
-      node: v.optional(Name),
-      keep: v.optional(integer(1, 1e6)),
-      passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
-      jurisdiction: v.optional(Name),
-      tenant: v.optional(TenantName),
-    }),
-  ],
-  [
-    'node',
-    fields({
-      kind: v.literal('node'),
-      name: Name,
-      drain: Flag,
-      reserved: Resources,
-      replaceAfter: Duration,
-      jurisdiction: v.optional(Name),
-      price: v.optional(numberThat((price) => price >= 0 && price <= 1e9, 'the price of an hour such as 0.12, without a currency')),
-      tenant: v.optional(TenantName),
-    }),
-  ],
-  [
-    'pool',
-    fields({
-      kind: v.literal('pool'),
-      name: textThat((text) => /^[a-z][a-z0-9-]{0,39}$/.test(text), 'a text of up to 40 small letters, digits and dashes'),
-      provider: oneOf('aws', 'azure', 'gcp', 'local'),
-      region: v.optional(textThat((text) => /^[a-z][a-z0-9-]{0,62}$/.test(text), 'a name such as eu-west-1')),
-      project: v.optional(Word),
-      image: v.optional(Word),
-      subnet: v.optional(Word),
-      securityGroup: v.optional(Word),
-      // The message must not repeat the text, which may be a private key.
-      sshKey: v.optional(v.pipe(v.string('must be a text'), v.regex(/^ssh-\S+ .{1,2000}$/, 'must be a public key: ssh-ed25519 AAAA…'))),
-      jurisdiction: v.optional(Name),
-      tenant: v.optional(TenantName),
-      labels: v.optional(Labels),
-      machines: PoolMachines,
-      limits: fields({ nodes: integer(0, 100), usdPerHour: Usd }),
-      wait: Duration,
-      idle: Duration,
-    }),
-  ],
-  [
-    'tenant',
-    fields({
-      kind: v.literal('tenant'),
-      name: TenantName,
-      quota: v.optional(QuotaSchema),
-      jurisdictions: Jurisdictions,
-      dedicated: Flag,
-      allowFetch: listOf(v.string(must('a host')), 'api.example.com'),
-      effects: listOf(v.string(must('the name of a function')), 'mail'),
-      machines: listOf(Name, 'db'),
-    }),
-  ],
-])
+const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
+  workload: fields({
+    kind: v.literal('workload'),
+    name: Name,
+    program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
+    machine: v.optional(Name),
+    count: v.optional(integer(1, WORKLOADS_MAX)),
+    shards: v.optional(integer(1, 256)),
+    durable: Flag,
+    replicas: v.optional(integer(0, 8)),
+    whenFewer: v.optional(oneOf('go on', 'wait')),
+    demand: Resources,
+    nodeLabels: v.optional(Labels),
+    domain: v.optional(oneOf('trusted', 'any')),
+    jurisdictions: Jurisdictions,
+    peers: listOf(ClusterName, 'paris'),
+    export: Flag,
+    upgradePause: Duration,
+  }),
+  peer: PeerSchema,
+  backup: fields({
+    kind: v.literal('backup'),
+    name: Name,
+    to: textThat((text) => /^(\/|restic:(\/|\w+:))/.test(text), 'an absolute path, or restic: and a repository'),
+    every: textThat((text) => millisecondsIn(text) >= 1000, 'a duration of a second or more, such as 1h'),
+    node: v.optional(Name),
+    keep: v.optional(integer(1, 1e6)),
+    passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
+    jurisdiction: v.optional(Name),
+    tenant: v.optional(TenantName),
+  }),
+  node: fields({
+    kind: v.literal('node'),
+    name: Name,
+    drain: Flag,
+    reserved: Resources,
+    replaceAfter: Duration,
+    jurisdiction: v.optional(Name),
+    price: v.optional(numberThat((price) => price >= 0 && price <= 1e9, 'the price of an hour such as 0.12, without a currency')),
+    tenant: v.optional(TenantName),
+  }),
+  pool: fields({
+    kind: v.literal('pool'),
+    name: textThat((text) => /^[a-z][a-z0-9-]{0,39}$/.test(text), 'a text of up to 40 small letters, digits and dashes'),
+    provider: oneOf('aws', 'azure', 'gcp', 'local'),
+    region: v.optional(textThat((text) => /^[a-z][a-z0-9-]{0,62}$/.test(text), 'a name such as eu-west-1')),
+    project: v.optional(Word),
+    image: v.optional(Word),
+    subnet: v.optional(Word),
+    securityGroup: v.optional(Word),
+    // The message must not repeat the text, which may be a private key.
+    sshKey: v.optional(v.pipe(v.string('must be a text'), v.regex(/^ssh-\S+ .{1,2000}$/, 'must be a public key: ssh-ed25519 AAAA…'))),
+    jurisdiction: v.optional(Name),
+    tenant: v.optional(TenantName),
+    labels: v.optional(Labels),
+    machines: PoolMachines,
+    limits: fields({ nodes: integer(0, 100), usdPerHour: Usd }),
+    wait: Duration,
+    idle: Duration,
+  }),
+  tenant: fields({
+    kind: v.literal('tenant'),
+    name: TenantName,
+    quota: v.optional(QuotaSchema),
+    jurisdictions: Jurisdictions,
+    dedicated: Flag,
+    allowFetch: listOf(v.string(must('a host')), 'api.example.com'),
+    effects: listOf(v.string(must('the name of a function')), 'mail'),
+    machines: listOf(Name, 'db'),
+  }),
+}
 
 /** Gives the spec, or what is wrong with it by itself. */
 export function parseSpec(value: unknown): { readonly spec?: Spec; readonly mistakes: readonly Mistake[] } {
-  const schema = KINDS.get(isRecord(value) ? value['kind'] : undefined)
+  const schema = isRecord(value) ? Object.entries(KINDS).find(([kind]) => kind === value['kind'])?.[1] : undefined
   if (schema === undefined) return { mistakes: [wrongKind(value)] }
   const { issues, output, success } = v.safeParse(schema, value)
   const mistakes = success
@@ -270,7 +255,7 @@ export function refusal(mistakes: readonly string[]): Error {
 const numbered = ([index]: Mistake['path']): string => `spec ${Number(index) + 1}`
 
 function wrongKind(value: unknown): Mistake {
-  const kinds = [...KINDS.keys()].map(String)
+  const kinds = Object.keys(KINDS)
   if (!isRecord(value)) return { path: [], message: 'a spec must be a mapping that begins like "kind: workload"' }
   const { kind } = value
   const key = nearestWord('kind', Object.keys(value))
@@ -278,13 +263,15 @@ function wrongKind(value: unknown): Mistake {
   return { path: [key], message: `there is no kind "${kind.slice(0, 40)}": did you mean "${nearestWord(kind, kinds)}"?` }
 }
 
+const mistakeAt = (key: string, message: string): readonly Mistake[] => [{ path: [key], message }]
+
 function poolContradictions(spec: PoolSpec): readonly Mistake[] {
   const { labels = {}, project = '/', provider } = spec
   const missing = SITE_KEYS[provider].filter((key) => spec[key] === undefined)
   if (provider === 'azure' && project.split('/').length !== 2)
-    return [{ path: ['project'], message: '"project" must be <subscription>/<resource group> for azure' }]
+    return mistakeAt('project', '"project" must be <subscription>/<resource group> for azure')
   if (JSON.stringify(labels).length > POOL_LABEL_BYTES_MAX || !Object.entries(labels).every((pair) => pair.every(isPlainLabel)))
-    return [{ path: ['labels'], message: `"labels" may have letters, digits and . _ - /, and at most ${POOL_LABEL_BYTES_MAX} bytes` }]
+    return mistakeAt('labels', `"labels" may have letters, digits and . _ - /, and at most ${POOL_LABEL_BYTES_MAX} bytes`)
   return missing.map((key) => ({ path: ['provider'], message: `"${key}" is missing, which ${provider} needs` }))
 }
 
@@ -293,35 +280,37 @@ const isPlainLabel = (text: string): boolean => /^(?!dwcp\.)[\w./-]+$/.test(text
 
 function contradictions(spec: Spec): readonly Mistake[] {
   if (spec.kind === 'peer' && !hasOwnAuthority(spec))
-    return [
-      {
-        path: ['authority'],
-        message: `"authority" is not that of a cluster ${spec.name}: keep it and the name as dwcp peer card prints them`,
-      },
-    ]
+    return mistakeAt('authority', `"authority" is not that of a cluster ${spec.name}: keep it and the name as dwcp peer card prints them`)
   if (spec.kind === 'pool') return poolContradictions(spec)
   if (spec.kind === 'backup' && /:\/\/[^/@]*:[^/]*@/.test(spec.to))
-    return [
-      { path: ['to'], message: '"to" must not have a password, since every viewer can read a spec: give it to the node as a variable' },
-    ]
+    return mistakeAt('to', '"to" must not have a password, since every viewer can read a spec: give it to the node as a variable')
   if (spec.kind === 'backup' && spec.node === undefined && /^(restic:)?\//.test(spec.to))
-    return [{ path: ['to'], message: '"node" is missing: say on which machine this directory is' }]
+    return mistakeAt('to', '"node" is missing: say on which machine this directory is')
   if (spec.kind !== 'workload') return []
   const { program, machine, durable = machine === undefined } = spec
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
-  if (machine !== undefined && program !== undefined) return [{ path: ['machine'], message: 'give "program" or "machine", not both' }]
-  if (machine !== undefined && durable) return [{ path: ['durable'], message: 'a machine cannot be durable' }]
-  if (spec.count !== undefined && spec.shards !== undefined) return [{ path: ['shards'], message: 'give "count" or "shards", not both' }]
-  if (spec.peers !== undefined && (spec.shards ?? 1) > 1)
-    return [{ path: ['peers'], message: '"peers" is not for shards, which stay in one cluster' }]
+  if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
+  if (machine !== undefined && durable) return mistakeAt('durable', 'a machine cannot be durable')
+  if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
+  if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
     ...(machine === undefined ? [] : ['count', 'shards']),
   ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)
-    .map(([key]) => ({
-      path: [key],
-      message: `"${key}" is only for ${key === 'count' || key === 'shards' ? 'programs' : 'durable programs'}`,
-    }))
+    .flatMap(([key]) => mistakeAt(key, `"${key}" is only for ${key === 'count' || key === 'shards' ? 'programs' : 'durable programs'}`))
+}
+
+/** Whether each certificate of a card is that of an authority of the cluster which the card names. */
+function hasOwnAuthority({ authority, name }: PeerSpec): boolean {
+  const pems = authority.split(/(?<=-----END CERTIFICATE-----)/).filter((pem) => pem.trim() !== '')
+  try {
+    const certificates = pems.map((pem) => new X509Certificate(pem))
+    const isOwn = (one: X509Certificate): boolean =>
+      one.ca && one.publicKey.asymmetricKeyType === 'ed25519' && one.verify(one.publicKey) && one.subjectAltName === `URI:dwcp://${name}`
+    return certificates.length > 0 && certificates.every(isOwn)
+  } catch {
+    return false
+  }
 }

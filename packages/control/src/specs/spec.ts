@@ -174,6 +174,9 @@ export interface PeerSpec {
 /** Says what should be. In the store, a program is always given by its digest. */
 export type Spec<Program = Uint8Array | string> = WorkloadSpec<Program> | BackupSpec | NodeSpec | PeerSpec | PoolSpec | TenantSpec
 
+/** What tells one spec from all others. */
+export type SpecName = { readonly kind: string; readonly name: string }
+
 /** The names of the workloads that a spec declares. */
 export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' | 'count' | 'shards'>): readonly string[] {
   return Array.from({ length: count ?? shards }, (_, index) =>

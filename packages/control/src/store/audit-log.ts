@@ -111,6 +111,13 @@ export class AuditLog {
     return this.#store.use(signal, (_kv, options) => this.#turns.run(() => this.#append(stamped, steps, conditions, options.signal)))
   }
 
+  /** As `commit`, and waits until the mirror shows the steps. @returns false if one of the conditions does not hold. */
+  async apply(...[entries, steps, options]: Parameters<AuditLog['commit']>): Promise<boolean> {
+    const revision = await this.commit(entries, steps, options)
+    if (revision !== undefined) await this.#store.reach(revision, options?.signal)
+    return revision !== undefined
+  }
+
   /** Records what has happened already. Without a majority the entry waits in memory, and its caller goes on. */
   async record(entry: AuditEntry): Promise<void> {
     const [oldest] = this.#waiting

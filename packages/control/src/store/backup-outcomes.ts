@@ -48,9 +48,7 @@ export function outcomeOf(store: Store, spec: BackupSpec): Outcome | undefined {
 
 /** The last outcome for the whole cluster, which has no tenant, and for each tenant. */
 export function outcomesOf(store: Store, kind: 'backup' | 'drill'): readonly (readonly [tenant: string | undefined, Outcome])[] {
-  return store
-    .under(outcomeKey(kind))
-    .flatMap(([rest, { value }]) => (v.is(Schema, value) ? [[rest.slice(1) || undefined, value] as const] : []))
+  return [...store.valuesUnder(outcomeKey(kind), Schema)].map(([rest, outcome]) => [rest.slice(1) || undefined, outcome])
 }
 
 export function backupStats(store: Store): readonly BackupStats[] {

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { type Declared, declaredBy } from '../plan/declared.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
-import type { Spec } from '../specs/spec.js'
+import type { Spec, SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { Borders } from './peers.js'
@@ -29,16 +29,14 @@ const MemoSchema = v.object({
 const Usage = v.fallback(v.record(v.string(), Resources), {})
 const Replacement = v.object({ voter: v.string(), learner: v.string() })
 
-export const specKey = ({ kind, name }: { readonly kind: string; readonly name: string }): string => `specs/${kind}/${name}`
+export const specKey = ({ kind, name }: SpecName): string => `specs/${kind}/${name}`
 
 /** What the mirror of the store says. An entry that this version cannot read is left out, and so is left alone. */
 export class Contents {
   readonly borders: Borders
   readonly #store: Store
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
-  #declared: { readonly revision: number; readonly workloads: ReadonlyMap<string, Declared> } | undefined
-  #handOvers: { readonly revision: number; readonly records: ReadonlyMap<string, HandOverRecord> } | undefined
-  #rules: { readonly revision: number; readonly rules: Rules } | undefined
+  #derived: { revision?: number; declared?: Contents['declared']; handOvers?: Contents['handOvers']; rules?: Rules } = {}
 
   constructor(store: Store) {
     this.#store = store
@@ -56,27 +54,16 @@ export class Contents {
   }
 
   get declared(): ReadonlyMap<string, Declared> {
-    const { revision } = this.#store
-    if (this.#declared?.revision !== revision) this.#declared = { revision, workloads: declaredBy(this.specs()) }
-    return this.#declared.workloads
+    return (this.#current().declared ??= declaredBy(this.specs()))
   }
 
   /** The record of each workload that has been part of a hand-over between clusters. */
   get handOvers(): ReadonlyMap<string, HandOverRecord> {
-    const { revision } = this.#store
-    if (this.#handOvers?.revision === revision) return this.#handOvers.records
-    const records = this.#store
-      .under('handovers/')
-      .flatMap(([name, { value }]) => (v.is(RecordSchema, value) ? [[name, value] as const] : []))
-    this.#handOvers = { revision, records: new Map(records) }
-    return this.#handOvers.records
+    return (this.#current().handOvers ??= this.#store.valuesUnder('handovers/', RecordSchema))
   }
 
   get rules(): Rules {
-    const { revision } = this.#store
-    if (this.#rules?.revision !== revision)
-      this.#rules = { revision, rules: new Rules([...this.#written('bindings/'), ...this.#written()]) }
-    return this.#rules.rules
+    return (this.#current().rules ??= new Rules([...this.#written('bindings/'), ...this.#written()]))
   }
 
   /** Sorted, so that all members make the same plan. */
@@ -102,12 +89,18 @@ export class Contents {
   }
 
   memos(): ReadonlyMap<string, Memo> {
-    return new Map(this.#store.under('memos/').flatMap(([name, { value }]) => (v.is(MemoSchema, value) ? [[name, value] as const] : [])))
+    return this.#store.valuesUnder('memos/', MemoSchema)
   }
 
   /** What the workloads of a node use, where that is more than their demands. */
   usage(node: string): ReadonlyMap<string, NodeResources> {
     return new Map(Object.entries(v.parse(Usage, this.#store.get(`usage/${node}`)?.value)))
+  }
+
+  /** What was worked out from the mirror is kept until that changes. */
+  #current() {
+    if (this.#derived.revision !== this.#store.revision) this.#derived = { revision: this.#store.revision }
+    return this.#derived
   }
 
   /** Under `bindings/` are the rules for restored workloads that have no spec yet. The loop does not act on them. */

@@ -82,7 +82,7 @@ export class Borders {
   }
 
   all(): ReadonlyMap<string, BorderRecord> {
-    return new Map(this.#store.under('borders/').flatMap(([id, { value }]) => (v.is(RecordSchema, value) ? [[id, value] as const] : [])))
+    return this.#store.valuesUnder('borders/', RecordSchema)
   }
 
   async put(node: string, record: BorderRecord): Promise<void> {

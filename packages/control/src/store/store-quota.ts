@@ -4,7 +4,7 @@ import { controlError } from '../errors.js'
 import { bytesIn } from '../specs/spec.js'
 import { whyOverQuota } from '../tenants/quota.js'
 import type { Contents } from './contents.js'
-import { parseJson, ROOT, type Store } from './store.js'
+import { isAtRevision, parseJson, ROOT, type Store } from './store.js'
 import { programsOf } from './stored-programs.js'
 
 /** The rest of the store is kept for the cluster's own records. */
@@ -64,7 +64,7 @@ export class StoreQuota {
       const storeBytes = atMost <= bytesIn(quota.store) ? atMost : (await this.#count(tenant, key)) + bytes
       const why = whyOverQuota(quota, { storeBytes })
       if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${tenant} would pass ${why}`)
-      const isSame = { key: counter, field: 'revision', is: '=', to: entry?.revision ?? 0 } as const
+      const isSame = isAtRevision(counter, entry?.revision)
       const step = { put: counter, value: JSON.stringify([since, storeBytes]) }
       if ((await this.#store.use(undefined, (kv, options) => kv.txn([step], { ...options, if: [isSame] }))).succeeded) return
     }

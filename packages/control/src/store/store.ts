@@ -1,6 +1,7 @@
 import { LinkedAbort, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, Kv, KvEntry, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, isDwcpError } from '@dwcp/interface'
+import * as v from 'valibot'
 import { controlError } from '../errors.js'
 
 export const ROOT = 'dwcp/control/'
@@ -22,6 +23,9 @@ export interface LiveEntry {
 
 export const putLive = (key: string, value: unknown): TransactionStep => ({ put: LIVE + key, value: JSON.stringify(value) })
 export const deleteLive = (key: string): TransactionStep => ({ delete: LIVE + key })
+
+/** Holds while a key has this revision, or without one while it does not exist. */
+export const isAtRevision = (key: string, revision = 0): Condition => ({ key, field: 'revision', is: '=', to: revision })
 
 export function parseJson(bytes: Uint8Array | undefined): unknown {
   try {
@@ -70,6 +74,11 @@ export class Store {
     return [...this.#entries].flatMap(([key, entry]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), entry] as const] : []))
   }
 
+  /** The same for the values that fit a schema. One that this version cannot read is left out, and so is left alone. */
+  valuesUnder<Value>(prefix: string, schema: v.GenericSchema<Value>): ReadonlyMap<string, Value> {
+    return new Map(this.under(prefix).flatMap(([key, { value }]) => (v.is(schema, value) ? [[key, value] as const] : [])))
+  }
+
   /** Yields now, and whenever the mirror has changed since. It ends when the signal aborts. */
   async *changes(signal: AbortSignal): AsyncIterable<void> {
     while (!signal.aborted) {
@@ -81,7 +90,7 @@ export class Store {
 
   /** Holds while the specs, the programs and the pause are what the mirror shows now. */
   unchanged(): Condition {
-    return { key: VERSION, field: 'revision', is: '=', to: this.get('version')?.revision ?? 0 }
+    return isAtRevision(VERSION, this.get('version')?.revision)
   }
 
   /** Runs `work` under a deadline. @throws `ERR_CONTROL_NO_STORE` */
@@ -141,10 +150,7 @@ export class Store {
     }
   }
 
-  #apply(
-    changes: readonly { readonly key: string; readonly value?: Uint8Array | undefined; readonly revision: number }[],
-    to: number,
-  ): void {
+  #apply(changes: readonly (Pick<KvEntry, 'key' | 'revision'> & { readonly value?: Uint8Array | undefined })[], to: number): void {
     for (const { key, revision, value } of changes) {
       if (value === undefined) this.#entries.delete(key.slice(LIVE.length))
       else this.#entries.set(key.slice(LIVE.length), { value: parseJson(value), revision })

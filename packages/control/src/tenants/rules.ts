@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { type NodeSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
+import { type NodeSpec, namesOf, type Spec, type SpecName, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
 
 const Size = v.optional(v.number())
 const Text = v.optional(v.string())
@@ -79,3 +79,10 @@ export class Rules {
     return this.whyNotIn(workload, jurisdiction)
   }
 }
+
+/** Whether a caller of this tenant may know of a workload's name. A caller without a tenant may know of all. */
+export const isOwnName = (tenant: string | undefined, name: string): boolean => tenant === undefined || name.startsWith(`${tenant}/`)
+
+/** A tenant sees its workloads' specs, and its own. */
+export const isOwnSpec = (tenant: string | undefined, { kind, name }: SpecName): boolean =>
+  tenant === undefined || (kind === 'workload' ? isOwnName(tenant, name) : kind === 'tenant' && name === tenant)

@@ -168,7 +168,7 @@ export class Source {
     const { attempt, departure, workload } = shipment
     await departure.stop()
     const last = departure.take()
-    using limit = this.#limit(STEP_MS)
+    using limit = this.#limit()
     const [isOffered] = await unlessAborted(limit.signal, Promise.all([control.handOvers.offer(workload, attempt), departure.safe()]))
     // A keeper that takes over after this look finds the hold. One that has done so before may have answered since.
     const grant = await unlessAborted(limit.signal, node.ownership.current(workload))
@@ -182,12 +182,8 @@ export class Source {
     do {
       let to = from
       for (let bytes = 0; to < records.length && bytes < BATCH_BYTES; to++) bytes += records[to]?.length ?? 0
-      const message = {
-        kind: 'records',
-        attempt: shipment.attempt.id,
-        first: shipment.records,
-        isLast: areLast && to === records.length,
-      } as const
+      const isLast = areLast && to === records.length
+      const message = { kind: 'records', attempt: shipment.attempt.id, first: shipment.records, isLast } as const
       await this.#send(shipment, [message, [encodeRecords(records.slice(from, to))]], areLast ? STEP_MS : COPY_SILENCE_MS)
       shipment.records += to - from
       from = to
@@ -195,23 +191,19 @@ export class Source {
   }
 
   async #send(shipment: Shipment, sent: Parameters<typeof sendMessage>[2], silenceMs = COPY_SILENCE_MS): Promise<void> {
-    using limit = this.#limit(silenceMs, shipment.signal)
-    let furthestBytes = 0
-    const onProgress = ({ ackedBytes }: { readonly ackedBytes: number }): void => {
-      if (ackedBytes > furthestBytes) limit.abortAfter(this.#parts.clock, silenceMs, () => silence(silenceMs))
-      furthestBytes = Math.max(furthestBytes, ackedBytes)
-    }
+    using limit = new LinkedAbort(this.#parts.closing, shipment.signal)
+    const onProgress = limit.abortIfStalled(this.#parts.clock, silenceMs, () => silence(silenceMs))
     if (this.#border !== undefined)
       shipment.bytes += await sendMessage(this.#border.transport, shipment.to, sent, { signal: limit.signal, onProgress })
   }
 
   /** Records what the target has decided, and acts on it. @returns whether it has taken the workload. */
   async #settle(workload: WorkloadId, attempt: Attempt, isKnownToBeTaken = false): Promise<boolean> {
-    const { closing, control, node } = this.#parts
+    const { control, node } = this.#parts
     const isTaken = isKnownToBeTaken || (await this.#ask(workload, attempt, this.#border?.linked(attempt.cluster) ?? []))
     await control.handOvers.conclude(workload, attempt, isTaken)
     // The owner does both by itself a moment later.
-    using limit = this.#limit(STEP_MS, closing)
+    using limit = this.#limit()
     await unlessAborted(limit.signal, isTaken ? control.handOvers.tidy(workload) : node.handOvers.review(workload)).catch(() => undefined)
     return isTaken
   }
@@ -221,7 +213,7 @@ export class Source {
     const question: Message = { kind: 'ask', attempt: attempt.id, workload }
     let failure: unknown = new Error('there is no link to it')
     for (const to of nodes) {
-      using limit = this.#limit(STEP_MS)
+      using limit = this.#limit()
       try {
         if (this.#border !== undefined) return (await sendMessage(this.#border.transport, to, [question], { signal: limit.signal })) > 0
       } catch (error) {
@@ -232,8 +224,8 @@ export class Source {
     throw failure
   }
 
-  #limit(limitMs: number, signal?: AbortSignal): LinkedAbort {
-    return new LinkedAbort(this.#parts.closing, signal).abortAfter(this.#parts.clock, limitMs, () => silence(limitMs))
+  #limit(): LinkedAbort {
+    return new LinkedAbort(this.#parts.closing).abortAfter(this.#parts.clock, STEP_MS, () => silence(STEP_MS))
   }
 }
 

@@ -3,8 +3,7 @@ import type { Control } from '@dwcp/control'
 import type { DurableOptions, HandOverAccess } from '@dwcp/core'
 import type { NodeId } from '@dwcp/interface'
 import { federationError } from '../errors.js'
-import { clusterOf } from '../names.js'
-import type { Parts } from '../parts.js'
+import { clusterOf, type Parts } from '../parts.js'
 import { type Attempt, decodeRecords, type Message, malformed, readBody, readMessage } from './messages.js'
 
 /** One attempt, from its admission until it is decided or its source falls silent. */

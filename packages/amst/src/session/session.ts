@@ -212,10 +212,6 @@ export class TcpSession implements Session {
     }
   }
 
-  get starvedMs(): number {
-    return this.sender.starvedMs
-  }
-
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

@@ -44,13 +44,13 @@ export class LinkSampler {
     const { directBytes = 0, objectsSent, rateHeldMs, streams } = this.#session.stats()
     const heldMs = rateHeldMs - this.#lastHeldMs
     this.#lastHeldMs = rateHeldMs
-    const starvedMs = this.#session.starvedMs - this.#lastStarvedMs
+    const starvedMs = this.#session.sender.starvedMs - this.#lastStarvedMs
     this.#lastStarvedMs += starvedMs
     const direct = directBytes - this.#lastDirectBytes
     this.#lastDirectBytes = directBytes
     const hadBacklog =
       objectsSent > this.#lastObjectsSent ||
-      [...this.#session.backlogBytes.values()].some((bytes) => bytes > 0) ||
+      [...this.#session.sender.chunks.backlogBytes.values()].some((bytes) => bytes > 0) ||
       [...now.values()].some(({ notSentBytes }) => notSentBytes > 0)
     this.#lastObjectsSent = objectsSent
     if (now.size === 0) return

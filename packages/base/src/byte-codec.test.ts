@@ -37,6 +37,19 @@ test('whatever is written is read back, wherever the memory had to grow', () => 
   )
 })
 
+test('reads a list back, and refuses one whose count is past its bytes', () => {
+  const to = new ByteWriter()
+  const from = readerOf(to.list([0xab01, 0x02cd], (item) => to.u16(item)).finish())
+  expect(from.list(() => from.hex(2))).toEqual(['ab01', '02cd'])
+  const short = readerOf(
+    new ByteWriter()
+      .varint(2 ** 50)
+      .u8(1)
+      .finish(),
+  )
+  expect(() => short.list(() => short.u8())).toThrow('too soon')
+})
+
 test('reads from an offset to an end, and not beyond', () => {
   const bytes = Uint8Array.of(1, 2, 3, 4)
   const reader = new ByteReader(bytes, (reason) => new Error(reason), 1, 3)

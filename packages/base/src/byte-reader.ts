@@ -126,6 +126,19 @@ export class ByteReader {
     return this.utf8(this.u16())
   }
 
+  /** Reads the next bytes as hexadecimal digits. */
+  hex(lengthBytes: number): string {
+    const at = this.#advance(lengthBytes)
+    return this.#asBuffer().toString('hex', at, at + lengthBytes)
+  }
+
+  /** Reads a list as `ByteWriter.list` writes it. A count that is too high does no harm: `read` fails where the bytes end. */
+  list<Item>(read: () => Item): Item[] {
+    const items: Item[] = []
+    for (let left = this.varint(); left > 0; left -= 1) items.push(read())
+    return items
+  }
+
   /** Returns all bytes that are left as a view. */
   rest(): Uint8Array {
     return this.take(this.leftBytes)

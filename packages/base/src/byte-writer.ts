@@ -111,6 +111,13 @@ export class ByteWriter {
     return this.u16(bytes.length).raw(bytes)
   }
 
+  /** Writes the number of items as LEB128, and then each of them with `write`. */
+  list<Item>(items: readonly Item[], write: (item: Item) => unknown): this {
+    this.varint(items.length)
+    for (const item of items) write(item)
+    return this
+  }
+
   /** Returns what was written, without copying it. The view is valid until the next write. */
   view(): Uint8Array {
     return this.#bytes.subarray(0, this.#length)

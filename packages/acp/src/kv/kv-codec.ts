@@ -41,8 +41,7 @@ export class KvWriter {
   }
 
   list<Item>(items: readonly Item[], write: (item: Item) => void): this {
-    this.#to.varint(items.length)
-    for (const item of items) write(item)
+    this.#to.list(items, write)
     return this
   }
 

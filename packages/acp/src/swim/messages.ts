@@ -63,13 +63,13 @@ export function encodeMessage(fleet: string, message: SwimMessage): Uint8Array {
   if ('sequence' in message) writer.u16(message.sequence)
   if ('digest' in message) writer.u32(message.digest).flag(message.isReliable)
   if (message.kind === 'ping-request') writer.text(message.target)
-  if (message.kind === 'digests') writeList(writer, message.digests, (digest) => writer.u32(digest))
+  if (message.kind === 'digests') writer.list(message.digests, (digest) => writer.u32(digest))
   if (message.kind === 'versions') {
-    writeList(writer, message.wanted, (isWanted) => writer.flag(isWanted))
-    writeList(writer, message.versions, ({ id, incarnation }) => writer.text(id).varint(incarnation))
+    writer.list(message.wanted, (isWanted) => writer.flag(isWanted))
+    writer.list(message.versions, ({ id, incarnation }) => writer.text(id).varint(incarnation))
   }
   if (message.kind === 'rumours')
-    writeList(writer, message.rumours, (rumour) => writeRumour(writer, rumour).varint(rumour.signature.length).raw(rumour.signature))
+    writer.list(message.rumours, (rumour) => writeRumour(writer, rumour).varint(rumour.signature.length).raw(rumour.signature))
   return writer.finish()
 }
 
@@ -80,11 +80,6 @@ export function decodeMessage(bytes: Uint8Array): { readonly fleet: string; read
   const decoded = { fleet: readText(reader, BYTES_MAX.name), message: readBody(reader) }
   reader.end()
   return decoded
-}
-
-function writeList<Item>(writer: ByteWriter, items: readonly Item[], write: (item: Item) => void): void {
-  writer.varint(items.length)
-  for (const item of items) write(item)
 }
 
 function writeRumour(writer: ByteWriter, rumour: Rumour): ByteWriter {

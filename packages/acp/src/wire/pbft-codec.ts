@@ -9,7 +9,6 @@ import {
   readContradiction,
   readCount,
   readDigest,
-  readList,
   readNewView,
   readOneOf,
   readRequest,
@@ -19,7 +18,6 @@ import {
   writeCertificate,
   writeContradiction,
   writeDigest,
-  writeList,
   writeNewView,
   writeOptional,
   writeRequest,
@@ -88,7 +86,7 @@ export function writeBallot(to: ByteWriter, { change, evidence, isBegun, newView
   to.varint(starts).flag(isBegun).varint(view)
   writeOptional(to, change, (one) => writeViewChange(to, one, members))
   writeOptional(to, newView, (one) => writeNewView(to, one, members))
-  return writeList(to, evidence, (one) => writeContradiction(to, one, members))
+  return to.list(evidence, (one) => writeContradiction(to, one, members))
 }
 
 export const readBallot = (from: ByteReader, members: Members): Ballot => ({
@@ -97,7 +95,7 @@ export const readBallot = (from: ByteReader, members: Members): Ballot => ({
   view: readCount(from),
   change: from.flag() ? readViewChange(from, members) : undefined,
   newView: from.flag() ? readNewView(from, members) : undefined,
-  evidence: readList(from, () => readContradiction(from, members)),
+  evidence: from.list(() => readContradiction(from, members)),
 })
 
 /** A field has the same form and place in every message and record that has it. */
@@ -106,7 +104,7 @@ function writeFields(to: ByteWriter, fields: PbftContent | PbftRecord, members: 
   if ('view' in fields) to.varint(fields.view)
   if ('sequence' in fields) to.varint(fields.sequence)
   if ('digest' in fields) writeDigest(to, fields.digest)
-  if ('digests' in fields) writeList(to, fields.digests, (digest) => writeDigest(to, digest))
+  if ('digests' in fields) to.list(fields.digests, (digest) => writeDigest(to, digest))
   if ('batch' in fields) writeBatch(to, fields.batch, members)
   if ('isFast' in fields) to.flag(fields.isFast)
   if ('request' in fields) writeRequest(to, fields.request, members)
@@ -146,7 +144,7 @@ function readContent(from: ByteReader, kind: PbftContent['kind'], members: Membe
     case 'ask':
       return { kind, sequence: readCount(from) }
     case 'decided':
-      return { kind, sequence: readCount(from), digests: readList(from, () => readDigest(from)) }
+      return { kind, sequence: readCount(from), digests: from.list(() => readDigest(from)) }
     case 'fetch':
       return { kind, ...readPlace(from) }
     case 'batch':
@@ -159,7 +157,7 @@ function readContent(from: ByteReader, kind: PbftContent['kind'], members: Membe
 function writeStatus(to: ByteWriter, status: Status, members: Members): void {
   to.varint(status.view).flag(status.isActive).flag(status.suspects).flag(status.isBegun).varint(status.executed).varint(status.stable)
   writeOptional(to, status.snapshot, ({ digest, sequence }) => writeDigest(to.varint(sequence), digest))
-  writeList(to.text16(status.key), status.liars, (liar) => to.u8(members.indexOf(liar)))
+  to.text16(status.key).list(status.liars, (liar) => to.u8(members.indexOf(liar)))
   to.varint(status.timeMs).varint(status.sentMs).varint(status.echoMs)
 }
 
@@ -172,7 +170,7 @@ const readStatus = (from: ByteReader, members: Members): Status => ({
   stable: readCount(from),
   snapshot: from.flag() ? readPlace(from) : undefined,
   key: from.text16(),
-  liars: readList(from, () => readOneOf(from, members, 'member')),
+  liars: from.list(() => readOneOf(from, members, 'member')),
   timeMs: readCount(from),
   sentMs: readCount(from),
   echoMs: from.varint(),

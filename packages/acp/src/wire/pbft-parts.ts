@@ -27,28 +27,12 @@ const COUNT_MAX = 2 ** 48
 
 export const writeDigest = (to: ByteWriter, digest: Digest): ByteWriter => to.raw(Buffer.from(digest, 'hex'))
 
-export function readDigest(from: ByteReader): Digest {
-  const { buffer, byteOffset } = from.take(DIGEST_BYTES)
-  return Buffer.from(buffer, byteOffset, DIGEST_BYTES).toString('hex')
-}
+export const readDigest = (from: ByteReader): Digest => from.hex(DIGEST_BYTES)
 
 export function readCount(from: ByteReader): number {
   const count = from.varint()
   if (count > COUNT_MAX) throw malformed(`${count} is past the highest view, sequence number or time`)
   return count
-}
-
-export function writeList<Value>(to: ByteWriter, values: readonly Value[], write: (value: Value) => unknown): ByteWriter {
-  to.varint(values.length)
-  for (const value of values) write(value)
-  return to
-}
-
-/** A count that is too high does no harm: the loop ends with the bytes. */
-export function readList<Value>(from: ByteReader, read: () => Value): readonly Value[] {
-  const values: Value[] = []
-  for (let left = from.varint(); left > 0; left -= 1) values.push(read())
-  return values
 }
 
 export function writeOptional<Value>(to: ByteWriter, value: Value | undefined, write: (value: Value) => unknown): ByteWriter {
@@ -63,8 +47,8 @@ export function readOneOf<Value>(from: ByteReader, values: readonly Value[], wha
   return value
 }
 
-export const writeTexts = (to: ByteWriter, texts: readonly string[]): ByteWriter => writeList(to, texts, (text) => to.text16(text))
-export const readTexts = (from: ByteReader): readonly string[] => readList(from, () => from.text16())
+export const writeTexts = (to: ByteWriter, texts: readonly string[]): ByteWriter => to.list(texts, (text) => to.text16(text))
+export const readTexts = (from: ByteReader): readonly string[] => from.list(() => from.text16())
 
 export function writeStatement(
   to: ByteWriter,
@@ -94,14 +78,14 @@ export const readContradiction = (from: ByteReader, members: Members): Contradic
 
 export function writeCertificate(to: ByteWriter, { digest, sequence, signatures, view }: Certificate, members: Members): ByteWriter {
   writeDigest(to.varint(view).varint(sequence), digest)
-  return writeList(to, signatures, ({ signature, signer }) => to.u8(members.indexOf(signer)).raw(signature))
+  return to.list(signatures, ({ signature, signer }) => to.u8(members.indexOf(signer)).raw(signature))
 }
 
 export const readCertificate = (from: ByteReader, members: Members): Certificate => ({
   view: readCount(from),
   sequence: readCount(from),
   digest: readDigest(from),
-  signatures: readList(from, () => ({ signer: readOneOf(from, members, 'member'), signature: new Uint8Array(from.take(SIGNATURE_BYTES)) })),
+  signatures: from.list(() => ({ signer: readOneOf(from, members, 'member'), signature: new Uint8Array(from.take(SIGNATURE_BYTES)) })),
 })
 
 export const writeRequest = (to: ByteWriter, { body, statement }: Request, members: Members): ByteWriter =>
@@ -114,17 +98,17 @@ export const readRequest = (from: ByteReader, members: Members): Request => ({
 })
 
 export const writeBatch = (to: ByteWriter, { requests, timeMs }: Batch, members: Members): ByteWriter =>
-  writeList(to.varint(timeMs), requests, (request) => writeRequest(to, request, members))
+  to.varint(timeMs).list(requests, (request) => writeRequest(to, request, members))
 
 export const readBatch = (from: ByteReader, members: Members): Batch => ({
   timeMs: readCount(from),
-  requests: readList(from, () => readRequest(from, members)),
+  requests: from.list(() => readRequest(from, members)),
 })
 
 /** A view change without its statement. */
 export function writeReports(to: ByteWriter, { accepted, prepared, stable }: Omit<ViewChange, 'statement'>, members: Members): ByteWriter {
-  writeList(writeCertificate(to, stable, members), prepared, (certificate) => writeCertificate(to, certificate, members))
-  return writeList(to, accepted, ({ digest, sequence, view }) => writeDigest(to.varint(view).varint(sequence), digest))
+  writeCertificate(to, stable, members).list(prepared, (certificate) => writeCertificate(to, certificate, members))
+  return to.list(accepted, ({ digest, sequence, view }) => writeDigest(to.varint(view).varint(sequence), digest))
 }
 
 export const writeViewChange = (to: ByteWriter, change: ViewChange, members: Members): ByteWriter =>
@@ -133,16 +117,16 @@ export const writeViewChange = (to: ByteWriter, change: ViewChange, members: Mem
 export const readViewChange = (from: ByteReader, members: Members): ViewChange => ({
   statement: readStatement(from, members),
   stable: readCertificate(from, members),
-  prepared: readList(from, () => readCertificate(from, members)),
-  accepted: readList(from, () => ({ view: readCount(from), sequence: readCount(from), digest: readDigest(from) })),
+  prepared: from.list(() => readCertificate(from, members)),
+  accepted: from.list(() => ({ view: readCount(from), sequence: readCount(from), digest: readDigest(from) })),
 })
 
 export const writeNewView = (to: ByteWriter, { changes, statement }: NewView, members: Members): ByteWriter =>
-  writeList(writeStatement(to, statement, members), changes, (change) => writeViewChange(to, change, members))
+  writeStatement(to, statement, members).list(changes, (change) => writeViewChange(to, change, members))
 
 export const readNewView = (from: ByteReader, members: Members): NewView => ({
   statement: readStatement(from, members),
-  changes: readList(from, () => readViewChange(from, members)),
+  changes: from.list(() => readViewChange(from, members)),
 })
 
 export function writePbftConfiguration(to: ByteWriter, { keys, members, operators, snapshotEntries }: PbftConfiguration): ByteWriter {

@@ -5,7 +5,6 @@ import { ByteWriter, verifySignature } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { readerOf } from '../crdt/reading.js'
 import { AUTHOR_BYTES, RECORD } from './author.js'
-import { readHex } from './read-hex.js'
 
 export interface Header {
   readonly author: string
@@ -43,10 +42,10 @@ export function signBatch(header: Header, body: Uint8Array, privateKey: KeyObjec
 export function decodeBatch(bytes: Uint8Array): Batch {
   const reader = readerOf(bytes)
   if (reader.u8() !== RECORD.batch) throw reader.error('it is not a batch')
-  const author = readHex(reader, AUTHOR_BYTES)
+  const author = reader.hex(AUTHOR_BYTES)
   const sequence = reader.varint()
   if (sequence === 0) throw reader.error('its sequence number is 0')
-  const previous = sequence === 1 ? '' : readHex(reader, DIGEST_BYTES)
+  const previous = sequence === 1 ? '' : reader.hex(DIGEST_BYTES)
   const [stamp, writes, flags] = [reader.varint(), reader.varint(), reader.u8()]
   if (flags > (OPENS | CLOSES)) throw reader.error(`its flags ${flags} are unknown`)
   reader.take(SIGNATURE_BYTES)

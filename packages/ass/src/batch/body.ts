@@ -2,11 +2,10 @@
 
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
-import { readerOf, readList, readName } from '../crdt/reading.js'
+import { readerOf, readName } from '../crdt/reading.js'
 import { type Context, NO_CONTEXT, type Space, type Write } from '../crdt/write.js'
 import { AUTHOR_BYTES } from './author.js'
 import { type Batch } from './batch.js'
-import { readHex } from './read-hex.js'
 
 /** For earlier authors of the same node, the sequence number up to which a checkpoint replaces their batches. */
 export type Replaced = ReadonlyMap<string, number>
@@ -33,7 +32,7 @@ export function decodeBody(batch: Batch, node: NodeId): Body {
   const writes: Write[] = []
   while (writes.length < batch.writes) writes.push(decodeWrite(reader, writes.at(-1), batch.stamp, node))
   const replaced = batch.closesCheckpoint
-    ? new Map(readList(reader, (): [string, number] => [readHex(reader, AUTHOR_BYTES), reader.varint()]))
+    ? new Map(reader.list((): [string, number] => [reader.hex(AUTHOR_BYTES), reader.varint()]))
     : undefined
   reader.end()
   return { writes, replaced }
@@ -75,7 +74,7 @@ function readSpace(reader: ByteReader, node: NodeId): Space {
 
 /** Dots count backwards from the write, so nobody can supersede what is yet to be written. */
 function readContext(reader: ByteReader, stamp: number): Context {
-  return new Map(readList(reader, (): [NodeId, number] => [readName(reader), readStamp(reader, stamp - 1)]))
+  return new Map(reader.list((): [NodeId, number] => [readName(reader), readStamp(reader, stamp - 1)]))
 }
 
 function readStamp(reader: ByteReader, latest: number): number {

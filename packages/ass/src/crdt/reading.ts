@@ -53,10 +53,3 @@ export function wellFormed(text: string): string {
   if (/\p{Surrogate}/u.test(text)) throw new TypeError('a text contains half of a surrogate pair, which UTF-8 cannot store')
   return text
 }
-
-/** Reads a count and that many items. It allocates only for items that are really there. */
-export function readList<Item>(reader: ByteReader, readItem: () => Item): Item[] {
-  const items: Item[] = []
-  for (let left = reader.varint(); left > 0; left -= 1) items.push(readItem())
-  return items
-}

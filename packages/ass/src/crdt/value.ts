@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { type ByteReader, ByteWriter } from '@dwcp/base'
-import { checkSize, readerOf, readList, wellFormed } from './reading.js'
+import { checkSize, readerOf, wellFormed } from './reading.js'
 
 /** What the state can hold: everything that JSON can, and bytes. @public */
 export type Value = null | boolean | number | string | Uint8Array | readonly Value[] | Fields
@@ -45,16 +45,10 @@ function write(writer: ByteWriter, value: unknown, depth: number): ByteWriter {
     return isShort ? writer.u8(INTEGER).zigzag(value) : writer.u8(FLOAT).float64(value)
   }
   if (isUint8Array(value)) return writer.u8(BYTES).varint(value.length).raw(value)
-  if (Array.isArray(value)) {
-    writer.u8(LIST).varint(value.length)
-    for (const item of value) write(writer, item, depth + 1)
-    return writer
-  }
+  if (Array.isArray(value)) return writer.u8(LIST).list(value, (item) => write(writer, item, depth + 1))
   if (!isFields(value)) throw new TypeError(`the state holds JSON values and bytes, but not ${describe(value)}`)
   const fields = Object.entries(value).filter(([, item]) => item !== undefined)
-  writer.u8(OBJECT).varint(fields.length)
-  for (const [field, item] of fields) write(writer.text(wellFormed(field)), item, depth + 1)
-  return writer
+  return writer.u8(OBJECT).list(fields, ([field, item]) => write(writer.text(wellFormed(field)), item, depth + 1))
 }
 
 function describe(value: unknown): string {
@@ -82,10 +76,10 @@ function read(reader: ByteReader, depth: number): Value {
     case BYTES:
       return new Uint8Array(reader.take(reader.varint()))
     case LIST:
-      return readList(reader, () => read(reader, depth + 1))
+      return reader.list(() => read(reader, depth + 1))
     case OBJECT:
       // Unlike an assignment, fromEntries makes `__proto__` a field like any other.
-      return Object.fromEntries(readList(reader, (): [string, Value] => [reader.utf8(reader.varint()), read(reader, depth + 1)]))
+      return Object.fromEntries(reader.list((): [string, Value] => [reader.utf8(reader.varint()), read(reader, depth + 1)]))
     default:
       throw reader.error(`${type} is not a type of value`)
   }

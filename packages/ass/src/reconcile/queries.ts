@@ -1,5 +1,4 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
-import { readHex } from '../batch/read-hex.js'
 import { cellsOf, WORDS_PER_CELL } from './cells.js'
 import { ITEM_BYTES, type Item, type KeyedSet, LEAF_DEPTH, prefixAt, SKETCH_BYTES } from './keyed-set.js'
 
@@ -51,7 +50,8 @@ export function writeQuery(writer: ByteWriter, query: Query): ByteWriter {
   if (query.kind === 'compare') return writeSum(writer.u8(0), query.sum)
   if (query.kind === 'cells') return writer.u8(1).varint(query.from).varint(query.to)
   writer.u8(query.kind === 'children' ? 2 : 3).u8(query.depth)
-  writeList(writer, query.prefixes, (prefix, at) => writer.varint(prefix - (query.prefixes[at - 1] ?? 0)))
+  const steps = query.prefixes.map((prefix, at) => prefix - (query.prefixes[at - 1] ?? 0))
+  writer.list(steps, (step) => writer.varint(step))
   return query.kind === 'items' ? writer.varint(query.cursor) : writer
 }
 
@@ -68,8 +68,11 @@ export function readQuery(reader: ByteReader): Query {
 export function writeAnswer(writer: ByteWriter, answer: Answer): ByteWriter {
   if (answer.kind === 'equal') return writer.u8(0)
   if (answer.kind === 'summary') return writeSum(writer.u8(1).varint(answer.count), answer.sum).raw(answer.sketch)
-  if (answer.kind === 'words') return writeList(writer.u8(2), [...answer.words], (word) => writer.u32(word))
-  return writeList(writer.u8(3), answer.items, (item) => writer.raw(Buffer.from(item, 'hex'))).varint(answer.cursor)
+  if (answer.kind === 'words') return writer.u8(2).list([...answer.words], (word) => writer.u32(word))
+  return writer
+    .u8(3)
+    .list(answer.items, (item) => writer.raw(Buffer.from(item, 'hex')))
+    .varint(answer.cursor)
 }
 
 export function readAnswer(reader: ByteReader): Answer {
@@ -77,13 +80,7 @@ export function readAnswer(reader: ByteReader): Answer {
   if (kind === 0) return { kind: 'equal' }
   if (kind === 1) return { kind: 'summary', count: reader.varint(), sum: readSum(reader), sketch: reader.take(SKETCH_BYTES) }
   if (kind === 2) return { kind: 'words', words: Uint32Array.from(readList(reader, MAX_CELLS * WORDS_PER_CELL, () => reader.u32())) }
-  return { kind: 'page', items: readList(reader, PAGE_ITEMS, () => readHex(reader, ITEM_BYTES)), cursor: reader.varint() }
-}
-
-export function writeList<T>(writer: ByteWriter, values: readonly T[], write: (value: T, at: number) => unknown): ByteWriter {
-  writer.varint(values.length)
-  values.forEach(write)
-  return writer
+  return { kind: 'page', items: readList(reader, PAGE_ITEMS, () => reader.hex(ITEM_BYTES)), cursor: reader.varint() }
 }
 
 export function readList<T>(reader: ByteReader, maxCount: number, read: () => T): T[] {

@@ -153,9 +153,7 @@ export class MapMachine implements StateMachine {
 /** A command is one or more of these. */
 export function encodeWrite({ map, key, rank, author, timeMs, value, fields }: StrongWrite): Uint8Array {
   const to = new ByteWriter().text(map).text(key).varint(rank).text(author).varint(timeMs).varint(value.length).raw(value)
-  to.varint(fields.length)
-  for (const field of fields) to.text(field)
-  return to.finish()
+  return to.list(fields, (field) => to.text(field)).finish()
 }
 
 function readWrites(from: ByteReader): StrongWrite[] {
@@ -165,9 +163,7 @@ function readWrites(from: ByteReader): StrongWrite[] {
     const head = { map: text(), key: text(), rank: from.varint(), author: text(), timeMs: from.varint() }
     // A view would keep the whole command in memory.
     const value = new Uint8Array(from.take(from.varint()))
-    const fields: string[] = []
-    for (let left = from.varint(); left > 0; left -= 1) fields.push(text())
-    writes.push({ ...head, value, fields })
+    writes.push({ ...head, value, fields: from.list(text) })
   }
   return writes
 }

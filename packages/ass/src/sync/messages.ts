@@ -1,19 +1,8 @@
 import { hash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
-import { readHex } from '../batch/read-hex.js'
 import { ITEM_BYTES, type Item, SEED_BYTES } from '../reconcile/keyed-set.js'
-import {
-  type Answer,
-  type Query,
-  readAnswer,
-  readList,
-  readQuery,
-  readUpTo,
-  writeAnswer,
-  writeList,
-  writeQuery,
-} from '../reconcile/queries.js'
+import { type Answer, type Query, readAnswer, readList, readQuery, readUpTo, writeAnswer, writeQuery } from '../reconcile/queries.js'
 import { MAX_HEARTBEAT_BYTES } from './tuning.js'
 
 /** The most records or ids in one message. */
@@ -66,10 +55,10 @@ export class MessageCodec {
     if (message.kind === 'fetched') writer.varint(message.served)
     if (message.kind === 'news') writer.flag(message.hasMore)
     if (message.kind === 'heartbeat') writer.varint(message.bytes.length).raw(message.bytes)
-    if ('items' in message) writeList(writer, message.items, (item) => writer.raw(Buffer.from(item, 'hex')))
-    if ('shortIds' in message) writeList(writer, message.shortIds, (id) => writer.u16(Math.floor(id / 2 ** 32)).u32(id % 2 ** 32))
+    if ('items' in message) writer.list(message.items, (item) => writer.raw(Buffer.from(item, 'hex')))
+    if ('shortIds' in message) writer.list(message.shortIds, (id) => writer.u16(Math.floor(id / 2 ** 32)).u32(id % 2 ** 32))
     if ('parcels' in message)
-      writeList(writer, message.parcels, ({ introduction, bytes }) =>
+      writer.list(message.parcels, ({ introduction, bytes }) =>
         writer.varint(introduction.length).raw(introduction).varint(bytes.length).raw(bytes),
       )
     return writer.finish()
@@ -98,7 +87,7 @@ function readBody(reader: ByteReader, kind: Message['kind']): Message {
       return { kind, id: reader.u32(), answer: readAnswer(reader) }
     case 'fetch':
     case 'store':
-      return { kind, id: reader.u32(), items: readList(reader, MAX_LIST, () => readHex(reader, ITEM_BYTES)) }
+      return { kind, id: reader.u32(), items: readList(reader, MAX_LIST, () => reader.hex(ITEM_BYTES)) }
     case 'fetched':
       return { kind, id: reader.u32(), served: readUpTo(reader, MAX_LIST), parcels: readParcels(reader) }
     case 'push':

@@ -1,7 +1,6 @@
 import { ByteWriter, SerialQueue } from '@dwcp/base'
 import type { MemberKey } from '../../pbft/signatures.js'
 import type { Wal, WalLog } from '../../wal/wal.js'
-import { readList, writeList } from '../../wire/pbft-parts.js'
 import { wireReader } from '../../wire/wire-reader.js'
 import type { Evidence } from '../group.js'
 import { memberKeyOf, newPrivateKey } from './cryptography.js'
@@ -33,7 +32,7 @@ export class MemberRecord {
     const from = wireReader(ballot)
     const privateKey = from.take(from.u16())
     record.#privateKey = isBallotKnown ? new Uint8Array(privateKey) : NO_KEY
-    record.evidence = readList(from, () => checkEvidence(from.text16()))
+    record.evidence = from.list(() => checkEvidence(from.text16()))
     return record
   }
 
@@ -65,7 +64,7 @@ export class MemberRecord {
 
   async #write(privateKey: Uint8Array): Promise<void> {
     const to = new ByteWriter().u16(privateKey.length).raw(privateKey)
-    await this.#log.write({ ballot: writeList(to, this.evidence, ({ proof }) => to.text16(proof)).finish(), isRepaired: true })
+    await this.#log.write({ ballot: to.list(this.evidence, ({ proof }) => to.text16(proof)).finish(), isRepaired: true })
     this.#privateKey = privateKey
   }
 }

@@ -1,4 +1,4 @@
-import { messageOf, Notifier, unlessAborted } from '@dwcp/base'
+import { Deferred, messageOf, Notifier, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type LogPartition, type NodeId, type StateMachine } from '@dwcp/interface'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
 import { DivergedStartState } from '../raft/follower-log.js'
@@ -20,13 +20,12 @@ import { tickBy } from './ticks.js'
 export class EpochDriver {
   readonly id: NodeId
   readonly protocol: Protocol
+  readonly #ended = new Deferred<EpochEnd | undefined>()
   /** Resolves once the state machines have applied all entries of this epoch, or with undefined if they leave it before that. */
-  readonly ended: Promise<EpochEnd | undefined>
-  #resolveEnded: (end: EpochEnd | undefined) => void = () => undefined
+  readonly ended: Promise<EpochEnd | undefined> = this.#ended.promise
+  readonly #left = new Deferred<Error>()
   /** Resolves with the reason once this member has stopped. After `ERR_ACP_SEALED` it must join this epoch again, with empty storage. */
-  readonly left: Promise<Error>
-  #resolveLeft: (reason: Error) => void = () => undefined
-  readonly #environment: EpochEnvironment
+  readonly left: Promise<Error> = this.#left.promise
   readonly #wasSealed: boolean
   readonly #machines = new StateMachines()
   readonly #requests = new Requests(() => this.protocol.status().problem)
@@ -50,17 +49,14 @@ export class EpochDriver {
 
   constructor(environment: EpochEnvironment, open: (host: ProtocolHost) => Protocol) {
     this.id = environment.transport.self
-    this.#environment = environment
     this.#applier = new EntryApplier(this.#machines, environment.epoch, environment.storedSnapshot?.mark.index ?? 0, {
       sealed: (index, seal) => this.#endEpoch(index, seal),
       applied: (entry, outcome) => {
-        this.protocol.applied?.(entry)
+        this.protocol.snapshots?.applied(entry)
         if (outcome !== 'nothing' && (outcome.author ?? this.id) === this.id) this.#requests.applied(entry.index, outcome)
       },
       idle: () => scheduleTurn(this.#turn),
     })
-    this.ended = new Promise((resolve) => (this.#resolveEnded = resolve))
-    this.left = new Promise((resolve) => (this.#resolveLeft = resolve))
     this.#writes = new OrderedWrites(environment.clock, environment.retryMs, this.#leaving.signal, {
       diskFull: (error) => this.#halt(error),
       diskHasSpace: () => this.#resume(),
@@ -73,6 +69,7 @@ export class EpochDriver {
       membership: () => (this.isEnded ? 'ended' : this.#failure ? 'left' : 'member'),
     })
     this.#host = {
+      ...environment,
       machines: this.#machines,
       requests: this.#requests,
       snapshots: this.#snapshots,
@@ -84,12 +81,12 @@ export class EpochDriver {
       fail: (error) => this.#fail(error),
     }
     this.protocol = open(this.#host)
-    this.#wasSealed = this.protocol.isSealed
+    this.#wasSealed = this.protocol.core.isSealed
   }
 
   /** Starts to take part in the group. Entries are applied only after the state machines have been restored from the last snapshot. */
   async start(): Promise<void> {
-    const { clock, storedSnapshot } = this.#environment
+    const { clock, storedSnapshot } = this.#host
     this.#timer = tickBy(clock, (nowMs) => this.#tick(nowMs))
     scheduleTurn(this.#turn)
     try {
@@ -109,7 +106,7 @@ export class EpochDriver {
   async retire(): Promise<void> {
     this.#applier.end()
     this.#isRetired = true
-    this.#resolveEnded(undefined)
+    this.#ended.resolve(undefined)
     this.#requests.fail(this.#refused)
     this.#changed.notify()
     await this.#applier.tasksEnded()
@@ -140,12 +137,12 @@ export class EpochDriver {
       isReady = true
     }
     const submit: LogPartition['propose'] = (command, options) =>
-      this.#refused ? Promise.reject(this.#refused) : propose(this.#host, this.protocol, this.#environment, { name, command, options })
+      this.#refused ? Promise.reject(this.#refused) : propose(this.#host, this.protocol, { name, command, options })
     return {
       get version() {
         return machines.agreed(name)
       },
-      commandBytesMax: this.#environment.commandBytes,
+      commandBytesMax: this.#host.commandBytes,
       propose: (command, options) => (isReady ? submit(command, options) : ready(options.signal).then(() => submit(command, options))),
       read: async (query, { stale = false, signal } = {}) => {
         await isMounted
@@ -156,7 +153,7 @@ export class EpochDriver {
   }
 
   status(): GroupStatus {
-    const { epoch, evidence, ignoredMembers } = this.#environment
+    const { epoch, evidence, ignoredMembers } = this.#host
     const { appliedIndex } = this.#applier
     const status = this.protocol.status()
     const problem = (this.#failure ?? this.#halted ?? this.#snapshots.problem)?.message ?? status.problem
@@ -191,7 +188,7 @@ export class EpochDriver {
   #step(input: () => void): void {
     if (this.#failure ?? this.#halted) return
     try {
-      this.protocol.core.tick(this.#environment.clock.monotonicMs())
+      this.protocol.core.tick(this.#host.clock.monotonicMs())
       input()
     } catch (error) {
       // A core throws only if a message contradicts its log. Then a disk or memory has returned wrong data.
@@ -211,7 +208,7 @@ export class EpochDriver {
     if (this.#failure ?? this.#halted) return
     const { protocol } = this
     try {
-      protocol.core.tick(this.#environment.clock.monotonicMs())
+      protocol.core.tick(this.#host.clock.monotonicMs())
       const { committed, messages, reads, write } = protocol.core.ready()
       for (const message of messages) protocol.send(message)
       if (write) this.#write(write)
@@ -252,18 +249,18 @@ export class EpochDriver {
 
   /** Pauses this member until the disk has space for its log. The others continue without it. */
   #halt(cause: Error): void {
-    const { logger } = this.#environment
+    const { logger } = this.#host
     const message = `"${this.id}" has no space on its disk, and does not take part in its group until there is some: ask another member (${cause.message})`
     this.#halted = groupError('ERR_LOG_REFUSED', message, { cause })
     logger.error({ error: String(cause) }, 'this member of a group does not take part until its disk has space')
-    this.protocol.resign?.()
+    this.protocol.core.resign?.()
     this.#requests.fail(this.#halted)
     this.#changed.notify()
   }
 
   #resume(): void {
     this.#halted = undefined
-    this.#environment.logger.info({}, 'the disk has space again: this member of a group takes part again')
+    this.#host.logger.info({}, 'the disk has space again: this member of a group takes part again')
     scheduleTurn(this.#turn)
     this.#changed.notify()
   }
@@ -280,10 +277,10 @@ export class EpochDriver {
   /** Ends the epoch. Entries behind this one have no effect. */
   #endEpoch(index: number, { next, pbft, reason }: Entry['payload'] & { readonly kind: 'seal' }): void {
     const { isNewcomer } = this.protocol
-    this.#environment.logger.info({ index, members: next.incoming, reason }, 'an epoch of a group has ended')
+    this.#host.logger.info({ index, members: next.incoming, reason }, 'an epoch of a group has ended')
     this.#applier.end()
     this.#requests.fail(this.#refused)
-    this.#resolveEnded({ index, next, pbft, snapshot: (mark) => this.#machines.snapshot(mark), isNewcomer, wasKnown: this.#wasSealed })
+    this.#ended.resolve({ index, next, pbft, snapshot: (mark) => this.#machines.snapshot(mark), isNewcomer, wasKnown: this.#wasSealed })
     this.#changed.notify()
   }
 
@@ -301,7 +298,7 @@ export class EpochDriver {
   #fail(cause: unknown): void {
     if (this.#failure) return
     if (cause instanceof DivergedStartState) return void this.#leave(groupError('ERR_ACP_SEALED', cause.message))
-    this.#environment.logger.error({ error: String(cause) }, 'this member of a group stops after an error; the others continue')
+    this.#host.logger.error({ error: String(cause) }, 'this member of a group stops after an error; the others continue')
     if (isDwcpError(cause, 'ERR_ACP_VERSION')) return void this.#leave(cause)
     const message = `"${this.id}" had to leave the group: its storage or a machine failed: ${messageOf(cause)}`
     void this.#leave(groupError('ERR_ACP_CLOSED', message, { cause }))
@@ -312,11 +309,11 @@ export class EpochDriver {
     this.#failure = reason
     if (isDwcpError(reason, 'ERR_ACP_SEALED')) this.#applier.end()
     this.#leaving.abort(reason)
-    this.protocol.resign?.()
+    this.protocol.core.resign?.()
     this.#timer?.[Symbol.dispose]()
     this.protocol[Symbol.dispose]()
     this.#requests.fail(reason)
     this.#changed.notify()
-    this.#resolveLeft(reason)
+    this.#left.resolve(reason)
   }
 }

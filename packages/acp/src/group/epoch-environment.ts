@@ -9,7 +9,7 @@ import type { StoredSnapshot } from './state/member-log.js'
 /** What one member of one epoch is given, whatever the protocol. */
 export interface EpochEnvironment {
   readonly epoch: number
-  readonly log: Pick<WalLog, 'isInTheWay' | 'store'>
+  readonly log: WalLog
   readonly transport: MessageTransport
   /** The address of the epoch's messages. */
   readonly name: string

@@ -2,7 +2,8 @@
 import type { NodeId } from '@dwcp/interface'
 import type { PbftConfiguration } from '../pbft/data/configuration.js'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
-import type { Read } from '../raft/ready-builder.js'
+import type { Read, Ready } from '../raft/ready-builder.js'
+import type { EpochEnvironment } from './epoch-environment.js'
 import type { GroupStatus, MemberChanges, ReconfigureOptions } from './group.js'
 import type { Requests } from './requests.js'
 import type { Snapshots } from './snapshots.js'
@@ -16,16 +17,15 @@ export interface CoreWrite {
 
 /** A protocol as a pure state machine. An error that it throws ends the member. */
 export interface ProtocolCore<Write extends CoreWrite, Message> {
+  /** Whether the log has the entry that ends the epoch. */
+  readonly isSealed: boolean
   /** Tells the time. @returns whether `ready` may have something new. */
   tick(nowMs: number): boolean
   /** Returns all that is to be done now. Writes are made in order. */
-  ready(): {
-    readonly write: Write | undefined
-    readonly messages: readonly Message[]
-    readonly committed: readonly Entry[]
-    readonly reads: readonly Read[]
-  }
+  ready(): Ready<Write, Message>
   persisted(write: Write): void
+  /** This member stops taking part, for now or for good. */
+  resign?(): void
 }
 
 export type ProtocolStatus = Omit<GroupStatus, 'appliedIndex' | 'epoch' | 'evidence' | 'ignoredMembers' | 'lagEntries'>
@@ -42,9 +42,10 @@ export interface Administration {
 export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown> extends Disposable {
   readonly core: ProtocolCore<Write, Message>
   readonly admin: Administration
-  /** Whether this member has lost stored data in this epoch, and whether its log has the entry that ends the epoch. */
+  /** `applied` is called after each entry, before the next one is applied. */
+  readonly snapshots?: { applied(entry: Entry): void }
+  /** Whether this member has lost stored data in this epoch. */
   readonly isNewcomer: boolean
-  readonly isSealed: boolean
   /** Whether a quorum is known to have the state with which this epoch begins. */
   readonly isBegun: boolean
   /** Whether the epoch goes on without the one before, whoever lags behind or lies. */
@@ -62,25 +63,22 @@ export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown
   requestRead(id: number): void
   /** Passes on the reads that the core has answered. */
   answer(reads: readonly Read[]): void
-  /** Called after each entry, before the next one is applied. */
-  applied?(entry: Entry): void
   /** Called at the end of each turn. */
   turned(isIdle: boolean): void
   /** The state machines were restored from a snapshot of another member. */
   restored?(): void
   tick(nowMs: number): void
-  /** This member stops taking part, for now or for good. */
-  resign?(): void
   status(): ProtocolStatus
   /** What may end the wait of an operator, or is worth a new status. It is compared after each turn. */
   observed(): readonly unknown[]
 }
 
-export interface ProtocolHost {
+/** What a protocol is given: the environment of its epoch, and the services of its driver. */
+export interface ProtocolHost extends EpochEnvironment {
   readonly machines: StateMachines
   readonly requests: Requests
   readonly snapshots: Snapshots
-  appliedIndex(): number
+  readonly appliedIndex: () => number
   /** Gives the core an input and then a turn, unless this member does not take part. */
   step(input: () => void): void
   /** Keeps a snapshot that has arrived until the core's next write names it, and deletes it if that does not. */

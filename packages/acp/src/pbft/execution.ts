@@ -3,7 +3,7 @@ import { encodeAgreement, partitionOf, withTimestamp } from '../group/state/prop
 import { configurationFrom } from '../raft/configuration.js'
 import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
 import type { MemberId } from '../raft/quorum.js'
-import { decodeItems, readDigest, writeDigest } from '../wire/pbft-parts.js'
+import { decodeItems, readDigest, writeDigest } from '../wire/pbft-codec.js'
 import { wireReader } from '../wire/wire-reader.js'
 import { faultsOf, votersOnly } from './data/configuration.js'
 import { type Batch, type Digest, type Item, type NextEpoch, NO_DIGEST, type Statement } from './data/message.js'

@@ -1,5 +1,5 @@
 import type { Read } from '../raft/ready-builder.js'
-import { encodeItems } from '../wire/pbft-parts.js'
+import { encodeItems } from '../wire/pbft-codec.js'
 import { bytesOfRequest, type Item, type Request } from './data/message.js'
 import { isPast } from './execution.js'
 import type { Replica } from './replica.js'

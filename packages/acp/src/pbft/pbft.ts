@@ -1,7 +1,7 @@
 import { type Configuration, configurationFrom } from '../raft/configuration.js'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
 import type { Index, MemberId } from '../raft/quorum.js'
-import type { Read } from '../raft/ready-builder.js'
+import type { Read, Ready } from '../raft/ready-builder.js'
 import { Agreement } from './agreement.js'
 import { CatchUp, type WantedSnapshot } from './catch-up.js'
 import { Checkpoints } from './checkpoints.js'
@@ -19,13 +19,6 @@ import type { MemberKey, Signatures } from './signatures.js'
 import { Slots } from './slots.js'
 import { isAuthentic } from './verification.js'
 import { ViewChanges } from './view-changes.js'
-
-export interface PbftReady {
-  readonly write: PbftWrite | undefined
-  readonly messages: readonly PbftMessage[]
-  readonly committed: readonly Entry[]
-  readonly reads: readonly Read[]
-}
 
 export interface PbftIdentity {
   readonly id: MemberId
@@ -160,7 +153,7 @@ export class Pbft {
     return this.#maySubmit && this.#own.add(item)
   }
 
-  /** Starts a linearizable read. {@link PbftReady.reads} later gives the index that must be applied before it is answered. */
+  /** Starts a linearizable read. {@link Ready.reads} later gives the index that must be applied before it is answered. */
   read(id: number): boolean {
     return this.#maySubmit && this.#own.read(id)
   }
@@ -259,7 +252,7 @@ export class Pbft {
    * Returns all that is to be done now. Writes must be made in order. Report each finished one by {@link Pbft.persisted}, and call this
    * again. @throws `DivergedHistory`
    */
-  ready(): PbftReady {
+  ready(): Ready<PbftWrite, PbftMessage> {
     const { outbox } = this.#replica
     if (this.isBegun && !this.#restoring) this.#work()
     if (this.#replica.nowMs >= this.#statusMs) this.#sendStatus()

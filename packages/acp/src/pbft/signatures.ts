@@ -1,6 +1,6 @@
 import { ByteWriter } from '@dwcp/base'
 import type { MemberId } from '../raft/quorum.js'
-import { writeDigest, writeNextEpoch, writePbftConfiguration, writeReports } from '../wire/pbft-parts.js'
+import { writeDigest, writeNextEpoch, writePbftConfiguration, writeReports } from '../wire/pbft-codec.js'
 import { keyOf, type PbftConfiguration } from './data/configuration.js'
 import { type Batch, type Digest, type NextEpoch, STATEMENT_KINDS, type Statement, type ViewChange } from './data/message.js'
 

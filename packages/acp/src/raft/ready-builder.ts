@@ -26,10 +26,11 @@ export interface Read {
   readonly index: Index | undefined
 }
 
-export interface Ready {
-  readonly write: Write | undefined
+/** What the core of Raft or PBFT asks of its driver. */
+export interface Ready<Written = Write, Sent = Message> {
+  readonly write: Written | undefined
   /** Messages that may be sent at once. */
-  readonly messages: readonly Message[]
+  readonly messages: readonly Sent[]
   /** Entries to apply, in this order. */
   readonly committed: readonly Entry[]
   readonly reads: readonly Read[]

@@ -2,6 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { codeOf } from '@dwcp/base'
+import { inPieces } from '../wire/frames.js'
 import type { Disk } from './disk.js'
 import { type StoredState, walError } from './wal.js'
 
@@ -66,15 +67,11 @@ export class SnapshotFiles {
     return file
   }
 
-  async remove(files: readonly number[]): Promise<void> {
-    if (files.length > 0) await this.#disk.run(files.map((file) => ['remove', this.#pathOf(file)]))
-  }
-
   #stateOf(file: number, lengthBytes: number): StoredState {
     const state = {
       lengthBytes,
       read: () => readSnapshot(this.#pathOf(file), file),
-      discard: () => this.remove([file]),
+      discard: async () => void (await this.#disk.run([['remove', this.#pathOf(file)]])),
     }
     this.#files.set(state, file)
     return state
@@ -91,7 +88,7 @@ export async function writeSnapshot(disk: Disk, path: string, file: number, piec
   try {
     let [lengthBytes, check, count] = [0, 0, 0]
     // The pieces are in shared memory. If they were transferred, the thread would not free their memory for a long time.
-    for await (const piece of inPieces(pieces, PIECE_BYTES)) {
+    for await (const piece of inPieces(pieces, new Uint8Array(new SharedArrayBuffer(PIECE_BYTES)))) {
       const at = HEADER_BYTES + lengthBytes
       lengthBytes += piece.length
       check = crc32(piece, check)
@@ -145,22 +142,4 @@ async function readFully(file: FileHandle, bytes: Buffer, atBytes: number): Prom
     filled += bytesRead
   }
   return bytes
-}
-
-/** Yields the bytes of a source in pieces of this size. All use the same shared memory, so each is valid until the next one. */
-async function* inPieces(source: AsyncIterable<Uint8Array>, pieceBytes: number): AsyncGenerator<Uint8Array> {
-  const piece = new Uint8Array(new SharedArrayBuffer(pieceBytes))
-  let filled = 0
-  for await (const bytes of source) {
-    for (let at = 0; at < bytes.length; ) {
-      const part = bytes.subarray(at, at + pieceBytes - filled)
-      piece.set(part, filled)
-      filled += part.length
-      at += part.length
-      if (filled < pieceBytes) continue
-      yield piece
-      filled = 0
-    }
-  }
-  if (filled > 0) yield piece.subarray(0, filled)
 }

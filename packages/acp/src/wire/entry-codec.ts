@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@dwcp/base'
 import { votersOnly } from '../pbft/data/configuration.js'
 import { type ConfigurationState, configurationFrom, stateOf } from '../raft/configuration.js'
 import type { Entry, Payload, SnapshotMark } from '../raft/entry.js'
-import { readPbftConfiguration, writePbftConfiguration } from './pbft-parts.js'
+import { readPbftConfiguration, writePbftConfiguration } from './pbft-codec.js'
 import { malformed } from './wire-reader.js'
 
 const KINDS = ['command', 'configuration', 'empty', 'admission', 'seal', 'seal for pbft', 'untrusted command'] as const

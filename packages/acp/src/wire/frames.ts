@@ -19,6 +19,23 @@ export async function* framed(pieces: AsyncIterable<Uint8Array>): AsyncGenerator
   yield* frame(new Uint8Array(0))
 }
 
+/** Yields the bytes of a source in pieces as long as `piece`. All use its memory, so each is valid until the next one. */
+export async function* inPieces(source: AsyncIterable<Uint8Array>, piece: Uint8Array): AsyncGenerator<Uint8Array> {
+  let filled = 0
+  for await (const bytes of source) {
+    for (let at = 0; at < bytes.length; ) {
+      const part = bytes.subarray(at, at + piece.length - filled)
+      piece.set(part, filled)
+      filled += part.length
+      at += part.length
+      if (filled < piece.length) continue
+      yield piece
+      filled = 0
+    }
+  }
+  if (filled > 0) yield piece.subarray(0, filled)
+}
+
 /** Reads frames out of pieces of any length. */
 export class FrameReader implements AsyncDisposable {
   readonly #pieces: AsyncIterator<Uint8Array>

@@ -7,8 +7,16 @@ import type { Item, PbftContent, Statement } from '../pbft/data/message.js'
 import type { Ballot, PbftRecord } from '../pbft/data/stored.js'
 import type { Payload } from '../raft/entry.js'
 import { readEntry, writeEntry } from './entry-codec.js'
-import { decodePbftMessage, decodePbftRecord, encodePbftMessage, encodePbftRecord, readBallot, writeBallot } from './pbft-codec.js'
-import { decodeItems, encodeItems } from './pbft-parts.js'
+import {
+  decodeItems,
+  decodePbftMessage,
+  decodePbftRecord,
+  encodeItems,
+  encodePbftMessage,
+  encodePbftRecord,
+  readBallot,
+  writeBallot,
+} from './pbft-codec.js'
 import { wireReader } from './wire-reader.js'
 
 const MUTANTS = Number(process.env['DWCP_MUTATIONS'] ?? 3000) / 30

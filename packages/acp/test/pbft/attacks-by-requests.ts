@@ -1,8 +1,7 @@
 // Attacks that need no turn as primary: bad requests, floods, and attempts to have an honest primary blamed.
 import { encodeProposal, encodeTakeOver } from '../../src/group/state/proposal.ts'
 import type { Item, PbftContent } from '../../src/pbft/data/message.ts'
-import { encodePbftMessage } from '../../src/wire/pbft-codec.ts'
-import { encodeItems } from '../../src/wire/pbft-parts.ts'
+import { encodeItems, encodePbftMessage } from '../../src/wire/pbft-codec.ts'
 import { FALSE_DIGEST } from './attacks-on-order.ts'
 import type { Attack, Liar, Tactics } from './liar.ts'
 import { commandNamed, MESSAGE_BYTES } from './member.ts'

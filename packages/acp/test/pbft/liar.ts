@@ -1,7 +1,7 @@
 import { faultsOf, primaryOf, quorumOf } from '../../src/pbft/data/configuration.ts'
 import type { Batch, Certificate, Item, PbftContent, Request, Statement, ViewChange } from '../../src/pbft/data/message.ts'
 import type { Claim, MemberKey } from '../../src/pbft/signatures.ts'
-import { encodeItems } from '../../src/wire/pbft-parts.ts'
+import { encodeItems } from '../../src/wire/pbft-codec.ts'
 import { digestOf } from './keys.ts'
 import { type Group, Member, type MemberNode, type MemberOptions } from './member.ts'
 import { type Image, snapshotOf } from './storage.ts'

@@ -3,13 +3,12 @@ import type { NodeId } from '@dwcp/interface'
 import { faultsOf, votersOnly } from '../../pbft/data/configuration.js'
 import type { NextEpoch } from '../../pbft/data/message.js'
 import type { Entry } from '../../raft/entry.js'
-import type { EpochEnvironment } from '../epoch-environment.js'
 import type { Card, Introductions } from '../pbft/introductions.js'
 import { checkPbftMembers, configurationOf } from '../pbft/protocol-choice.js'
 import type { Administration, Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 
-interface FoundingEnvironment extends EpochEnvironment {
+interface FoundingHost extends ProtocolHost {
   readonly members: readonly NodeId[]
   readonly protocol: 'pbft' | 'auto'
   readonly introductions: Introductions
@@ -21,16 +20,16 @@ interface FoundingEnvironment extends EpochEnvironment {
  */
 export class Founding implements Protocol {
   readonly isNewcomer = false
-  readonly isSealed = false
   readonly isBegun = false
   readonly isEstablished = false
   readonly unheard: readonly NodeId[] = []
-  readonly #environment: FoundingEnvironment
+  readonly #host: FoundingHost
   readonly #leaving = new AbortController()
   readonly #committed: Entry[] = []
   #problem = 'this member waits until the group adds it'
 
   readonly core: Protocol['core'] = {
+    isSealed: false,
     tick: () => false,
     ready: () => ({ write: undefined, messages: [], committed: this.#committed.splice(0), reads: [] }),
     persisted: () => undefined,
@@ -39,12 +38,12 @@ export class Founding implements Protocol {
   readonly #refuse = (): Promise<never> => Promise.reject(groupError('ERR_ACP_NOT_LEADER', this.#problem))
   readonly admin: Administration = { reconfigure: this.#refuse, seal: this.#refuse, transferLeadership: this.#refuse }
 
-  constructor(host: ProtocolHost, environment: FoundingEnvironment) {
-    this.#environment = environment
-    if (!environment.members.includes(environment.transport.self)) return
+  constructor(host: FoundingHost) {
+    this.#host = host
+    if (!host.members.includes(host.transport.self)) return
     this.#problem = 'the group begins when all its first members are up'
     // The others are asked once this member listens for their answers.
-    environment.clock.after(0, () => void this.#found(host).catch((error: unknown) => host.fail(error)))
+    host.clock.after(0, () => void this.#found().catch((error: unknown) => host.fail(error)))
   }
 
   send(): void {}
@@ -60,7 +59,7 @@ export class Founding implements Protocol {
   tick(): void {}
 
   status(): ProtocolStatus {
-    const { members, protocol } = this.#environment
+    const { members, protocol } = this.#host
     const position = { role: 'follower', leader: undefined, term: 0, commitIndex: 0 } as const
     const faultModel = protocol === 'pbft' ? 'byzantine' : 'crash'
     return { protocol, faultModel, ...position, members: votersOnly(members), newcomers: [], problem: this.#problem }
@@ -74,12 +73,12 @@ export class Founding implements Protocol {
     this.#leaving.abort()
   }
 
-  async #found(host: ProtocolHost): Promise<void> {
-    const { clock, introductions, members, retryMs } = this.#environment
+  async #found(): Promise<void> {
+    const { clock, introductions, members, retryMs } = this.#host
     const { signal } = this.#leaving
     while (!signal.aborted) {
       const next = this.#decide(await introductions.ask(members, retryMs, signal))
-      host.scheduleTurn()
+      this.#host.scheduleTurn()
       if (typeof next === 'object') {
         this.#committed.push({
           index: 0,
@@ -95,7 +94,7 @@ export class Founding implements Protocol {
 
   /** @returns the first epoch, or why there is none yet. */
   #decide(cards: ReadonlyMap<NodeId, Card>): NextEpoch | string {
-    const { introductions, members, protocol } = this.#environment
+    const { introductions, members, protocol } = this.#host
     const those = (isSo: (card: Card, member: NodeId) => boolean): readonly NodeId[] =>
       [...cards].flatMap(([member, card]) => (isSo(card, member) ? [member] : []))
     const onRaft = those((card, member) => card.protocol === 'raft' && card.isBegun && introductions.domainOf(member) === 'trusted')

@@ -15,7 +15,7 @@ import { isFull } from '../ordered-writes.js'
 import { cryptography } from '../pbft/cryptography.js'
 import type { Introductions } from '../pbft/introductions.js'
 import type { MemberRecord } from '../pbft/member-record.js'
-import type { PbftEnvironment } from '../pbft/pbft-environment.js'
+import type { PbftHost } from '../pbft/pbft-host.js'
 import { configurationIn, PbftLog } from '../pbft/pbft-log.js'
 import { PbftProtocol } from '../pbft/pbft-protocol.js'
 import { manifestOf } from '../pbft/state-transfer.js'
@@ -49,7 +49,7 @@ export class EpochOpener {
   readonly #record: MemberRecord
   readonly #introductions: Introductions
   readonly #unknownOutcomes = new Map<CommandId, number>()
-  readonly #admissions: PbftEnvironment['admissions'] = new Map()
+  readonly #admissions: PbftHost['admissions'] = new Map()
 
   constructor(settings: GroupSettings, storage: Wal, record: MemberRecord, introductions: Introductions) {
     this.#settings = settings
@@ -74,13 +74,13 @@ export class EpochOpener {
   /** Epoch 0, which stores nothing. */
   async found(protocol: 'pbft' | 'auto'): Promise<Epoch> {
     const { cluster, members, name } = this.#settings
-    const common = this.#environment(0, this.#storage.log({ cluster, group: name, epoch: 1 }))
-    const environment = { ...common, members: [...new Set(members)].sort(), protocol, introductions: this.#introductions }
-    const group = await start(environment, (host) => new Founding(host, environment))
+    const environment = this.#environment(0, this.#storage.log({ cluster, group: name, epoch: 1 }))
+    const own = { members: [...new Set(members)].sort(), protocol, introductions: this.#introductions }
+    const group = await start(environment, (host) => new Founding({ ...host, ...own }))
     return { number: 0, group, pbft: undefined, end: () => group.close() }
   }
 
-  #environment(epoch: number, log: EpochEnvironment['log']): EpochEnvironment {
+  #environment(epoch: number, log: WalLog): EpochEnvironment {
     const { clock, logger, name, retryMs, transport } = this.#settings
     return {
       epoch,
@@ -123,18 +123,16 @@ export class EpochOpener {
     const isOther = members.length > 0 && [voters, present].every((known) => known.length > 0 && !isSame(members, known))
     const note = 'the group exists already and keeps its members: the `members` given here have no effect'
     if (isOther) logger.warn({ id, group: name, given: members, members: present }, note)
-    const environment = {
-      ...this.#environment(number, log),
-      log,
-      storedSnapshot,
-      ignoredMembers: isOther ? members : undefined,
+    const environment = { ...this.#environment(number, wal), storedSnapshot, ignoredMembers: isOther ? members : undefined }
+    const own = {
+      records: log,
       electionTimeoutMs: settings.electionTimeoutMs ?? RAFT_DEFAULTS.electionTimeoutMs,
       storedMarks: await openMarks(this.#storage, cluster, name, number),
       envelope: { cluster: clusterBytes, epoch: number },
       // The members' intervals differ, so that they do not all write their snapshots at once.
       snapshotEntries: Math.ceil(snapshotEntries * (1 - shareOf(id) / 2)),
     }
-    return start(environment, (host) => new RaftProtocol(raft, host, environment))
+    return start(environment, (host) => new RaftProtocol(raft, { ...host, ...own }))
   }
 
   async #openPbft(number: number, log: WalLog, configuration: PbftConfiguration, { end, recovered }: EpochOrigin): Promise<EpochDriver> {
@@ -155,20 +153,14 @@ export class EpochOpener {
       batchBytes,
       messageBytes: transport.maxMessageBytes,
     })
-    const common = this.#environment(number, log)
     const environment = {
-      ...common,
+      ...this.#environment(number, log),
       // Raft may have had the same number, on a member that had lost its disk.
       name: `${name}#${number} pbft`,
       storedSnapshot: state && head && { mark: head.mark, state },
-      epochName,
-      signatures,
-      records,
-      record: this.#record,
-      introductions: this.#introductions,
-      admissions: this.#admissions,
     }
-    return start(environment, (host) => new PbftProtocol(core, host, environment))
+    const own = { epochName, signatures, records, record: this.#record, introductions: this.#introductions, admissions: this.#admissions }
+    return start(environment, (host) => new PbftProtocol(core, { ...host, ...own }))
   }
 
   async #beginPbft(log: WalLog, records: PbftLog, configuration: PbftConfiguration, end: EpochEnd | undefined): Promise<void> {

@@ -1,4 +1,4 @@
-import { ByteWriter, LinkedAbort, Notifier, unlessAborted } from '@dwcp/base'
+import { ByteWriter, LinkedAbort, Notifier } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
 import type { PbftConfiguration } from '../../pbft/data/configuration.js'
 import {
@@ -9,7 +9,7 @@ import {
   writeOptional,
   writePbftConfiguration,
   writeTexts,
-} from '../../wire/pbft-parts.js'
+} from '../../wire/pbft-codec.js'
 import { malformed, wireReader } from '../../wire/wire-reader.js'
 import { groupError } from '../state/group-errors.js'
 import type { MemberRecord } from './member-record.js'
@@ -105,9 +105,8 @@ export class Introductions implements Disposable {
     try {
       for (const endMs = clock.monotonicMs() + withinMs; missing().length > 0 && clock.monotonicMs() < endMs; ) {
         this.#send(missing(), writeTexts(this.#begin('question').varint(number), members))
-        using round = new LinkedAbort(signal, this.#closing.signal).abortAfter(clock, retryMs / QUESTIONS_PER_TIMEOUT, () => undefined)
-        while (missing().length > 0 && !round.signal.aborted)
-          await unlessAborted(round.signal, this.#answered.wait()).catch(() => undefined)
+        using round = new LinkedAbort(signal, this.#closing.signal)
+        await this.#answered.until(() => missing().length === 0, clock, retryMs / QUESTIONS_PER_TIMEOUT, round.signal)
         signal?.throwIfAborted()
         this.#closing.signal.throwIfAborted()
       }

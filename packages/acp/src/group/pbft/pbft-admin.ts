@@ -5,10 +5,10 @@ import type { NextEpoch } from '../../pbft/data/message.js'
 import type { Pbft } from '../../pbft/pbft.js'
 import { orderBytes } from '../../pbft/signatures.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
-import type { Administration, ProtocolHost } from '../protocol.js'
+import type { Administration } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 import { KEY_LENGTH_MAX } from './introductions.js'
-import type { PbftEnvironment } from './pbft-environment.js'
+import type { PbftHost } from './pbft-host.js'
 import { changedMembers, checkPbftMembers } from './protocol-choice.js'
 
 const NO_SIGNATURE = new Uint8Array(0)
@@ -20,17 +20,15 @@ const NEW_KEY_TIMEOUTS = 30
 /** Changes a PBFT group. Every change is an order in the log, which ends the epoch. */
 export class PbftAdmin implements Administration {
   readonly #core: Pbft
-  readonly #host: ProtocolHost
-  readonly #environment: PbftEnvironment
+  readonly #host: PbftHost
 
-  constructor(core: Pbft, host: ProtocolHost, environment: PbftEnvironment) {
+  constructor(core: Pbft, host: PbftHost) {
     this.#core = core
     this.#host = host
-    this.#environment = environment
   }
 
   async reconfigure(changes: MemberChanges, options: ReconfigureOptions): Promise<boolean> {
-    const present = this.#environment.signatures.configuration.members
+    const present = this.#host.signatures.configuration.members
     const members = changedMembers(present, changes)
     if (changes.protocol === 'raft') await this.#order(await this.#raftEpoch(members, options), 'an operator has ordered Raft', options)
     else if (members.join('\0') === present.join('\0')) return false
@@ -39,7 +37,7 @@ export class PbftAdmin implements Administration {
   }
 
   async seal(given: readonly NodeId[], reason: string, options: ReconfigureOptions): Promise<void> {
-    const { introductions, signatures } = this.#environment
+    const { introductions, signatures } = this.#host
     const { configuration } = signatures
     const members = [...new Set(given)].sort()
     checkPbftMembers(members)
@@ -67,7 +65,7 @@ export class PbftAdmin implements Administration {
 
   /** Asks for an epoch with the new key of a member that has lost its own. Each member hears that key from the member itself. */
   admitNewKeys(nowMs: number): void {
-    const { admissions, epoch, logger, retryMs, signatures } = this.#environment
+    const { admissions, epoch, logger, retryMs, signatures } = this.#host
     const { configuration } = signatures
     for (const [member, { key }] of this.#core.statuses) {
       if (key === keyOf(configuration, member) || key.length > KEY_LENGTH_MAX) continue
@@ -84,7 +82,7 @@ export class PbftAdmin implements Administration {
   }
 
   async #raftEpoch(members: readonly NodeId[], { sign, signal }: ReconfigureOptions): Promise<NextEpoch> {
-    const { introductions, signatures } = this.#environment
+    const { introductions, signatures } = this.#host
     if (signatures.configuration.operators.length === 0)
       throw groupError(
         'ERR_ACP_ORDER_NEEDED',
@@ -104,7 +102,7 @@ export class PbftAdmin implements Administration {
   }
 
   async #order(next: NextEpoch, reason: string, { sign, signal }: ReconfigureOptions): Promise<void> {
-    const { clock, retryMs, signatures } = this.#environment
+    const { clock, retryMs, signatures } = this.#host
     const core = this.#core
     const signature = sign ? await sign(orderBytes(signatures.epochId, next)) : NO_SIGNATURE
     if (sign && !signatures.isOrdered(next, signature))

@@ -2,8 +2,14 @@ import { ByteWriter } from '@dwcp/base'
 import type { PbftConfiguration } from '../../pbft/data/configuration.js'
 import { type Ballot, FIRST_BALLOT, isCovered, type PbftRecord, type PbftWrite } from '../../pbft/data/stored.js'
 import type { LogSnapshot, RecoveredLog, StoredState, WalLog } from '../../wal/wal.js'
-import { decodePbftRecord, encodePbftRecord, readBallot, writeBallot } from '../../wire/pbft-codec.js'
-import { readPbftConfiguration, writePbftConfiguration } from '../../wire/pbft-parts.js'
+import {
+  decodePbftRecord,
+  encodePbftRecord,
+  readBallot,
+  readPbftConfiguration,
+  writeBallot,
+  writePbftConfiguration,
+} from '../../wire/pbft-codec.js'
 import { wireReader } from '../../wire/wire-reader.js'
 import type { StoredSnapshot } from '../state/member-log.js'
 

@@ -3,16 +3,15 @@ import { keyOf, quorumOf, votersOnly } from '../../pbft/data/configuration.js'
 import type { PbftContent, PbftMessage } from '../../pbft/data/message.js'
 import type { PbftWrite } from '../../pbft/data/stored.js'
 import type { Pbft } from '../../pbft/pbft.js'
-import type { Entry } from '../../raft/entry.js'
 import type { Read } from '../../raft/ready-builder.js'
 import { decodePbftMessage, encodePbftMessage } from '../../wire/pbft-codec.js'
 import { MessageBatcher } from '../messages/message-batcher.js'
-import type { Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
+import type { Protocol, ProtocolStatus } from '../protocol.js'
 import type { StoredSnapshot } from '../state/member-log.js'
 import { partitionOf } from '../state/proposal.js'
 import { proofOf } from './evidence.js'
 import { PbftAdmin } from './pbft-admin.js'
-import type { PbftEnvironment } from './pbft-environment.js'
+import type { PbftHost } from './pbft-host.js'
 import { hasQuorum, problemOf } from './pbft-problem.js'
 import { PbftSnapshots } from './pbft-snapshots.js'
 
@@ -23,10 +22,9 @@ const REVIEW_MS = 50
 export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   readonly core: Pbft
   readonly admin: PbftAdmin
-  readonly #host: ProtocolHost
-  readonly #environment: PbftEnvironment
+  readonly #host: PbftHost
   readonly #batcher: MessageBatcher
-  readonly #snapshots: PbftSnapshots
+  readonly snapshots: PbftSnapshots
   readonly #receiving: readonly Disposable[]
   /** The version that this member has offered of each state machine. */
   readonly #offered = new Map<string, number>()
@@ -40,26 +38,21 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   #problem: string | undefined
   #newcomers: readonly NodeId[] = []
 
-  constructor(core: Pbft, host: ProtocolHost, environment: PbftEnvironment) {
+  constructor(core: Pbft, host: PbftHost) {
     this.core = core
     this.#host = host
-    this.#environment = environment
-    this.admin = new PbftAdmin(core, host, environment)
-    this.#batcher = MessageBatcher.of(environment.transport)
-    this.#snapshots = new PbftSnapshots(core, host, environment)
+    this.admin = new PbftAdmin(core, host)
+    this.#batcher = MessageBatcher.of(host.transport)
+    this.snapshots = new PbftSnapshots(core, host)
     this.#receiving = [
-      this.#snapshots,
+      this.snapshots,
       this.#batcher.watch((member) => host.step(() => core.linkDown(member))),
-      this.#batcher.receive(environment.name, (from, bytes) => this.#receive(from, bytes)),
+      this.#batcher.receive(host.name, (from, bytes) => this.#receive(from, bytes)),
     ]
   }
 
   get isNewcomer(): boolean {
     return !this.core.hasKey
-  }
-
-  get isSealed(): boolean {
-    return this.core.isSealed
   }
 
   get isBegun(): boolean {
@@ -69,16 +62,16 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   /** A quorum that has begun has f + 1 honest members, which is enough to invite the others. */
   get isEstablished(): boolean {
     const others = [...this.core.statuses.values()].filter(({ isBegun }) => isBegun)
-    return this.isBegun && others.length + 1 >= quorumOf(this.#environment.signatures.configuration.members.length)
+    return this.isBegun && others.length + 1 >= quorumOf(this.#host.signatures.configuration.members.length)
   }
 
   get unheard(): readonly NodeId[] {
     const { id, statuses } = this.core
-    return this.#environment.signatures.configuration.members.filter((member) => member !== id && !statuses.has(member))
+    return this.#host.signatures.configuration.members.filter((member) => member !== id && !statuses.has(member))
   }
 
   send(message: PbftMessage): void {
-    const { clock, name, signatures } = this.#environment
+    const { clock, name, signatures } = this.#host
     const { content, to } = message
     if (this.#lastSent?.content !== content) this.#lastSent = { content, bytes: encodePbftMessage(signatures, content) }
     if (this.core.mayWait(message)) this.#batcher.sendLater(to, name, this.#lastSent.bytes, clock)
@@ -86,7 +79,7 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   }
 
   prepareWrite(write: PbftWrite, received: StoredSnapshot | undefined): () => Promise<void> {
-    return this.#environment.records.prepare(write, received)
+    return this.#host.records.prepare(write, received)
   }
 
   /** The core repeats what it has taken. What it cannot take yet is offered again after each turn, in the same order. */
@@ -106,17 +99,13 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
     for (const { id, index } of reads) if (index !== undefined) this.#host.requests.setReadIndex(id, index)
   }
 
-  applied(entry: Entry): void {
-    this.#snapshots.applied(entry)
-  }
-
   turned(): void {
     const { core } = this
     if (!core.isBegun) return
     this.#offerMachines()
     for (const id of this.#waitingReads) if (core.read(id) && this.#waitingReads.delete(id)) this.#host.scheduleTurn()
     if (this.#hasRefused) this.#submitAgain(false)
-    const { epochName, logger, record, signatures } = this.#environment
+    const { epochName, logger, record, signatures } = this.#host
     for (; this.#keptEvidence < core.evidence.length; this.#keptEvidence += 1) {
       const contradiction = core.evidence[this.#keptEvidence]
       const found =
@@ -135,23 +124,23 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
 
   tick(nowMs: number): void {
     if (nowMs < this.#reviewMs) return
-    this.#reviewMs = nowMs + Math.min(REVIEW_MS, this.#environment.retryMs / 10)
-    this.#snapshots.review()
+    this.#reviewMs = nowMs + Math.min(REVIEW_MS, this.#host.retryMs / 10)
+    this.snapshots.review()
     this.admin.admitNewKeys(nowMs)
     const { core } = this
-    const { configuration } = this.#environment.signatures
+    const { configuration } = this.#host.signatures
     const others = [...core.statuses].flatMap(([member, { key }]) => (key === keyOf(configuration, member) ? [] : [member]))
     this.#newcomers = core.hasKey ? others : [core.id, ...others]
     this.#problem = problemOf(core)
     const lacksQuorum = core.isBegun && !core.isSealed && !hasQuorum(core)
-    if (lacksQuorum && !this.#lacksQuorum) this.#environment.logger.warn({ problem: this.#problem }, 'commands wait for a quorum')
+    if (lacksQuorum && !this.#lacksQuorum) this.#host.logger.warn({ problem: this.#problem }, 'commands wait for a quorum')
     this.#lacksQuorum = lacksQuorum
   }
 
   status(): ProtocolStatus {
     const { commitIndex, id, isBegun, primary, view } = this.core
     const role = primary === id ? 'leader' : primary === undefined && isBegun ? 'candidate' : 'follower'
-    const { members: names, keys: publicKeys, operators } = this.#environment.signatures.configuration
+    const { members: names, keys: publicKeys, operators } = this.#host.signatures.configuration
     const members = votersOnly(names)
     const keys = Object.fromEntries(names.map((name, at) => [name, publicKeys[at] ?? '']))
     const position = { role, leader: primary, term: view, primary, view, commitIndex, keys, operators: [...operators] } as const
@@ -160,7 +149,7 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
 
   observed(): readonly unknown[] {
     const { isBegun, isSealed, primary, view } = this.core
-    return [view, primary, isBegun, isSealed, this.#keptEvidence, this.#problem, this.#newcomers.join(), this.#snapshots.mayCompact]
+    return [view, primary, isBegun, isSealed, this.#keptEvidence, this.#problem, this.#newcomers.join(), this.snapshots.mayCompact]
   }
 
   [Symbol.dispose](): void {
@@ -190,7 +179,7 @@ export class PbftProtocol implements Protocol<PbftWrite, PbftMessage> {
   }
 
   #receive({ nodeId: from }: Principal, bytes: Uint8Array): void {
-    const { logger, signatures } = this.#environment
+    const { logger, signatures } = this.#host
     if (!signatures.configuration.members.includes(from)) return
     try {
       const message = { from, to: this.core.id, content: decodePbftMessage(signatures, bytes) }

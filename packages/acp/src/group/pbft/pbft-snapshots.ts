@@ -1,9 +1,8 @@
 import type { Pbft } from '../../pbft/pbft.js'
 import type { Entry, SnapshotMark } from '../../raft/entry.js'
 import { walError } from '../../wal/wal.js'
-import type { ProtocolHost } from '../protocol.js'
 import { headOf } from '../state/machine-state.js'
-import type { PbftEnvironment } from './pbft-environment.js'
+import type { PbftHost } from './pbft-host.js'
 import { manifestOf, StateTransfer } from './state-transfer.js'
 
 /** A state up to this size is stored at every place for a snapshot. One that is twice as large is stored at every second, and so on. */
@@ -12,18 +11,16 @@ const SMALL_STATE_BYTES = 134_217_728
 /** Takes snapshots where all members of a PBFT group do, and fetches one when this member lags too far behind. */
 export class PbftSnapshots implements Disposable {
   readonly #core: Pbft
-  readonly #host: ProtocolHost
-  readonly #environment: PbftEnvironment
+  readonly #host: PbftHost
   readonly #transfer: StateTransfer
   /** The snapshots that wait for a stable checkpoint. */
   readonly #waiting = new Set<SnapshotMark>()
   #isFetching = false
 
-  constructor(core: Pbft, host: ProtocolHost, environment: PbftEnvironment) {
+  constructor(core: Pbft, host: PbftHost) {
     this.#core = core
     this.#host = host
-    this.#environment = environment
-    this.#transfer = new StateTransfer(environment, host.snapshots, environment.signatures.configuration.members)
+    this.#transfer = new StateTransfer(host)
   }
 
   /** Which of the waiting snapshots may replace the log now. */
@@ -49,7 +46,7 @@ export class PbftSnapshots implements Disposable {
       write: async (snapshot) => {
         // The wait also ends when the disk is full.
         if (!this.#core.mayCompact(mark)) throw walError('ERR_ACP_WAL_FULL', 'there is no space for the checkpoint of a snapshot')
-        await this.#environment.records.compact(snapshot)
+        await this.#host.records.compact(snapshot)
       },
       installed: () => this.#core.compact({ mark, digest }),
     })
@@ -65,7 +62,7 @@ export class PbftSnapshots implements Disposable {
 
   async #fetchIfWanted(): Promise<void> {
     const core = this.#core
-    const { logger } = this.#environment
+    const { logger } = this.#host
     const wanted = core.wantedSnapshot
     if (wanted === undefined) return
     const own = core.origins.get(core.id)

@@ -4,12 +4,11 @@ import type { NodeId } from '@dwcp/interface'
 import type { WantedSnapshot } from '../../pbft/catch-up.js'
 import type { Digest } from '../../pbft/data/message.js'
 import type { StoredState } from '../../wal/wal.js'
-import { FrameReader, frame } from '../../wire/frames.js'
-import { readDigest, writeDigest } from '../../wire/pbft-parts.js'
+import { FrameReader, frame, inPieces } from '../../wire/frames.js'
+import { readDigest, writeDigest } from '../../wire/pbft-codec.js'
 import { malformed, wireReader } from '../../wire/wire-reader.js'
-import type { EpochEnvironment } from '../epoch-environment.js'
 import { MessageBatcher } from '../messages/message-batcher.js'
-import type { Snapshots } from '../snapshots.js'
+import type { PbftHost } from './pbft-host.js'
 
 const PIECE_BYTES = 524_288
 const HASH_BYTES = 32
@@ -35,28 +34,11 @@ export async function manifestOf(state: StoredState): Promise<Manifest> {
   return manifest
 }
 
-async function* piecesOf(state: StoredState): AsyncGenerator<Uint8Array, void, undefined> {
-  let parts: Uint8Array[] = []
-  let lengthBytes = 0
-  for await (const read of state.read()) {
-    for (let at = 0; at < read.length; ) {
-      const part = read.subarray(at, at + PIECE_BYTES - lengthBytes)
-      parts.push(part)
-      at += part.length
-      lengthBytes += part.length
-      if (lengthBytes < PIECE_BYTES) continue
-      yield Buffer.concat(parts)
-      parts = []
-      lengthBytes = 0
-    }
-  }
-  if (lengthBytes > 0) yield Buffer.concat(parts)
-}
+const piecesOf = (state: StoredState): AsyncIterable<Uint8Array> => inPieces(state.read(), Buffer.allocUnsafe(PIECE_BYTES))
 
 /** Fetches a snapshot from members that may lie, and serves this member's own. No piece is stored before it is verified. */
 export class StateTransfer implements Disposable {
-  readonly #environment: EpochEnvironment
-  readonly #snapshots: Snapshots
+  readonly #host: PbftHost
   readonly #batcher: MessageBatcher
   readonly #address: string
   readonly #receiving: readonly Disposable[]
@@ -66,15 +48,14 @@ export class StateTransfer implements Disposable {
   #awaited: { readonly from: NodeId; readonly frames: Deferred<FrameReader>; readonly done: Deferred } | undefined
   #attempts = 0
 
-  constructor(environment: EpochEnvironment, snapshots: Snapshots, members: readonly NodeId[]) {
-    const { name, transport } = environment
-    this.#environment = environment
-    this.#snapshots = snapshots
+  constructor(host: PbftHost) {
+    const { name, signatures, transport } = host
+    this.#host = host
     this.#batcher = MessageBatcher.of(transport)
     this.#address = `${name} state`
     this.#receiving = [
       this.#batcher.receive(this.#address, ({ nodeId }, bytes) => {
-        if (members.includes(nodeId) && bytes.length === HASH_BYTES + 4) this.#serve(nodeId, bytes)
+        if (signatures.configuration.members.includes(nodeId) && bytes.length === HASH_BYTES + 4) this.#serve(nodeId, bytes)
       }),
       transport.receiveObject(`acp.${this.#address}`, async ({ nodeId }, { stream }) => {
         const awaited = this.#awaited
@@ -88,7 +69,7 @@ export class StateTransfer implements Disposable {
 
   /** Stores the snapshot. After a source has failed or lied, the next one goes on at the same piece. */
   async fetch(wanted: WantedSnapshot): Promise<StoredState> {
-    return this.#snapshots.store(this.#verifiedPieces(wanted))
+    return this.#host.snapshots.store(this.#verifiedPieces(wanted))
   }
 
   [Symbol.dispose](): void {
@@ -117,7 +98,7 @@ export class StateTransfer implements Disposable {
         }
         return
       } catch (error) {
-        this.#environment.logger.warn({ from, error: String(error) }, 'a member has not given the state; another one is asked')
+        this.#host.logger.warn({ from, error: String(error) }, 'a member has not given the state; another one is asked')
       } finally {
         this.#awaited = undefined
         awaited.done.resolve()
@@ -127,7 +108,7 @@ export class StateTransfer implements Disposable {
   }
 
   async #inTime<Value>(promise: Promise<Value>): Promise<Value> {
-    const { clock, retryMs } = this.#environment
+    const { clock, retryMs } = this.#host
     using late = new LinkedAbort(this.#leaving.signal).abortAfter(clock, PATIENCE * retryMs, () => new Error('it does not answer'))
     return await unlessAborted(late.signal, promise)
   }
@@ -135,7 +116,7 @@ export class StateTransfer implements Disposable {
   #serve(to: NodeId, question: Uint8Array): void {
     const from = wireReader(question)
     const [digest, first] = [readDigest(from), from.u32()]
-    const { stored } = this.#snapshots
+    const { stored } = this.#host.snapshots
     const manifest = stored && manifests.get(stored.state)
     if (!stored || manifest?.digest !== digest) return
     this.#serving.get(to)?.abort()
@@ -144,11 +125,11 @@ export class StateTransfer implements Disposable {
     async function* stream(state: StoredState, hashes: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
       yield* frame(hashes)
       let at = 0
-      for await (const piece of piecesOf(state)) if (at++ >= first) yield* frame(piece)
+      for await (const piece of piecesOf(state)) if (at++ >= first) yield* frame(Buffer.from(piece))
     }
     const object = { stream: stream(stored.state, manifest.hashes) }
-    const sent = this.#environment.transport.sendObject(to, `acp.${this.#address}`, object, { class: 'sync', signal: ending.signal })
-    this.#snapshots.lend(
+    const sent = this.#host.transport.sendObject(to, `acp.${this.#address}`, object, { class: 'sync', signal: ending.signal })
+    this.#host.snapshots.lend(
       stored,
       sent.finally(() => ending[Symbol.dispose]()),
     )

@@ -4,22 +4,20 @@ import type { ConfigurationChange } from '../../raft/changes.js'
 import { isJoint, membersOf } from '../../raft/configuration.js'
 import type { Proposed, Raft, Refusal } from '../../raft/raft.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
-import type { Administration } from '../protocol.js'
+import type { Administration, ProtocolHost } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 
 type InLog = Exclude<Proposed, { readonly refused: Refusal }>
 type Signal = AbortSignal | undefined
-/** Lets Raft run, and resolves once the condition holds. */
-type WaitUntil = (condition: () => boolean, signal?: AbortSignal) => Promise<void>
 
 /** An operator's changes to a group: other members, another leader, the next epoch. Only the leader can make them. */
 export class AdminOperations implements Administration {
   readonly #raft: Raft
-  readonly #waitUntil: WaitUntil
+  readonly #host: ProtocolHost
 
-  constructor(raft: Raft, waitUntil: WaitUntil) {
+  constructor(raft: Raft, host: ProtocolHost) {
     this.#raft = raft
-    this.#waitUntil = waitUntil
+    this.#host = host
   }
 
   async reconfigure(
@@ -45,14 +43,14 @@ export class AdminOperations implements Administration {
     // A new member of PBFT gets the state there. It may be one that Raft does not listen to.
     if (!pbft) await this.#catchUp(members, signal)
     const proposed = await this.#propose(() => this.#raft.seal(votersOnly(members), reason, pbft), signal)
-    await this.#waitUntil(() => this.#raft.commitIndex >= proposed.index || this.#isLost(proposed), signal)
+    await this.#host.waitUntil(() => this.#raft.commitIndex >= proposed.index || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
   }
 
   async transferLeadership(to: NodeId): Promise<void> {
     const { id } = this.#raft
     if (!this.#raft.transferLeadership(to)) throw this.#refusal('not-leader')
-    await this.#waitUntil(() => this.#raft.role !== 'leader' || !this.#raft.isTransferring)
+    await this.#host.waitUntil(() => this.#raft.role !== 'leader' || !this.#raft.isTransferring)
     if (this.#raft.role === 'leader')
       throw groupError('ERR_ACP_NOT_LEADER', `"${to}" did not take over in time`, { details: { leader: id } })
   }
@@ -63,7 +61,10 @@ export class AdminOperations implements Administration {
     const unknown = voters.filter((member) => !before.includes(member))
     const changes = unknown.map((member): ConfigurationChange => ({ kind: 'add-learner', member }))
     if (unknown.length > 0) await this.#change(changes, signal)
-    await this.#waitUntil(() => this.#raft.role !== 'leader' || !voters.some((member) => this.#raft.newcomers.includes(member)), signal)
+    await this.#host.waitUntil(
+      () => this.#raft.role !== 'leader' || !voters.some((member) => this.#raft.newcomers.includes(member)),
+      signal,
+    )
     // Another operator may have removed one of them meanwhile.
     const after = membersOf(this.#raft.configuration)
     if (this.#raft.role === 'leader' && !voters.every((member) => after.includes(member))) throw this.#refusal('change-under-way')
@@ -73,7 +74,7 @@ export class AdminOperations implements Administration {
     const proposed = await this.#propose(() => this.#raft.reconfigure(changes), signal)
     // A joint configuration is followed by the final one. The change is over when both are committed.
     const isOver = (): boolean => this.#raft.commitIndex >= this.#raft.configurationIndex && !isJoint(this.#raft.configuration)
-    await this.#waitUntil(() => isOver() || this.#isLost(proposed), signal)
+    await this.#host.waitUntil(() => isOver() || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
   }
 
@@ -84,7 +85,7 @@ export class AdminOperations implements Administration {
 
   async #propose(propose: () => Proposed, signal: Signal): Promise<InLog> {
     // A new leader may change nothing before an entry of its own term is committed.
-    await this.#waitUntil(() => this.#raft.role !== 'leader' || this.#raft.hasCommittedThisTerm, signal)
+    await this.#host.waitUntil(() => this.#raft.role !== 'leader' || this.#raft.hasCommittedThisTerm, signal)
     const proposed = propose()
     if ('refused' in proposed) throw this.#refusal(proposed.refused)
     return proposed

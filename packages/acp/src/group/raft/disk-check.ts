@@ -5,12 +5,8 @@ import type { Message } from '../../raft/message.js'
 import { votersOf } from '../../raft/quorum.js'
 import type { Raft } from '../../raft/raft.js'
 import { type DiskMarks, type DiskReport, isBefore, laterOf, NOWHERE, type Position } from './disk-marks.js'
-import type { RaftEnvironment } from './raft-environment.js'
-
-interface DiskCheckHost {
-  appliedIndex(): number
-  send(to: NodeId, report: DiskReport): void
-}
+import type { RaftHost } from './raft-host.js'
+import type { RaftMessenger } from './raft-messenger.js'
 
 /** These are counted in election timeouts: the pause between two questions, and how long an answer counts. */
 const ASK_TIMEOUTS = 0.25
@@ -25,8 +21,8 @@ const YIELD_TIMEOUTS = 10
  */
 export class DiskCheck implements Disposable {
   readonly #raft: Raft
-  readonly #host: DiskCheckHost
-  readonly #environment: RaftEnvironment
+  readonly #host: RaftHost
+  readonly #messenger: RaftMessenger
   readonly #heard = new Map<NodeId, { readonly end: Position; readonly sinceMs: number; readonly lastMs: number }>()
   /** The index up to which the log that this process found is known to be committed. */
   readonly #committedIndex: number
@@ -37,11 +33,11 @@ export class DiskCheck implements Disposable {
   #askedMs = Number.NEGATIVE_INFINITY
   #round = 0
 
-  constructor(raft: Raft, host: DiskCheckHost, environment: RaftEnvironment) {
+  constructor(raft: Raft, host: RaftHost, messenger: RaftMessenger) {
     this.#raft = raft
     this.#host = host
-    this.#environment = environment
-    this.#marks = environment.storedMarks.marks
+    this.#messenger = messenger
+    this.#marks = host.storedMarks.marks
     this.#committedIndex = raft.termAt(this.#ownMark.index) === this.#ownMark.term ? this.#ownMark.index : 0
     this.#restartedMs = raft.term > 0 ? this.#nowMs : undefined
   }
@@ -79,14 +75,13 @@ export class DiskCheck implements Disposable {
     if (from === leaderId) this.#keep(marks)
     else if (!this.#hasCaughtUp && isBefore(laterOf(this.#end, this.#ownMark), marks.get(id) ?? NOWHERE))
       this.#keep(new Map(this.#marks).set(id, laterOf(marks.get(id))))
-    if (this.#isOld && !wasOld)
-      this.#environment.logger.warn({ from }, 'another member remembers entries that this disk lacks: it is an old copy')
+    if (this.#isOld && !wasOld) this.#host.logger.warn({ from }, 'another member remembers entries that this disk lacks: it is an old copy')
     if (isAsking) this.#report(from, false)
   }
 
   tick(nowMs: number): void {
     const { hasCommittedThisTerm, leaderId, role } = this.#raft
-    const { electionTimeoutMs } = this.#environment
+    const { electionTimeoutMs } = this.#host
     const isLeading = role === 'leader' && hasCommittedThisTerm
     this.#hasCaughtUp ||= isLeading || (leaderId !== undefined && hasCommittedThisTerm && !this.#isOld)
     if (
@@ -109,7 +104,7 @@ export class DiskCheck implements Disposable {
   }
 
   get #nowMs(): number {
-    return this.#environment.clock.monotonicMs()
+    return this.#host.clock.monotonicMs()
   }
 
   get #end(): Position {
@@ -127,7 +122,7 @@ export class DiskCheck implements Disposable {
 
   #allows(message: Message): boolean {
     if (message.kind !== 'vote' || this.#hasCaughtUp) return true
-    const { electionTimeoutMs } = this.#environment
+    const { electionTimeoutMs } = this.#host
     const [isOld, nowMs] = [this.#isOld, this.#nowMs]
     if (!isOld && this.#restartedMs === undefined) return true
     if (this.#unheard().length > 0 && (isOld || nowMs < (this.#restartedMs ?? 0) + electionTimeoutMs)) return false
@@ -140,7 +135,7 @@ export class DiskCheck implements Disposable {
 
   #recent(member: NodeId): { readonly end: Position; readonly sinceMs: number } | undefined {
     const heard = this.#heard.get(member)
-    return heard && this.#nowMs < heard.lastMs + HEARD_TIMEOUTS * this.#environment.electionTimeoutMs ? heard : undefined
+    return heard && this.#nowMs < heard.lastMs + HEARD_TIMEOUTS * this.#host.electionTimeoutMs ? heard : undefined
   }
 
   #unheard(): readonly NodeId[] {
@@ -152,7 +147,7 @@ export class DiskCheck implements Disposable {
   }
 
   #report(to: NodeId, isAsking: boolean): void {
-    this.#host.send(to, { isAsking, end: this.#raft.isNewcomer ? NOWHERE : this.#end, marks: this.#marks })
+    this.#messenger.sendReport(to, { isAsking, end: this.#raft.isNewcomer ? NOWHERE : this.#end, marks: this.#marks })
   }
 
   /** A mark that is not in the leader's log is dropped. That happens when all disks have gone back. */
@@ -175,7 +170,7 @@ export class DiskCheck implements Disposable {
     if (this.#others().length === 0 || isDeepStrictEqual(marks, this.#marks)) return false
     this.#marks = marks
     // The older marks stay true, and the member's own log reports a disk that is full or has failed.
-    this.#environment.storedMarks.write(marks).catch(() => undefined)
+    this.#host.storedMarks.write(marks).catch(() => undefined)
     return true
   }
 

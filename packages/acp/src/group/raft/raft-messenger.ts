@@ -1,22 +1,23 @@
 import { asError, ByteWriter } from '@dwcp/base'
-import { isDwcpError, type MessageTransport, type NodeId, type ObjectProgress, type Principal } from '@dwcp/interface'
+import { isDwcpError, type NodeId, type ObjectProgress, type Principal } from '@dwcp/interface'
 import type { Message } from '../../raft/message.js'
 import type { StoredState } from '../../wal/wal.js'
 import { FrameReader, frame } from '../../wire/frames.js'
-import { decodeMessage, type Envelope, encodeMessage } from '../../wire/message-codec.js'
+import { decodeMessage, encodeMessage } from '../../wire/message-codec.js'
 import { malformed, wireReader } from '../../wire/wire-reader.js'
 import { MessageBatcher } from '../messages/message-batcher.js'
 import type { StoredSnapshot } from '../state/member-log.js'
 import { type DiskReport, decodeReport, encodeReport } from './disk-marks.js'
+import { encodeForwardedRequest, type ForwardedRequest } from './forwarded-request.js'
+import type { RaftHost } from './raft-host.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 
 export interface RaftMessengerEvents {
   readonly message: (message: Message) => void
   readonly request: (from: Principal, bytes: Uint8Array) => void
   readonly report: (from: NodeId, report: DiskReport) => void
-  readonly store: (pieces: AsyncIterable<Uint8Array>) => Promise<StoredState>
-  readonly snapshot: (message: Message, given: StoredSnapshot) => void
-  readonly refused: (from: Principal, error: Error) => void
+  /** The snapshot that this message names is stored, and was offered to the host. */
+  readonly snapshot: (message: Message) => void
   /** A message of an untrusted node was ignored. */
   readonly untrusted: (from: NodeId) => void
   readonly linkDown: (member: NodeId) => void
@@ -29,22 +30,19 @@ const REPORT = '#marks'
 
 /** Sends and receives the messages of one group over any transport. Messages from outside the trusted domain are ignored. */
 export class RaftMessenger implements Disposable {
-  readonly #transport: MessageTransport
+  readonly #host: RaftHost
   readonly #batcher: MessageBatcher
-  readonly #name: string
   readonly #channel: string
-  readonly #envelope: Envelope
   readonly #receiving: readonly Disposable[]
   #incoming: SnapshotReceiver | undefined
   readonly #leaving = new AbortController()
   /** The last message, if it was an append. Other members often get the same one. */
   #lastAppend: { readonly message: Message; readonly bytes: Uint8Array } | undefined
 
-  constructor(transport: MessageTransport, name: string, envelope: Envelope, events: RaftMessengerEvents) {
-    this.#transport = transport
+  constructor(host: RaftHost, events: RaftMessengerEvents) {
+    const { envelope, logger, name, transport } = host
+    this.#host = host
     this.#batcher = MessageBatcher.of(transport)
-    this.#envelope = envelope
-    this.#name = name
     this.#channel = `acp.${name}`
     const guarded =
       (take: (from: Principal, bytes: Uint8Array) => void) =>
@@ -54,7 +52,7 @@ export class RaftMessenger implements Disposable {
           else events.untrusted(from.nodeId)
         } catch (error) {
           if (!('code' in asError(error))) throw error
-          events.refused(from, asError(error))
+          logger.warn({ from: from.nodeId, error: asError(error).message }, 'a message was refused')
         }
       }
     const messages = guarded((from, bytes) => events.message(this.#decode(from, bytes)))
@@ -75,16 +73,17 @@ export class RaftMessenger implements Disposable {
         const message = this.#decode(from, await frames.next())
         if (message.kind !== 'snapshot') throw malformed('a snapshot without its mark')
         const fromBytes = wireReader(await frames.next()).u64()
-        const incoming = this.#receiverFor(`${message.snapshot.index} of ${from.nodeId}`, fromBytes, events.store)
-        events.snapshot(message, { mark: message.snapshot, state: await incoming.take(fromBytes, frames.rest()) })
+        const incoming = this.#receiverFor(`${message.snapshot.index} of ${from.nodeId}`, fromBytes)
+        host.offer({ mark: message.snapshot, state: await incoming.take(fromBytes, frames.rest()) })
+        events.snapshot(message)
       }),
     ]
   }
 
   /** @throws `ERR_ACP_MALFORMED` for an invalid message, and for one of another cluster or epoch. */
   #decode(from: Principal, bytes: Uint8Array): Message {
-    const { envelope, message } = decodeMessage(bytes, from.nodeId, this.#transport.self)
-    const { cluster, epoch } = this.#envelope
+    const { envelope, message } = decodeMessage(bytes, from.nodeId, this.#host.transport.self)
+    const { cluster, epoch } = this.#host.envelope
     if (envelope.epoch !== epoch || cluster.some((byte, at) => byte !== envelope.cluster[at]))
       throw malformed('it is of another cluster or epoch')
     return message
@@ -92,21 +91,21 @@ export class RaftMessenger implements Disposable {
 
   /** Sends a message. It may be lost; the protocol repeats it. */
   send(message: Message): void {
-    this.#batcher.send(message.to, this.#name, this.#encode(message))
+    this.#batcher.send(message.to, this.#host.name, this.#encode(message))
   }
 
-  sendRequest(to: NodeId, bytes: Uint8Array): void {
-    this.#batcher.send(to, `${this.#name}${ASK}`, bytes)
+  sendRequest(to: NodeId, request: ForwardedRequest): void {
+    this.#batcher.send(to, `${this.#host.name}${ASK}`, encodeForwardedRequest(request))
   }
 
   sendReport(to: NodeId, report: DiskReport): void {
-    this.#batcher.send(to, `${this.#name}${REPORT}`, encodeReport(this.#envelope.cluster, report))
+    this.#batcher.send(to, `${this.#host.name}${REPORT}`, encodeReport(this.#host.envelope.cluster, report))
   }
 
   /** Encodes a message. Members that keep up get the same entries, which are encoded once. */
   #encode(message: Message): Uint8Array {
     const last = this.#lastAppend
-    const bytes = last && isSameAppend(last.message, message) ? last.bytes : encodeMessage(this.#envelope, message)
+    const bytes = last && isSameAppend(last.message, message) ? last.bytes : encodeMessage(this.#host.envelope, message)
     this.#lastAppend = message.kind === 'append' ? { message, bytes } : undefined
     return bytes
   }
@@ -117,13 +116,17 @@ export class RaftMessenger implements Disposable {
     for (let fromBytes = -1; takenBytes > fromBytes; ) {
       fromBytes = takenBytes
       const place = new ByteWriter().u64(fromBytes).finish()
-      const head = Buffer.concat([...frame(encodeMessage(this.#envelope, message)), ...frame(place)])
+      const head = Buffer.concat([...frame(encodeMessage(this.#host.envelope, message)), ...frame(place)])
       const object = { lengthBytes: head.length + state.lengthBytes - fromBytes, stream: after(head, state, fromBytes) }
       const onProgress = ({ ackedBytes }: ObjectProgress): void => {
         takenBytes = Math.max(takenBytes, fromBytes + ackedBytes - head.length)
       }
       try {
-        await this.#transport.sendObject(message.to, this.#channel, object, { class: 'sync', onProgress, signal: this.#leaving.signal })
+        await this.#host.transport.sendObject(message.to, this.#channel, object, {
+          class: 'sync',
+          onProgress,
+          signal: this.#leaving.signal,
+        })
         return
       } catch (error) {
         if (takenBytes === fromBytes || isDwcpError(error, 'ERR_AMST_REJECTED')) throw error
@@ -132,13 +135,13 @@ export class RaftMessenger implements Disposable {
   }
 
   /** The receiver for a snapshot. There is one at a time, although a new leader and a deposed one may both send theirs. */
-  #receiverFor(name: string, fromBytes: number, store: RaftMessengerEvents['store']): SnapshotReceiver {
+  #receiverFor(name: string, fromBytes: number): SnapshotReceiver {
     if (fromBytes > 0) {
       if (this.#incoming?.name === name) return this.#incoming
       throw malformed(`a snapshot continues from byte ${fromBytes}, and its beginning is not here`)
     }
     this.#incoming?.drop(malformed('another snapshot has replaced it'))
-    this.#incoming = new SnapshotReceiver(name, store)
+    this.#incoming = new SnapshotReceiver(name, this.#host.snapshots)
     return this.#incoming
   }
 

@@ -1,17 +1,16 @@
 import type { NodeId } from '@dwcp/interface'
 import { membersOf, stateOf } from '../../raft/configuration.js'
-import type { Entry } from '../../raft/entry.js'
 import type { Message } from '../../raft/message.js'
 import { countVotes, isVoter } from '../../raft/quorum.js'
 import type { Raft } from '../../raft/raft.js'
 import type { Read, Write } from '../../raft/ready-builder.js'
-import type { Protocol, ProtocolHost, ProtocolStatus } from '../protocol.js'
+import type { Protocol, ProtocolStatus } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
 import type { StoredSnapshot } from '../state/member-log.js'
 import { AdminOperations } from './admin-operations.js'
 import { DiskCheck } from './disk-check.js'
 import { LogClock } from './log-clock.js'
-import type { RaftEnvironment } from './raft-environment.js'
+import type { RaftHost } from './raft-host.js'
 import { RaftMessenger } from './raft-messenger.js'
 import { RaftSnapshots } from './raft-snapshots.js'
 import { RequestRouter } from './request-router.js'
@@ -20,57 +19,42 @@ import { RequestRouter } from './request-router.js'
 export class RaftProtocol implements Protocol<Write, Message> {
   readonly core: Raft
   readonly admin: AdminOperations
-  readonly #host: ProtocolHost
-  readonly #environment: RaftEnvironment
+  readonly #host: RaftHost
   readonly #router: RequestRouter
   readonly #messenger: RaftMessenger
-  readonly #snapshots: RaftSnapshots
+  readonly snapshots: RaftSnapshots
   readonly #clock: LogClock
   readonly #disk: DiskCheck
   /** Voters whose last message was refused because they are not trusted. */
   readonly #untrusted = new Set<NodeId>()
   #newcomers: readonly NodeId[] = []
 
-  constructor(raft: Raft, host: ProtocolHost, environment: RaftEnvironment) {
+  constructor(raft: Raft, host: RaftHost) {
     this.core = raft
     this.#host = host
-    this.#environment = environment
-    this.#clock = new LogClock(environment.clock)
-    this.#snapshots = new RaftSnapshots(raft, host, environment)
-    this.#router = new RequestRouter(raft, host, this.#clock, environment, (leader, bytes) => this.#messenger.sendRequest(leader, bytes))
-    this.admin = new AdminOperations(raft, (condition, signal) => host.waitUntil(condition, signal))
-    this.#disk = new DiskCheck(
-      raft,
-      { appliedIndex: () => host.appliedIndex(), send: (to, report) => this.#messenger.sendReport(to, report) },
-      environment,
-    )
-    this.#messenger = new RaftMessenger(environment.transport, environment.name, environment.envelope, {
+    this.#clock = new LogClock(host.clock)
+    this.snapshots = new RaftSnapshots(raft, host)
+    this.admin = new AdminOperations(raft, host)
+    this.#messenger = new RaftMessenger(host, {
       message: (message) => {
         this.#untrusted.delete(message.from)
         const { hasGoneBack } = raft
         host.step(() => this.#disk.mayReceive(message) && raft.step(message))
         if (raft.hasGoneBack && !hasGoneBack)
-          environment.logger.warn({}, 'the disk of this member is an old copy: it has no vote until it has caught up with the others')
+          host.logger.warn({}, 'the disk of this member is an old copy: it has no vote until it has caught up with the others')
       },
       request: (from, bytes) => this.#router.receive(from, bytes),
       report: (from, report) => host.step(() => this.#disk.receive(from, report)),
-      store: (pieces) => host.snapshots.store(pieces),
-      snapshot: (message, received) => {
-        host.offer(received)
-        host.step(() => raft.step(message))
-      },
+      snapshot: (message) => host.step(() => raft.step(message)),
       linkDown: (member) => raft.linkDown(member),
-      refused: (from, error) => environment.logger.warn({ from: from.nodeId, error: error.message }, 'a message was refused'),
       untrusted: (from) => this.#refuseUntrusted(from),
     })
+    this.#router = new RequestRouter(raft, host, this.#clock, this.#messenger)
+    this.#disk = new DiskCheck(raft, host, this.#messenger)
   }
 
   get isNewcomer(): boolean {
     return this.core.isNewcomer
-  }
-
-  get isSealed(): boolean {
-    return this.core.isSealed
   }
 
   get isBegun(): boolean {
@@ -87,12 +71,12 @@ export class RaftProtocol implements Protocol<Write, Message> {
   }
 
   send(message: Message): void {
-    if (message.kind === 'snapshot') this.#snapshots.send(message, this.#messenger)
+    if (message.kind === 'snapshot') this.snapshots.send(message, this.#messenger)
     else if (this.#disk.maySend(message)) this.#messenger.send(message)
   }
 
   prepareWrite(write: Write, received: StoredSnapshot | undefined): () => Promise<void> {
-    return () => this.#environment.log.write(write, write.entries, received)
+    return () => this.#host.records.write(write, write.entries, received)
   }
 
   written(write: Write): void {
@@ -111,28 +95,20 @@ export class RaftProtocol implements Protocol<Write, Message> {
     this.#router.answer(reads)
   }
 
-  applied(entry: Entry): void {
-    this.#snapshots.applied(entry)
-  }
-
   turned(isIdle: boolean): void {
     this.#clock.adjust(this.#host.machines.timeMs, this.core.role === 'leader')
-    if (isIdle) this.#snapshots.takeIfLong()
+    if (isIdle) this.snapshots.takeIfLong()
     this.#warnOfRecoveringVoters()
   }
 
   restored(): void {
-    this.#snapshots.restored()
+    this.snapshots.restored()
   }
 
   tick(nowMs: number): void {
-    this.#snapshots.tick(nowMs)
+    this.snapshots.tick(nowMs)
     this.#disk.tick(nowMs)
-    if (this.#router.tick(nowMs) && this.#environment.log.isInTheWay) this.#host.scheduleTurn()
-  }
-
-  resign(): void {
-    this.core.resign()
+    if (this.#router.tick(nowMs) && this.#host.log.isInTheWay) this.#host.scheduleTurn()
   }
 
   status(): ProtocolStatus {
@@ -156,7 +132,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   /** Refuses a message of an untrusted node. If the trusted voters can never be a majority, waiting requests fail with that reason. */
   #refuseUntrusted(from: NodeId): void {
-    this.#environment.logger.warn({ from }, 'a message was refused: its sender is not of the trusted domain')
+    this.#host.logger.warn({ from }, 'a message was refused: its sender is not of the trusted domain')
     const { voters } = this.core.configuration
     if (isVoter(voters, from)) this.#untrusted.add(from)
     if (countVotes(voters, (member) => (this.#untrusted.has(member) ? false : undefined)) !== 'lost') return
@@ -170,7 +146,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
     const text = 'a voter came back without some of its stored data: it has no vote until it has caught up'
     for (const member of newcomers)
       if (member !== id && isVoter(configuration.voters, member) && !this.#newcomers.includes(member))
-        this.#environment.logger.warn({ member }, text)
+        this.#host.logger.warn({ member }, text)
     this.#newcomers = newcomers
   }
 }

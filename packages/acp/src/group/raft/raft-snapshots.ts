@@ -2,8 +2,7 @@ import type { NodeId } from '@dwcp/interface'
 import { costOf, type Entry, type SnapshotMark } from '../../raft/entry.js'
 import type { Message } from '../../raft/message.js'
 import type { Raft } from '../../raft/raft.js'
-import type { ProtocolHost } from '../protocol.js'
-import type { RaftEnvironment } from './raft-environment.js'
+import type { RaftHost } from './raft-host.js'
 import type { RaftMessenger } from './raft-messenger.js'
 
 /** A log of this many bytes is replaced by a snapshot, however few its entries are. */
@@ -14,8 +13,7 @@ const SMALL_STATE_BYTES = 16_777_216
 /** Decides when a member of Raft takes a snapshot, and sends it to members that lag behind. */
 export class RaftSnapshots {
   readonly #raft: Raft
-  readonly #host: ProtocolHost
-  readonly #environment: RaftEnvironment
+  readonly #host: RaftHost
   /** The bytes of the entries that were applied since the last snapshot. */
   #appliedBytes = 0
   /**
@@ -26,10 +24,9 @@ export class RaftSnapshots {
   /** Where the log will be cut, once no older snapshot is being sent. Its receivers need the entries behind that. */
   #compactTo: SnapshotMark | undefined
 
-  constructor(raft: Raft, host: ProtocolHost, environment: RaftEnvironment) {
+  constructor(raft: Raft, host: RaftHost) {
     this.#raft = raft
     this.#host = host
-    this.#environment = environment
   }
 
   applied(entry: Entry): void {
@@ -51,7 +48,7 @@ export class RaftSnapshots {
   send(message: Message & { readonly kind: 'snapshot' }, messenger: RaftMessenger): void {
     const { stored } = this.#host.snapshots
     if (!stored) return this.#raft.snapshotFailed(message.to)
-    const { clock, logger, retryMs } = this.#environment
+    const { clock, logger, retryMs } = this.#host
     const beganMs = clock.monotonicMs()
     this.#receivers.set(message.to, Number.POSITIVE_INFINITY)
     const sent = messenger.sendSnapshot({ ...message, snapshot: stored.mark }, stored)
@@ -77,7 +74,7 @@ export class RaftSnapshots {
     this.#appliedBytes = 0
     const isOverdue = this.#receivers.size > 0
     this.#host.snapshots.take(mark, {
-      write: (snapshot) => this.#environment.log.compact(snapshot),
+      write: (snapshot) => this.#host.records.compact(snapshot),
       installed: () => {
         if (isOverdue) this.#raft.compact(mark)
         else this.#compactTo = mark
@@ -92,7 +89,7 @@ export class RaftSnapshots {
   }
 
   #isLong(appliedIndex: number): boolean {
-    const { log, snapshotEntries } = this.#environment
+    const { log, snapshotEntries } = this.#host
     const { isPaused, newestIndex, stored, underWay } = this.#host.snapshots
     if (underWay > 0 || isPaused) return false
     if (log.isInTheWay) return appliedIndex > newestIndex

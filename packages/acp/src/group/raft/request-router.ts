@@ -1,25 +1,22 @@
 import type { NodeId, Principal } from '@dwcp/interface'
 import type { Raft } from '../../raft/raft.js'
 import type { Read } from '../../raft/ready-builder.js'
-import type { EpochEnvironment } from '../epoch-environment.js'
 import type { ProtocolHost } from '../protocol.js'
 import { encodeAgreement, partitionOf, withTimestamp } from '../state/proposal.js'
 import { VersionTracker } from '../state/version-tracker.js'
-import { decodeForwardedRequest, encodeForwardedRequest } from './forwarded-request.js'
+import { decodeForwardedRequest } from './forwarded-request.js'
 import type { LogClock } from './log-clock.js'
+import type { RaftMessenger } from './raft-messenger.js'
 
 /** A member's version report expires after this many missed reports. */
 const MISSED_REPORTS_MAX = 3
-
-type SendRequest = (to: NodeId, bytes: Uint8Array) => void
 
 /** Sends this member's commands and reads to the leader, and handles those of other members while this member leads. */
 export class RequestRouter {
   readonly #raft: Raft
   readonly #host: ProtocolHost
   readonly #clock: LogClock
-  readonly #environment: EpochEnvironment
-  readonly #sendRequest: SendRequest
+  readonly #messenger: RaftMessenger
   readonly #versionTracker: VersionTracker
   /** Reads that wait for Raft's answer, with the member that asked and its number for the read. */
   readonly #pendingReads = new Map<number, { readonly from: NodeId; readonly id: number }>()
@@ -27,13 +24,12 @@ export class RequestRouter {
   #lastLeader: NodeId | undefined
   #retryMs = 0
 
-  constructor(raft: Raft, host: ProtocolHost, time: LogClock, environment: EpochEnvironment, sendRequest: SendRequest) {
+  constructor(raft: Raft, host: ProtocolHost, time: LogClock, messenger: RaftMessenger) {
     this.#raft = raft
     this.#host = host
     this.#clock = time
-    this.#environment = environment
-    this.#sendRequest = sendRequest
-    this.#versionTracker = new VersionTracker(MISSED_REPORTS_MAX * environment.retryMs)
+    this.#messenger = messenger
+    this.#versionTracker = new VersionTracker(MISSED_REPORTS_MAX * host.retryMs)
   }
 
   /** Handles a request or an answer of another member. @throws `ERR_ACP_MALFORMED` */
@@ -44,11 +40,9 @@ export class RequestRouter {
       this.#host.requests.appliedUpTo(this.#host.appliedIndex())
     } else if (this.#raft.role !== 'leader') return
     else if (request.kind === 'read') this.#readIndex(from.nodeId, request.id)
-    else if (request.kind === 'versions') this.#versionTracker.report(from.nodeId, request.versions, this.#environment.clock.monotonicMs())
-    else {
-      // A command without a partition sets a version, which only the leader may do.
-      if (partitionOf(request.proposal) !== '') this.forward(request.proposal)
-    }
+    else if (request.kind === 'versions') this.#versionTracker.report(from.nodeId, request.versions, this.#host.clock.monotonicMs())
+    // A command without a partition sets a version, which only the leader may do.
+    else if (partitionOf(request.proposal) !== '') this.forward(request.proposal)
   }
 
   /** Repeats unanswered requests, at once to a new leader and otherwise from time to time. @returns whether it was time for that. */
@@ -57,7 +51,7 @@ export class RequestRouter {
     const isNewLeader = leaderId !== this.#lastLeader
     this.#lastLeader = leaderId
     if (leaderId === undefined || (!isNewLeader && nowMs < this.#retryMs)) return false
-    this.#retryMs = nowMs + this.#environment.retryMs
+    this.#retryMs = nowMs + this.#host.retryMs
     this.#host.requests.repeat(
       isNewLeader,
       (proposal) => this.forward(proposal),
@@ -75,7 +69,7 @@ export class RequestRouter {
       // A member that gets no answer asks again, then a new leader.
       if (!asked || index === undefined) continue
       if (asked.from === this.#raft.id) this.#host.requests.setReadIndex(asked.id, index)
-      else this.#sendRequest(asked.from, encodeForwardedRequest({ kind: 'index', id: asked.id, index }))
+      else this.#messenger.sendRequest(asked.from, { kind: 'index', id: asked.id, index })
     }
   }
 
@@ -84,7 +78,7 @@ export class RequestRouter {
     const { id, leaderId } = this.#raft
     if (leaderId === undefined) return false
     if (leaderId !== id) {
-      this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'propose', proposal }))
+      this.#messenger.sendRequest(leaderId, { kind: 'propose', proposal })
       return true
     }
     const proposed = this.#raft.propose(withTimestamp(this.#clock.nowMs(), proposal))
@@ -95,7 +89,7 @@ export class RequestRouter {
   requestReadIndex(id: number): void {
     const { id: self, leaderId } = this.#raft
     if (leaderId === self) this.#readIndex(self, id)
-    else if (leaderId !== undefined) this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'read', id }))
+    else if (leaderId !== undefined) this.#messenger.sendRequest(leaderId, { kind: 'read', id })
   }
 
   #readIndex(from: NodeId, id: number): void {
@@ -109,7 +103,7 @@ export class RequestRouter {
     const { versions } = this.#host.machines
     const higher = [...versions].filter(([name, [, max]]) => max > this.#host.machines.agreed(name))
     if (higher.length === 0) return
-    if (leaderId !== this.#raft.id) return this.#sendRequest(leaderId, encodeForwardedRequest({ kind: 'versions', versions }))
+    if (leaderId !== this.#raft.id) return this.#messenger.sendRequest(leaderId, { kind: 'versions', versions })
     this.#versionTracker.report(leaderId, versions, nowMs)
     for (const [name] of higher) {
       const version = this.#versionTracker.commonVersion(name, this.#raft.configuration, nowMs) ?? 0

@@ -1,5 +1,6 @@
 import type { StoredState } from '../../wal/wal.js'
 import { malformed } from '../../wire/wire-reader.js'
+import type { Snapshots } from '../snapshots.js'
 
 /** Receives a snapshot. If the link breaks, it comes in several objects, each of which continues where the last one stopped. */
 export class SnapshotReceiver {
@@ -10,11 +11,11 @@ export class SnapshotReceiver {
   #takenBytes = 0
   #objects = 0
 
-  constructor(name: string, store: (pieces: AsyncIterable<Uint8Array>) => Promise<StoredState>) {
+  constructor(name: string, snapshots: Snapshots) {
     this.name = name
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
     this.#writer = writable.getWriter()
-    this.#stored = store(readable)
+    this.#stored = snapshots.store(readable)
     this.#stored.catch(() => undefined)
   }
 

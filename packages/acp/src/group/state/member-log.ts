@@ -36,11 +36,6 @@ export class MemberLog {
     this.#log = log
   }
 
-  /** See {@link WalLog.isInTheWay}. */
-  get isInTheWay(): boolean {
-    return this.#log.isInTheWay === true
-  }
-
   /** Reads the stored data. If there is none or some is lost, the member gets a new recovery number. @throws `ERR_ACP_MALFORMED` */
   async recover(recovered?: RecoveredLog): Promise<StoredMember> {
     const { ballot, entries, isBallotKnown, snapshot, unknownFrom } = recovered ?? (await this.#log.recover())

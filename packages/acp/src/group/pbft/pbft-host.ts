@@ -1,11 +1,11 @@
 import type { NodeId } from '@dwcp/interface'
 import type { EpochName, Signatures } from '../../pbft/signatures.js'
-import type { EpochEnvironment } from '../epoch-environment.js'
+import type { ProtocolHost } from '../protocol.js'
 import type { Introductions } from './introductions.js'
 import type { MemberRecord } from './member-record.js'
 import type { PbftLog } from './pbft-log.js'
 
-export interface PbftEnvironment extends EpochEnvironment {
+export interface PbftHost extends ProtocolHost {
   readonly epochName: EpochName
   readonly signatures: Signatures
   readonly records: PbftLog

@@ -1,9 +1,8 @@
-import { setMaxListeners } from 'node:events'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import type { Command, Query } from '../kv/command.js'
 import { decodeCommand, decodeQuery, encodeCommand, encodeQuery } from '../kv/command-codec.js'
-import type { Engine, KvStatus } from '../kv/engine.js'
-import { KvError } from '../kv/kv-error.js'
+import { Engine, type KvStatus } from '../kv/engine.js'
+import { compactedError, futureRevisionError, KvError } from '../kv/kv-error.js'
 import type { Reply } from '../kv/reply.js'
 import type { Selection } from '../kv/selection.js'
 import type { KvChanges } from '../kv/watch.js'
@@ -11,34 +10,28 @@ import { type Effect, Endpoints, type EtcdOptions } from './endpoints.js'
 import { KeySpace } from './key-space.js'
 import { integerIn, type Message, messagesIn } from './message.js'
 import { rangeIn, rangeOf, replyIn, revisionIn, transactionOf } from './operation.js'
-import { compacted, keptRevision, watch } from './watch.js'
+import { keptRevision, watch } from './watch.js'
 
 /** Any key, for requests that need one. It need not exist. */
 const ANY = 'a'
 
 /** A store in an etcd cluster, 3.4 or newer, over the JSON gateway of its members. */
-export class EtcdEngine implements Engine {
+export class EtcdEngine extends Engine {
   readonly #endpoints: Endpoints
   readonly #keys: KeySpace
   readonly #clock: Clock
-  readonly #closed = new AbortController()
   /** The latest revision that etcd has reported. */
   #revision = 0
 
   constructor(options: EtcdOptions, clock: Clock) {
+    super()
     this.#endpoints = new Endpoints(options, clock)
     this.#keys = new KeySpace(options.prefix ?? '')
     this.#clock = clock
-    // All waiting calls listen to this signal.
-    setMaxListeners(0, this.signal)
   }
 
-  get signal(): AbortSignal {
-    return this.#closed.signal
-  }
-
-  close(): void {
-    this.#closed.abort(new KvError('ERR_KV_CLOSED', 'this store was closed here: open it again'))
+  override close(): void {
+    super.close()
     this.#endpoints.close()
   }
 
@@ -75,7 +68,7 @@ export class EtcdEngine implements Engine {
 
   watch(selection: Selection, from: number | undefined, _roles: readonly string[], signal?: AbortSignal): AsyncIterable<KvChanges> {
     const place = { endpoints: this.#endpoints, keys: this.#keys, clock: this.#clock }
-    return watch(place, selection, from === undefined ? { latest: this.#revision } : { revision: from }, this.#either(signal))
+    return watch(place, selection, from === undefined ? { latest: this.#revision } : { revision: from }, this.either(signal))
   }
 
   async status(signal?: AbortSignal): Promise<KvStatus> {
@@ -124,23 +117,18 @@ export class EtcdEngine implements Engine {
     } catch (error) {
       if (isDwcpError(error, 'ERR_KV_COMPACTED')) {
         const place = { endpoints: this.#endpoints, keys: this.#keys }
-        throw compacted(revision, await keptRevision(place, selection, revision, this.#either(signal)))
+        throw compactedError(revision, await keptRevision(place, selection, revision, this.either(signal)))
       }
       if (!isDwcpError(error, 'ERR_KV_FUTURE_REVISION')) throw error
       await this.catchUp(signal)
-      const latest = this.#revision
-      throw new KvError('ERR_KV_FUTURE_REVISION', `the latest revision is ${latest}, not yet ${revision}`, { revision: latest })
+      throw futureRevisionError(revision, this.#revision)
     }
   }
 
   async #ask(path: string, request: Message, effect: Effect, signal: AbortSignal | undefined): Promise<Message> {
-    const answer = await this.#endpoints.ask(path, request, effect, this.#either(signal))
+    const answer = await this.#endpoints.ask(path, request, effect, this.either(signal))
     this.#revision = Math.max(this.#revision, revisionIn(answer))
     return answer
-  }
-
-  #either(signal: AbortSignal | undefined): AbortSignal {
-    return signal === undefined ? this.signal : AbortSignal.any([signal, this.signal])
   }
 }
 

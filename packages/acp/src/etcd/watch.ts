@@ -1,6 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
-import { KvError } from '../kv/kv-error.js'
+import { compactedError, KvError } from '../kv/kv-error.js'
 import type { Selection } from '../kv/selection.js'
 import type { KvChange, KvChanges } from '../kv/watch.js'
 import type { Endpoints } from './endpoints.js'
@@ -30,7 +30,7 @@ export async function* watch(
       for await (const message of endpoints.listen('/v3/watch', requestOf(keys, selection, next), signal)) {
         const kept = integerIn(message, 'compact_revision')
         if (kept > 0) {
-          if (!isOpen) throw compacted(next, kept)
+          if (!isOpen) throw compactedError(next, kept)
           next = kept + 1
           break
         }
@@ -77,11 +77,6 @@ export async function keptRevision(
   return kept
 }
 
-export function compacted(revision: number, kept: number): KvError {
-  const message = `revision ${revision} is compacted: read what is there now, and watch from its revision + 1`
-  return new KvError('ERR_KV_COMPACTED', message, { keptRevision: kept })
-}
-
 /**
  * The request for a watch. It starts one revision early: etcd accepts the oldest kept revision as a start, but may have dropped its
  * deletions. Progress notes keep the position of a quiet watch recent, for when the connection breaks.
@@ -92,7 +87,7 @@ function requestOf(keys: KeySpace, selection: Selection, from: number): Message 
 
 /** The revision up to which all changes were sent. The first message only says that the watch has begun. */
 function progressIn(message: Message): number {
-  return message['created'] === true ? 0 : integerIn(messageIn(message, 'header'), 'revision')
+  return message['created'] === true ? 0 : revisionIn(message)
 }
 
 function changeIn(event: Message, keys: KeySpace): KvChange {

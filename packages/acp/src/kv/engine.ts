@@ -1,5 +1,7 @@
+import { SharedAbort } from '@dwcp/base'
 import type { KvSettings } from './access.js'
 import type { Command, Query } from './command.js'
+import { KvError } from './kv-error.js'
 import type { Reply } from './reply.js'
 import type { Selection } from './selection.js'
 import type { KvChanges } from './watch.js'
@@ -16,18 +18,32 @@ export interface KvStatus {
   readonly settings: KvSettings | undefined
 }
 
+export interface Signalled {
+  readonly signal?: AbortSignal
+}
+
 /** Where a `Kv` keeps its data: in a replicated log, or in etcd. All calls end when their `signal` aborts. */
-export interface Engine {
+export abstract class Engine {
+  readonly #closed = new SharedAbort()
   /** Aborts when the engine is closed. */
-  readonly signal: AbortSignal
-  submit(command: Command, roles: readonly string[], signal?: AbortSignal): Promise<Reply>
-  read(query: Query, options: { readonly stale?: boolean; readonly signal?: AbortSignal }): Promise<Reply>
+  readonly signal: AbortSignal = this.#closed.signal
+
+  abstract submit(command: Command, roles: readonly string[], signal?: AbortSignal): Promise<Reply>
+  abstract read(query: Query, options: { readonly stale?: boolean; readonly signal?: AbortSignal }): Promise<Reply>
   /** Without `from`, it yields what comes after the latest revision that is known here. */
-  watch(selection: Selection, from: number | undefined, roles: readonly string[], signal?: AbortSignal): AsyncIterable<KvChanges>
-  status(signal?: AbortSignal): Promise<KvStatus>
+  abstract watch(selection: Selection, from: number | undefined, roles: readonly string[], signal?: AbortSignal): AsyncIterable<KvChanges>
+  abstract status(signal?: AbortSignal): Promise<KvStatus>
   /** Without `revision`, it backs up the latest one. */
-  backup(revision: number | undefined, roles: readonly string[], signal?: AbortSignal): AsyncIterable<Uint8Array>
+  abstract backup(revision: number | undefined, roles: readonly string[], signal?: AbortSignal): AsyncIterable<Uint8Array>
   /** Resolves when all changes from before the call are known here. */
-  catchUp(signal?: AbortSignal): Promise<void>
-  close(): void
+  abstract catchUp(signal?: AbortSignal): Promise<void>
+
+  close(): void {
+    this.#closed.abort(new KvError('ERR_KV_CLOSED', 'this store was closed here: open it again'))
+  }
+
+  /** Aborts with the caller's signal, or when the engine is closed. */
+  protected either(signal: AbortSignal | undefined): AbortSignal {
+    return signal === undefined ? this.signal : AbortSignal.any([signal, this.signal])
+  }
 }

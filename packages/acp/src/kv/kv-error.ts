@@ -48,3 +48,11 @@ export class KvError extends DwcpError<KvErrorCode> {
 export function codeNamed(name: string): KvErrorCode | undefined {
   return CODES.find((code) => code === name)
 }
+
+export function compactedError(revision: number, keptRevision: number): KvError {
+  const message = `revision ${revision} is compacted: read what is there now, and watch from its revision + 1`
+  return new KvError('ERR_KV_COMPACTED', message, { keptRevision })
+}
+
+export const futureRevisionError = (revision: number, latest: number): KvError =>
+  new KvError('ERR_KV_FUTURE_REVISION', `the latest revision is ${latest}, not yet ${revision}`, { revision: latest })

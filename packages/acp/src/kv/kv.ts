@@ -14,7 +14,7 @@ import {
 } from './check-arguments.js'
 import type { Command, Condition, Operation } from './command.js'
 import { COMPARISONS, FIELDS } from './command-codec.js'
-import type { Engine, KvStatus } from './engine.js'
+import type { Engine, KvStatus, Signalled } from './engine.js'
 import { Lease, type LeaseOptions } from './lease.js'
 import { firstInLine, type Lock, type LockOptions, queueUp } from './lock.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
@@ -34,10 +34,6 @@ export interface KvOptions {
   /** @defaultValue the host's clock */
   readonly clock?: Clock
   /** Stops waiting for the group. */
-  readonly signal?: AbortSignal
-}
-
-interface Signalled {
   readonly signal?: AbortSignal
 }
 

@@ -70,10 +70,6 @@ export class Leases {
     return keys
   }
 
-  has(id: number): boolean {
-    return this.#leases.has(id)
-  }
-
   /** Adds a key to a lease. It does nothing for lease 0, or for one that ended later in the history that is being read. */
   attach(id: number, key: string): void {
     if (!this.#leases.has(id)) return

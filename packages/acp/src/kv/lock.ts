@@ -1,13 +1,10 @@
 import { isDwcpError } from '@dwcp/interface'
 import { bytesOf, checkLockName, checkOptions } from './check-arguments.js'
+import type { Signalled } from './engine.js'
 import type { Lease, LeaseOptions } from './lease.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
 import type { Selection } from './selection.js'
 import type { KvChanges } from './watch.js'
-
-interface Signalled {
-  readonly signal?: AbortSignal
-}
 
 /** What a lock needs of its store. */
 interface LockStore {

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
 import { sleepUntilAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type LogPartition, type ReplicatedLog } from '@dwcp/interface'
 import { proposeUntilKnown } from '../group/propose-until-known.js'
@@ -7,7 +6,7 @@ import { assertAdministrator } from './access.js'
 import { sealed } from './backup.js'
 import { type Command, FIRST_VERSION, KV_LIMITS, PARTS_VERSION, type Query } from './command.js'
 import { encodeCommand, encodeQuery } from './command-codec.js'
-import type { Engine, KvStatus } from './engine.js'
+import { Engine, type KvStatus } from './engine.js'
 import { Expiry } from './expiry.js'
 import { KvError } from './kv-error.js'
 import { decodeReply, type Reply } from './reply.js'
@@ -22,7 +21,7 @@ const PART_HEAD_BYTES = 64
 const AGREEMENT_MS = 10_000
 
 /** The store on one member of a group. It repeats a command until the outcome is known. Each command is applied once. */
-export class LogEngine implements Engine {
+export class LogEngine extends Engine {
   readonly #store: KvStore
   readonly #watchers: Watchers
   readonly #expiry: Expiry
@@ -30,10 +29,10 @@ export class LogEngine implements Engine {
   readonly #clock: Clock
   /** Part of the id of each command, so it is short. */
   readonly #id: string = randomBytes(12).toString('base64url')
-  readonly #closed = new AbortController()
   #commands = 0
 
   constructor(log: ReplicatedLog, name: string, clock: Clock) {
+    super()
     this.#clock = clock
     const store: KvStore = new KvStore(() => {
       this.#watchers.changed()
@@ -48,17 +47,11 @@ export class LogEngine implements Engine {
       () => void this.submit({ kind: 'tick' }, []).catch(() => {}),
     )
     this.#partition = log.mount(name, store)
-    // All waiting calls listen to this signal.
-    setMaxListeners(0, this.signal)
   }
 
-  get signal(): AbortSignal {
-    return this.#closed.signal
-  }
-
-  close(): void {
+  override close(): void {
     this.#expiry.stop()
-    this.#closed.abort(new KvError('ERR_KV_CLOSED', 'this store was closed here: open it again'))
+    super.close()
   }
 
   /** After `signal` has aborted, the command may still be applied, but at most once. */
@@ -105,14 +98,14 @@ export class LogEngine implements Engine {
         throw new KvError('ERR_KV_LIMIT', message, { limit })
       }
       await this.#propose(encodeCommand({ kind: 'tick' }, [WANTS_PARTS]), FIRST_VERSION, signal)
-      await sleepUntilAborted(this.#clock, AGREEMENT_MS / 50, this.#either(signal))
+      await sleepUntilAborted(this.#clock, AGREEMENT_MS / 50, this.either(signal))
     }
   }
 
   async #propose(command: Uint8Array, version: number, signal?: AbortSignal): Promise<Reply> {
     this.#commands += 1
     const id = `${this.#id}/${this.#commands}`
-    const either = this.#either(signal)
+    const either = this.either(signal)
     either.throwIfAborted()
     const options = { id, version, clock: this.#clock, signal: either, repeatsRefused: false }
     try {
@@ -124,7 +117,7 @@ export class LogEngine implements Engine {
   }
 
   async read(query: Query, options: { readonly stale?: boolean; readonly signal?: AbortSignal }): Promise<Reply> {
-    const signal = this.#either(options.signal)
+    const signal = this.either(options.signal)
     signal.throwIfAborted()
     const { result } = await this.#partition.read(encodeQuery(query), { stale: options.stale ?? false, signal })
     return decodeReply(result)
@@ -134,11 +127,11 @@ export class LogEngine implements Engine {
   async catchUp(signal?: AbortSignal): Promise<void> {
     const range = { kind: 'range', selection: '', limit: 0, isKeysOnly: true } as const
     // Any answer will do, even a refusal: it comes from a state that is recent enough.
-    await this.#partition.read(encodeQuery({ revision: 0, range, roles: [] }), { signal: this.#either(signal) })
+    await this.#partition.read(encodeQuery({ revision: 0, range, roles: [] }), { signal: this.either(signal) })
   }
 
   watch(selection: Selection, from: number | undefined, roles: readonly string[], signal?: AbortSignal): AsyncIterable<KvChanges> {
-    return this.#watchers.watch(selection, from ?? this.#store.state.revisions.revision + 1, roles, this.#either(signal))
+    return this.#watchers.watch(selection, from ?? this.#store.state.revisions.revision + 1, roles, this.either(signal))
   }
 
   status(): Promise<KvStatus> {
@@ -157,9 +150,5 @@ export class LogEngine implements Engine {
       signal?.throwIfAborted()
       yield frame
     }
-  }
-
-  #either(signal: AbortSignal | undefined): AbortSignal {
-    return signal === undefined ? this.signal : AbortSignal.any([signal, this.signal])
   }
 }

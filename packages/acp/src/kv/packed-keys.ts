@@ -1,3 +1,4 @@
+import { firstWhere } from './binary-search.js'
 import { KV_LIMITS } from './command.js'
 import { KvReader } from './kv-codec.js'
 import type { KvEntry } from './reply.js'
@@ -99,14 +100,7 @@ export class PackedKeys {
 
   /** The last page that starts at or before `key`, or the first. */
   #pageOf(key: string): number {
-    let low = 0
-    let high = this.#pages.length
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1
-      if ((this.#firstKeys[middle] ?? key) <= key) low = middle
-      else high = middle
-    }
-    return low
+    return firstWhere(1, this.#pages.length, (at) => (this.#firstKeys[at] ?? key) > key) - 1
   }
 }
 
@@ -142,16 +136,7 @@ function find(page: Page, key: string): number | undefined {
 }
 
 /** The position of `key` in a page, or of the first key behind it. */
-function placeIn(page: Page, key: string): number {
-  let low = 0
-  let high = page.taken.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (compareKey(page, middle, key) < 0) low = middle + 1
-    else high = middle
-  }
-  return low
-}
+const placeIn = (page: Page, key: string): number => firstWhere(0, page.taken.length, (at) => compareKey(page, at, key) >= 0)
 
 /** Compares a record's key with another one as JavaScript does. Short keys in ASCII are not decoded for that. */
 function compareKey({ bounds, bytes }: Page, place: number, key: string): number {

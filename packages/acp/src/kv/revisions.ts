@@ -1,7 +1,7 @@
+import { firstWhere } from './binary-search.js'
 import { malformed } from './kv-codec.js'
-import { KvError } from './kv-error.js'
-import type { Version } from './packed-keys.js'
-import { PackedKeys } from './packed-keys.js'
+import { compactedError, futureRevisionError } from './kv-error.js'
+import { PackedKeys, type Version } from './packed-keys.js'
 import { isWithin, type Span } from './selection.js'
 import { apart, Slab } from './slab.js'
 import { SortedKeys } from './sorted-keys.js'
@@ -127,14 +127,7 @@ export class Revisions {
 
   /** The place in the history where the changes of `revision` and later start. */
   #placeOf(revision: number): number {
-    let low = this.#start
-    let high = this.#history.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((this.#history[middle]?.revision ?? revision) < revision) low = middle + 1
-      else high = middle
-    }
-    return low
+    return firstWhere(this.#start, this.#history.length, (place) => (this.#history[place]?.revision ?? revision) >= revision)
   }
 
   /**
@@ -159,15 +152,8 @@ export class Revisions {
 
   /** Throws `ERR_KV_COMPACTED` or `ERR_KV_FUTURE_REVISION` if the state at `revision` cannot be read. */
   assertKept(revision: number): void {
-    if (revision < this.#compacted) {
-      const message = `revision ${revision} is compacted: read what is there now, and watch from its revision + 1`
-      throw new KvError('ERR_KV_COMPACTED', message, { keptRevision: this.#compacted })
-    }
-    if (revision > this.#revision) {
-      throw new KvError('ERR_KV_FUTURE_REVISION', `the latest revision is ${this.#revision}, not yet ${revision}`, {
-        revision: this.#revision,
-      })
-    }
+    if (revision < this.#compacted) throw compactedError(revision, this.#compacted)
+    if (revision > this.#revision) throw futureRevisionError(revision, this.#revision)
   }
 
   /** Deletes the history before `revision`. The time it takes grows with the number of writes in it. */

@@ -4,8 +4,7 @@ import { KV_LIMITS } from './command.js'
 import { readSettings, writeSettings } from './command-codec.js'
 import { KvReader, KvWriter, malformed } from './kv-codec.js'
 import { Leases } from './leases.js'
-import type { Version } from './packed-keys.js'
-import { readVersion } from './packed-keys.js'
+import { readVersion, type Version } from './packed-keys.js'
 import { Revisions } from './revisions.js'
 
 export interface KvState {
@@ -84,18 +83,8 @@ function* frames({ base, history, incoming, isBackup, leases, partial, ...head }
   }
   if (!isBackup) {
     yield* historyFrames(writer, history)
-    for (const part of incoming?.parts ?? [])
-      if (
-        isFull(
-          writer
-            .number(INCOMING)
-            .text(incoming?.id ?? '')
-            .bytes(part),
-        )
-      )
-        yield takeFrame(writer)
-    for (const [id, parts] of partial)
-      for (const part of parts) if (isFull(writer.number(PARTIAL).text(id).bytes(part))) yield takeFrame(writer)
+    if (incoming) yield* partFrames(writer, INCOMING, incoming.id, incoming.parts)
+    for (const [id, parts] of partial) yield* partFrames(writer, PARTIAL, id, parts)
     writer.number(END)
   }
   if (writer.length > 0) yield takeFrame(writer)
@@ -103,6 +92,10 @@ function* frames({ base, history, incoming, isBackup, leases, partial, ...head }
 
 function* historyFrames(writer: KvWriter, history: readonly Version[]): Generator<Uint8Array, void, undefined> {
   for (const version of history) if (isFull(writeVersion(writer, version))) yield takeFrame(writer)
+}
+
+function* partFrames(writer: KvWriter, kind: number, id: string, parts: readonly Uint8Array[]): Generator<Uint8Array, void, undefined> {
+  for (const part of parts) if (isFull(writer.number(kind).text(id).bytes(part))) yield takeFrame(writer)
 }
 
 const isFull = (writer: KvWriter): boolean => writer.length >= FRAME_BYTES

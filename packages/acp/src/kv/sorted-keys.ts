@@ -1,3 +1,4 @@
+import { firstWhere } from './binary-search.js'
 import type { Span } from './selection.js'
 
 /** A block that grows past this is split in two. With 512 keys, a search takes 9 comparisons, and an insertion moves 4 KB at most. */
@@ -66,27 +67,9 @@ export class SortedKeys {
 
   /** The last block that starts at or before `key`, or the first. */
   #blockOf(key: string): number {
-    let low = 0
-    let high = this.#blocks.length
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1
-      const first = this.#blocks[middle]?.[0]
-      if (first !== undefined && first <= key) low = middle
-      else high = middle
-    }
-    return low
+    return firstWhere(1, this.#blocks.length, (at) => (this.#blocks[at]?.[0] ?? key) > key) - 1
   }
 }
 
 /** The position of `key` in a block, or where it would be inserted. */
-function placeIn(block: readonly string[], key: string): number {
-  let low = 0
-  let high = block.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const found = block[middle]
-    if (found !== undefined && found < key) low = middle + 1
-    else high = middle
-  }
-  return low
-}
+const placeIn = (block: readonly string[], key: string): number => firstWhere(0, block.length, (at) => (block[at] ?? key) >= key)

@@ -89,19 +89,12 @@ function holds(condition: Condition<Uint8Array>, version: Version | undefined): 
   const { is } = condition
   if (condition.field === 'value' && version === undefined) return false
   const order =
-    condition.field === 'value' ? compareBytes(version?.value ?? NO_BYTES, condition.to) : (version?.[condition.field] ?? 0) - condition.to
+    condition.field === 'value'
+      ? Buffer.compare(version?.value ?? NO_BYTES, condition.to)
+      : (version?.[condition.field] ?? 0) - condition.to
   if (is === '=') return order === 0
   if (is === '!=') return order !== 0
   return is === '<' ? order < 0 : order > 0
-}
-
-function compareBytes(one: Uint8Array, other: Uint8Array): number {
-  const length = Math.min(one.length, other.length)
-  for (let at = 0; at < length; at += 1) {
-    const difference = (one[at] ?? 0) - (other[at] ?? 0)
-    if (difference !== 0) return difference
-  }
-  return one.length - other.length
 }
 
 /** Checks that no key is written twice, because a revision has at most one version of each key. */

@@ -1,6 +1,6 @@
 import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { asError, isSystemError } from '@dwcp/base'
+import { asError, Deferred, isSystemError } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -66,17 +66,12 @@ parentPort.on('message', (list) => {
   }
 })`
 
-interface Waiting {
-  readonly resolve: (result: number) => void
-  readonly reject: (error: unknown) => void
-}
-
 type Answer = { readonly result: number } | { readonly error: Error; readonly code: string | undefined }
 
 /** Runs lists of steps one after the other on a worker thread. Commits run on a native thread if there is one, because that is faster. */
 export class DiskThread implements Disk {
   readonly #worker: Worker = new Worker(THREAD, { eval: true, name: 'dwcp wal', execArgv: [] })
-  readonly #waiting: Waiting[] = []
+  readonly #waiting: Deferred<number>[] = []
   readonly #writer: SyncWriter | undefined
   #writing: Promise<unknown> | undefined
   #dead: Error | undefined
@@ -110,14 +105,12 @@ export class DiskThread implements Disk {
   }
 
   #post(steps: readonly DiskStep[]): Promise<number> {
-    return new Promise((resolve, reject) => {
-      if (this.#dead) return reject(this.#dead)
-      this.#waiting.push({ resolve, reject })
-      this.#worker.postMessage(
-        steps,
-        steps.flatMap((step) => (step[0] === 'write' && isArrayBuffer(step[2].buffer) ? [step[2].buffer] : [])),
-      )
-    })
+    if (this.#dead) return Promise.reject(this.#dead)
+    const answer = new Deferred<number>()
+    const transferred = steps.flatMap((step) => (step[0] === 'write' && isArrayBuffer(step[2].buffer) ? [step[2].buffer] : []))
+    this.#waiting.push(answer)
+    this.#worker.postMessage(steps, transferred)
+    return answer.promise
   }
 
   async close(): Promise<void> {

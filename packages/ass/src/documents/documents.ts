@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import { checkArray, checkFunction, checkSignal, LinkedAbort, Notifier, onAbort, SerialQueue, unlessAborted } from '@dwcp/base'
+import { checkArray, checkFunction, checkSignal, LinkedAbort, Notifier, onAbort, SerialQueue, SharedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { ChangeLog, DocumentLimits, SharedDocument } from './document-types.js'
 import { recordEdits } from './draft.js'
@@ -10,14 +9,13 @@ import { type Answer, digestOf } from './steps.js'
 /** The documents of a node. They share one worker, which starts when the first of them is used. */
 export class Documents {
   readonly #logOf: (name: string) => ChangeLog
-  readonly #closing = new AbortController()
+  readonly #closing = new SharedAbort()
   readonly #queue = new SerialQueue()
   readonly #thread: MergeThread
 
   constructor(self: NodeId, logOf: (name: string) => ChangeLog, limits: DocumentLimits = {}) {
     this.#logOf = logOf
     this.#thread = new MergeThread(self, limits, this.#closing.signal)
-    setMaxListeners(0, this.#closing.signal)
   }
 
   open<T extends object>(name: string): SharedDocument<T> {

@@ -16,7 +16,6 @@ export const REPLACED_AUTHOR_BYTES = 64
 
 /** `Listeners`, whose private package the published declarations must not name. */
 interface News<Arguments extends readonly unknown[]> {
-  readonly size: number
   add(listener: (...values: Arguments) => void): Disposable
   emit(...values: Arguments): void
 }

@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import { checkBytes, checkNumber, checkObject, LinkedAbort, reportThrown, unlessAborted, wrongType } from '@dwcp/base'
+import { checkBytes, checkNumber, checkObject, LinkedAbort, reportThrown, SharedAbort, unlessAborted, wrongType } from '@dwcp/base'
 import { type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { Documents } from '../documents/documents.js'
 import { stateError } from '../errors.js'
@@ -81,9 +80,7 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
   })
   if (replica.hasPending) (await sync.load()).written()
   else if (roster.members().length > 0) await sync.load()
-  const closing = new AbortController()
-  // Each watch and each waiting call listens.
-  setMaxListeners(0, closing.signal)
+  const closing = new SharedAbort()
   const store: Store = new Store(replica, { self, timeoutMs, clock, logger, closing: closing.signal })
   const maps = new Maps(store, { sync, roster, group, Member: group && (await import('../strong/group-member.js')).GroupMember })
 

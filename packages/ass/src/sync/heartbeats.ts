@@ -1,6 +1,5 @@
 import type { NodeId } from '@dwcp/interface'
 import type { SyncContext } from './sync-context.js'
-import { MAX_HEARTBEAT_BYTES } from './tuning.js'
 
 /** In a larger region the members take turns, so that the cost for a node does not grow. */
 const PEERS_PER_ROUND = 32
@@ -20,8 +19,7 @@ export class Heartbeats {
   }
 
   set(bytes: Uint8Array): void {
-    if (bytes.length > MAX_HEARTBEAT_BYTES) throw new RangeError(`A heartbeat of ${bytes.length} bytes is past ${MAX_HEARTBEAT_BYTES}`)
-    this.#own = new Uint8Array(bytes)
+    this.#own = bytes
   }
 
   latest(): ReadonlyMap<NodeId, Uint8Array> {

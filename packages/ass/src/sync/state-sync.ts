@@ -1,6 +1,15 @@
 import { randomInt } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
-import { checkNumber, Deferred, disposable, LinkedAbort, messageOf, SerialQueue, unlessAborted, withoutUndefined } from '@dwcp/base'
+import {
+  checkNumber,
+  Deferred,
+  disposable,
+  LinkedAbort,
+  messageOf,
+  SerialQueue,
+  SharedAbort,
+  unlessAborted,
+  withoutUndefined,
+} from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -17,7 +26,7 @@ import type { Replica } from '../replica/replica.js'
 import { SyncChannel } from './sync-channel.js'
 import { SyncCore } from './sync-core.js'
 import type { Endorsement, SyncHost } from './sync-host.js'
-import { SYNC_DEFAULTS, type SyncStats, type SyncTuning } from './tuning.js'
+import { SYNC_DEFAULTS, type SyncTuning } from './tuning.js'
 
 export interface StateSyncOptions {
   readonly transport: MessageTransport
@@ -54,7 +63,7 @@ export class StateSync {
   readonly #channel: SyncChannel
   /** The timers and subscriptions that `close` ends. */
   readonly #resources = new Set<Disposable>()
-  readonly #closed = new AbortController()
+  readonly #closed = new SharedAbort()
   readonly #signing = new SerialQueue()
   #members: unknown
   #queuedSeal: Promise<void> | undefined
@@ -74,7 +83,6 @@ export class StateSync {
     this.#tuning = { ...SYNC_DEFAULTS, ...withoutUndefined(options.tuning ?? {}) }
     this.#clock = options.clock ?? systemClock
     this.#logger = options.logger ?? silentLogger
-    setMaxListeners(0, this.#closed.signal)
     this.#core = new SyncCore(replica, this.#host(), { self: transport.self, fleet, region, tuning: this.#tuning })
     this.#channel = new SyncChannel(transport, this.#core)
     // Many members may change at once, and the roster is read only once for them.
@@ -120,17 +128,13 @@ export class StateSync {
     return this.#wait<void>(signal, (done) => this.#core.catchUp(peers, () => done()))
   }
 
-  /** Sets the report of at most 512 bytes that the members of this node's region get with each round. */
+  /** Sets the report of at most 512 bytes that the members of this node's region get with each round. It keeps `bytes`. */
   setHeartbeat(bytes: Uint8Array): void {
     this.#core.heartbeats.set(bytes)
   }
 
   heartbeats(): ReadonlyMap<NodeId, Uint8Array> {
     return this.#core.heartbeats.latest()
-  }
-
-  stats(): SyncStats {
-    return this.#core.stats()
   }
 
   /** Seals, saves and sends the last writes, and rejects if they cannot be saved. Calls that still wait reject with ERR_ASS_CLOSED. */

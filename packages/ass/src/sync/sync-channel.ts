@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events'
+import { SharedAbort } from '@dwcp/base'
 import { DwcpError, type IncomingObject, type MessageTransport, type NodeId } from '@dwcp/interface'
 import { MAX_MESSAGE_BYTES } from './messages.js'
 import type { SyncCore } from './sync-core.js'
@@ -11,12 +11,11 @@ const MAX_OBJECTS = 2
 export class SyncChannel implements Disposable {
   readonly #transport: MessageTransport
   readonly #receivers: readonly Disposable[]
-  readonly #closed = new AbortController()
+  readonly #closed = new SharedAbort()
   readonly #objectCounts = new Map<string, number>()
 
   constructor(transport: MessageTransport, core: Pick<SyncCore, 'hears' | 'receive'>) {
     this.#transport = transport
-    setMaxListeners(0, this.#closed.signal)
     this.#receivers = [
       transport.receive(SYNC_CHANNEL, ({ nodeId }, bytes) => core.receive(nodeId, bytes)),
       transport.receiveObject(SYNC_CHANNEL, ({ nodeId }, object) =>

@@ -68,7 +68,7 @@ test('many flushes share a batch, which may be longer than a message', async () 
   })
   expect(new Set(await Promise.all(flushes))).toEqual(new Set([2]))
   expect([b, c].map(({ replica }) => replica.keys(SPACE).length)).toEqual([100, 100])
-  expect(a.sync.stats().records).toBeLessThan(5)
+  expect(a.replica.records().length).toBeLessThan(5)
 })
 
 test('nothing is sent or confirmed before it is on disk', async () => {

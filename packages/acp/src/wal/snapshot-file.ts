@@ -1,7 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { codeOf } from '@dwcp/base'
+import { codeOf, readInto } from '@dwcp/base'
 import { inPieces } from '../wire/frames.js'
 import type { Disk } from './disk.js'
 import { type StoredState, walError } from './wal.js'
@@ -136,10 +136,5 @@ export async function* readSnapshot(path: string, number: number, reused?: Buffe
 
 /** Fills `bytes`. The result is shorter if the file ends before. */
 async function readFully(file: FileHandle, bytes: Buffer, atBytes: number): Promise<Buffer> {
-  for (let filled = 0; filled < bytes.length; ) {
-    const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, atBytes + filled)
-    if (bytesRead === 0) return bytes.subarray(0, filled)
-    filled += bytesRead
-  }
-  return bytes
+  return bytes.subarray(0, await readInto(file, atBytes, bytes))
 }

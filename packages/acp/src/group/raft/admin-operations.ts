@@ -61,10 +61,8 @@ export class AdminOperations implements Administration {
     const unknown = voters.filter((member) => !before.includes(member))
     const changes = unknown.map((member): ConfigurationChange => ({ kind: 'add-learner', member }))
     if (unknown.length > 0) await this.#change(changes, signal)
-    await this.#host.waitUntil(
-      () => this.#raft.role !== 'leader' || !voters.some((member) => this.#raft.newcomers.includes(member)),
-      signal,
-    )
+    const haveCaughtUp = (): boolean => !voters.some((member) => this.#raft.newcomers.includes(member))
+    await this.#host.waitUntil(() => this.#raft.role !== 'leader' || haveCaughtUp(), signal)
     // Another operator may have removed one of them meanwhile.
     const after = membersOf(this.#raft.configuration)
     if (this.#raft.role === 'leader' && !voters.every((member) => after.includes(member))) throw this.#refusal('change-under-way')

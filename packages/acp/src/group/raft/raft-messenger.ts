@@ -112,21 +112,18 @@ export class RaftMessenger implements Disposable {
 
   /** Sends a snapshot. After a broken link it continues where it stopped, as long as each attempt makes progress. */
   async sendSnapshot(message: Message, { state }: StoredSnapshot): Promise<void> {
+    const { envelope, transport } = this.#host
     let takenBytes = 0
     for (let fromBytes = -1; takenBytes > fromBytes; ) {
       fromBytes = takenBytes
       const place = new ByteWriter().u64(fromBytes).finish()
-      const head = Buffer.concat([...frame(encodeMessage(this.#host.envelope, message)), ...frame(place)])
+      const head = Buffer.concat([...frame(encodeMessage(envelope, message)), ...frame(place)])
       const object = { lengthBytes: head.length + state.lengthBytes - fromBytes, stream: after(head, state, fromBytes) }
       const onProgress = ({ ackedBytes }: ObjectProgress): void => {
         takenBytes = Math.max(takenBytes, fromBytes + ackedBytes - head.length)
       }
       try {
-        await this.#host.transport.sendObject(message.to, this.#channel, object, {
-          class: 'sync',
-          onProgress,
-          signal: this.#leaving.signal,
-        })
+        await transport.sendObject(message.to, this.#channel, object, { class: 'sync', onProgress, signal: this.#leaving.signal })
         return
       } catch (error) {
         if (takenBytes === fromBytes || isDwcpError(error, 'ERR_AMST_REJECTED')) throw error

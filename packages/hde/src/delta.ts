@@ -1,5 +1,4 @@
-export type { BaselineSource } from './delta/base.js'
-export { bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
+export { type BaselineSource, bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
 export { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './delta/bounds.js'
 export { createDeltaDecoder, type DeltaDecodeOptions, type DeltaDecoder, type DeltaDecoderOptions } from './delta/decoder.js'
 export {

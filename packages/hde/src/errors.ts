@@ -1,4 +1,4 @@
-import { DwcpError } from '@dwcp/interface'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 
 /**
  * - `ERR_HDE_BASELINE_MISSING`: the frames need a baseline that is not here, or that does not fit the regions.
@@ -27,6 +27,15 @@ export type HdeErrorCode =
 export function corrupt(message: string, details: Readonly<Record<string, unknown>> = {}, cause?: unknown): DwcpError<HdeErrorCode> {
   const text = `invalid data: ${message}. The stream cannot continue: start it again, and without a baseline if it had one`
   return new DwcpError('ERR_HDE_CORRUPT', text, cause === undefined ? { details } : { details, cause })
+}
+
+/** Runs a kernel on bytes from a peer. If it refuses them, this throws `ERR_HDE_CORRUPT` with the message. */
+export async function unlessCorrupt<Result>(message: string, decode: () => Promise<Result>): Promise<Result> {
+  try {
+    return await decode()
+  } catch (error) {
+    throw isDwcpError(error, 'ERR_NATIVE_CORRUPT') ? corrupt(message, {}, error) : error
+  }
 }
 
 export function unsupportedVersion(what: string, version: number, spoken: number): DwcpError<HdeErrorCode> {

@@ -8,8 +8,7 @@ export {
 } from './chunks/chunk-decoder.js'
 export { type ChunkEncoder, type ChunkEncoderOptions, type ChunkHave, createChunkEncoder } from './chunks/chunk-encoder.js'
 export type { ChunkMode, DigestKind } from './chunks/modes.js'
-export type { BaselineSource } from './delta/base.js'
-export { bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
+export { type BaselineSource, bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
 export { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './delta/bounds.js'
 export { createDeltaDecoder, type DeltaDecodeOptions, type DeltaDecoder, type DeltaDecoderOptions } from './delta/decoder.js'
 export {
@@ -24,7 +23,7 @@ export type { DeltaLevel, LevelChoice } from './delta/levels.js'
 export { decodeObject, encodeObject, type ObjectDecodeOptions, type ObjectEncodeOptions } from './dictionaries/objects.js'
 export { createDictionaryStore, type DictionaryStoreOptions } from './dictionaries/store.js'
 export type { DictionaryStore, SampleForm } from './dictionaries/store-types.js'
-export { type ChangeDecodeOptions, type ChangeEncodeOptions, type ChangeValue, decodeChanges, encodeChanges } from './documents/changes.js'
+export { type ChangeDecodeOptions, type ChangeEncodeOptions, decodeChanges, encodeChanges } from './documents/changes.js'
 export {
   type DocumentDecodeOptions,
   type DocumentEncodeOptions,
@@ -32,16 +31,16 @@ export {
   decodeDocuments,
   encodeDocumentBytes,
   encodeDocuments,
-  type JsonValue,
 } from './documents/documents.js'
 export { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from './documents/session.js'
+export type { ChangeValue, JsonValue } from './documents/values.js'
 export type { HdeErrorCode } from './errors.js'
 export type { DocumentSet } from './object/document-set.js'
-export type { Frames } from './object/object-decoder.js'
 export {
   createDecoder,
   type DecoderOptions,
   type DocumentSetDecodeOptions,
+  type Frames,
   type ObjectDecoder,
   type ObjectLimits,
   type PageSetDecodeOptions,
@@ -68,6 +67,5 @@ export {
 export { v1DiskBaselineId, v1MemoryBaselineId } from './v1/baseline-id.js'
 export { createV1Decoder, type V1Decoder, type V1DecoderOptions } from './v1/decoder.js'
 export type { V1Baseline } from './v1/delta.js'
-export type { V1Tier } from './v1/header.js'
-export { type V1DiskPacket, v1DiskPackets } from './v1/header.js'
+export { type V1DiskPacket, type V1Tier, v1DiskPackets } from './v1/header.js'
 export { decodeV1Packet, encodeV1Packet, type V1DecodeOptions, type V1EncodeOptions, type V1Object } from './v1/packet.js'

@@ -10,6 +10,9 @@ export const PAGE_DELTA = 3
 /** The method of a payload that zstd has compressed with old content as its reference prefix. */
 export const REFERRING = 0x12
 
+/** No bytes, for a payload or a reference that is absent. */
+export const NOTHING: Uint8Array = new Uint8Array()
+
 /** A payload, and the byte that says how it is packed. */
 export interface Packed {
   readonly method: number

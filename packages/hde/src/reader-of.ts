@@ -9,6 +9,8 @@ export function readerOf(bytes: Uint8Array, offset = 0): ByteReader {
 
 const corruptAt = (reason: string, offset: number): Error => corrupt(`${reason}, at byte ${offset} of a frame`)
 
+export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+
 const MAX_CHARACTERS = 200
 const DIGEST_TEXT = /^(?:xxh3-128|sha-256|blake3|pages-xxh3-128):[0-9a-f]+$/
 

@@ -1,6 +1,6 @@
-import { tagPages } from '@dwcp/native-rdma/codec'
-import { type Choice, MethodChooser } from './chooser.js'
-import type { Cost } from './cost-model.js'
+import type { Clock } from '@dwcp/interface'
+import { type PackedPages, tagPages } from '@dwcp/native-rdma/codec'
+import { type ChooserOptions, MethodChooser, type Question } from './chooser.js'
 import { allowedMethods, PAGE_METHODS, type PageMethod } from './methods.js'
 import { PageSampler, type PagesSample, pagesWorthSampling } from './page-features.js'
 import { PAGE_MODEL } from './weights.js'
@@ -32,34 +32,32 @@ export interface ChoiceStats {
   readonly methods: Readonly<Record<string, MethodStats>>
 }
 
-/** The conditions under which an encoder needs a method. */
-export interface ChoiceConditions {
-  readonly bytesPerSecond: number
-  /** Whether the other side has an older version of any of the pages. */
-  readonly hasOld: boolean
+/** The pages that an encoder needs a method for, and the conditions. */
+interface Batch extends Required<Pick<Question, 'bytesPerSecond' | 'hasOld' | 'payloadBytes' | 'sharedMs'>> {
   /** Whether this host can compress with zstd. */
   readonly zstd: boolean
-  /** The time that the batch has taken before it is packed. */
-  readonly sharedMs: number
+  /** Returns some of the pages. It is called only if examining them is worth the time. */
+  readonly sample: (mostPages: number) => PagesSample
 }
 
-export interface Chosen extends Choice {
-  readonly packing: PageMethod
-  readonly pageBytes: number
-}
+const NOTHING_YET: MethodStats = { batches: 0, pageBytes: 0, encodeMsExpected: 0, encodeMs: 0, bytesExpected: 0, bytes: 0 }
 
 /** Chooses methods for one encoder, and corrects its predictions by their measured costs. */
 export class LiveChoice {
+  /** Returns the rate that the link gives to this traffic, or undefined or 0 if it is not known. */
+  readonly bytesPerSecond: () => number | undefined
+  readonly clock: Clock
   readonly #chooser: MethodChooser
   readonly #sampler = new PageSampler(tagPages)
   readonly #methods = new Map<string, MethodStats>()
-  #bytesPerSecond: number | undefined
+  #lastBytesPerSecond: number | undefined
   #explored = 0
   #isLastRound = false
 
-  /** @param explorationRatio - The largest share of time, from 0 to 1, that trying methods may add. */
-  constructor(explorationRatio: number) {
-    this.#chooser = new MethodChooser(PAGE_MODEL, { explorationRatio })
+  constructor(bytesPerSecond: () => number | undefined, clock: Clock, options: ChooserOptions) {
+    this.bytesPerSecond = bytesPerSecond
+    this.clock = clock
+    this.#chooser = new MethodChooser(PAGE_MODEL, options)
   }
 
   /** Stops trying methods, because from now on the workload is stopped and waits for the last byte. */
@@ -67,48 +65,33 @@ export class LiveChoice {
     this.#isLastRound = true
   }
 
-  /**
-   * Chooses a method for some pages.
-   *
-   * @param sample - Returns some of the pages. It is called only if examining them is worth the time.
-   */
-  choose(
-    payloadBytes: number,
-    sample: (mostPages: number) => PagesSample,
-    { bytesPerSecond, hasOld, zstd, sharedMs }: ChoiceConditions,
-  ): Chosen {
-    this.#bytesPerSecond = bytesPerSecond
-    const allowed = allowedMethods(hasOld, zstd)
-    const question = { hasOld, payloadBytes, allowed, bytesPerSecond, sharedMs, mayExplore: !this.#isLastRound }
-    const pages = pagesWorthSampling(payloadBytes, this.#chooser.roughMs({ ...question, sharedMs: 0 }))
+  /** Chooses a method, has the pages packed with it, and learns from what that cost. */
+  async pack({ zstd, sample, ...batch }: Batch, packWith: (method: PageMethod) => Promise<PackedPages>): Promise<PackedPages> {
+    this.#lastBytesPerSecond = batch.bytesPerSecond
+    const question = { ...batch, allowed: allowedMethods(batch.hasOld, zstd), mayExplore: !this.#isLastRound }
+    const pages = pagesWorthSampling(batch.payloadBytes, this.#chooser.roughMs({ ...question, sharedMs: 0 }))
     const choice = this.#chooser.choose(pages === 0 ? question : { ...question, features: this.#sampler.of(sample(pages)) })
-    const packing = PAGE_METHODS[choice.method]
-    if (packing === undefined) throw new RangeError(`method ${choice.method}: there are ${PAGE_METHODS.length}`)
-    return { ...choice, packing, pageBytes: payloadBytes }
-  }
-
-  learn(chosen: Chosen, encodeMs: number, bytes: number): void {
-    this.#chooser.learn(chosen, encodeMs, bytes)
-    if (chosen.explores) this.#explored += 1
-    const before = this.#methods.get(chosen.packing.name)
-    this.#methods.set(chosen.packing.name, addMeasurement(before ?? NOTHING_YET, chosen.expected, chosen.pageBytes, encodeMs, bytes))
+    const method = PAGE_METHODS[choice.method]
+    if (method === undefined) throw new RangeError(`method ${choice.method}: there are ${PAGE_METHODS.length}`)
+    const startedMs = this.clock.monotonicMs()
+    const packed = await packWith(method)
+    const encodeMs = this.clock.monotonicMs() - startedMs
+    this.#chooser.learn(choice, encodeMs, packed.payloadBytes)
+    if (choice.explores) this.#explored += 1
+    const before = this.#methods.get(method.name) ?? NOTHING_YET
+    this.#methods.set(method.name, {
+      batches: before.batches + 1,
+      pageBytes: before.pageBytes + batch.payloadBytes,
+      encodeMsExpected: before.encodeMsExpected + choice.expected.encodeMs,
+      encodeMs: before.encodeMs + encodeMs,
+      bytesExpected: before.bytesExpected + choice.expected.bytes,
+      bytes: before.bytes + packed.payloadBytes,
+    })
+    return packed
   }
 
   stats(): ChoiceStats {
     const stats = { model: PAGE_MODEL.version, explored: this.#explored, methods: Object.fromEntries(this.#methods) }
-    return this.#bytesPerSecond === undefined ? stats : { ...stats, bytesPerSecond: this.#bytesPerSecond }
-  }
-}
-
-const NOTHING_YET: MethodStats = { batches: 0, pageBytes: 0, encodeMsExpected: 0, encodeMs: 0, bytesExpected: 0, bytes: 0 }
-
-function addMeasurement(before: MethodStats, expected: Cost, pageBytes: number, encodeMs: number, bytes: number): MethodStats {
-  return {
-    batches: before.batches + 1,
-    pageBytes: before.pageBytes + pageBytes,
-    encodeMsExpected: before.encodeMsExpected + expected.encodeMs,
-    encodeMs: before.encodeMs + encodeMs,
-    bytesExpected: before.bytesExpected + expected.bytes,
-    bytes: before.bytes + bytes,
+    return this.#lastBytesPerSecond === undefined ? stats : { ...stats, bytesPerSecond: this.#lastBytesPerSecond }
   }
 }

@@ -3,16 +3,16 @@ import type { ByteReader } from '@dwcp/base'
 import { checkBytes, checkString, listOf } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { checkDigestKind, checkOptions, withLimits } from '../arguments.js'
+import { blocksOf } from '../delta/blocks.js'
 import { FrameReader } from '../delta/frame-reader.js'
 import { corrupt, type HdeErrorCode, limitExceeded } from '../errors.js'
-import { REFERRING, unpack } from '../packing.js'
-import { readerOf } from '../reader-of.js'
+import { NOTHING, REFERRING, unpack } from '../packing.js'
 import type { HeldChunk } from '../store/catalog.js'
 import { ChunkedStore } from '../store/chunked-store.js'
 import type { BaselineStore } from '../store/store.js'
 import type { DigestKind } from './modes.js'
 import { digestText, startObjectDigest } from './object-digest.js'
-import { bytesOf, KnownStretches, type Part, partBytes, partOfBase, readContext } from './parts.js'
+import { KnownStretches, type Part, partBytes, partOfBase, readContext } from './parts.js'
 import { levelIndex, type ObjectQuestion, type ReceivedQuestion, readQuestion, writeAnswer } from './question.js'
 import { findRelated, indexPieces } from './related.js'
 import { GROUP_BYTES } from './spans.js'
@@ -70,7 +70,8 @@ export interface ChunkDecoder extends AsyncDisposable {
   ): AsyncGenerator<Uint8Array, void, undefined>
 }
 
-const NOTHING = new Uint8Array()
+/** A known stretch is yielded in parts of this length. */
+const PART_BYTES = 1 << 20
 /** The event loop gets a turn after this many parts, which take about a millisecond. */
 const PARTS_AT_ONCE = 4_096
 
@@ -122,8 +123,7 @@ class ObjectReceiver<Place> implements ChunkDecoder {
     this.#level = level
     if (question.object !== undefined) this.#open(question.object)
     const store = this.#store
-    const isComparable = store !== undefined && store.digest === this.#object?.kind
-    if (store === undefined || !isComparable) return this.#answerParts(question, () => undefined)
+    if (store === undefined || store.digest !== this.#object?.kind) return this.#answerParts(question, () => undefined)
     const whole = question.object === undefined ? undefined : store.catalog.get(digestText(question.object.kind, question.object.digest))
     if (whole !== undefined) {
       this.#markFound(whole.chunks)
@@ -155,31 +155,26 @@ class ObjectReceiver<Place> implements ChunkDecoder {
   ): AsyncGenerator<Uint8Array, void, undefined> {
     checkOptions(options)
     const { signal } = options
-    const source = new FrameReader(frames, 2 * this.#limits.groupBytes + 4096, signal)
-    try {
-      await source.magic(CHUNK_MAGIC)
-      const whole = await Promise.all(this.#digests.map(async (kind) => ({ kind, digest: await startObjectDigest(kind) })))
-      let lengthBytes = 0
-      for await (const bytes of this.#object === undefined ? this.#decodeWhole(source) : this.#decodeMissing(source)) {
-        signal?.throwIfAborted()
-        lengthBytes += bytes.length
-        if (lengthBytes > this.#limits.objectBytes)
-          throw limitExceeded('an object', lengthBytes, this.#limits.objectBytes, 'raise limits.objectBytes')
-        for (const { digest } of whole) await digest.update(bytes, signal)
-        yield bytes
-      }
-      if (this.#endFrame === undefined) throw corrupt('a stream without its end')
-      const end = readChunkEnd(this.#endFrame)
-      const found = whole.find(({ kind }) => kind === end.kind)
-      if (found === undefined) throw this.#digestRefused(end.kind)
-      const isAsked = this.#object === undefined || Buffer.compare(this.#object.digest, end.digest) === 0
-      if (!isAsked || end.lengthBytes !== lengthBytes || Buffer.compare(found.digest.digest(), end.digest) !== 0) {
-        throw corrupt('the object is not the one that was encoded')
-      }
-      if (!(await source.atEnd())) throw corrupt('bytes follow the end of the stream')
-    } finally {
-      await source.close()
+    await using source = new FrameReader(frames, 2 * this.#limits.groupBytes + 4096, signal)
+    await source.magic(CHUNK_MAGIC)
+    const whole = await Promise.all(this.#digests.map(async (kind) => ({ kind, digest: await startObjectDigest(kind) })))
+    let lengthBytes = 0
+    for await (const bytes of this.#object === undefined ? this.#decodeWhole(source) : this.#decodeMissing(source)) {
+      signal?.throwIfAborted()
+      lengthBytes += bytes.length
+      this.#checkLength(lengthBytes)
+      for (const { digest } of whole) await digest.update(bytes, signal)
+      yield bytes
     }
+    if (this.#endFrame === undefined) throw corrupt('a stream without its end')
+    const end = readChunkEnd(this.#endFrame)
+    const found = whole.find(({ kind }) => kind === end.kind)
+    if (found === undefined) throw this.#digestRefused(end.kind)
+    const isAsked = this.#object === undefined || Buffer.compare(this.#object.digest, end.digest) === 0
+    if (!isAsked || end.lengthBytes !== lengthBytes || Buffer.compare(found.digest.digest(), end.digest) !== 0) {
+      throw corrupt('the object is not the one that was encoded')
+    }
+    if (!(await source.atEnd())) throw corrupt('bytes follow the end of the stream')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -188,11 +183,14 @@ class ObjectReceiver<Place> implements ChunkDecoder {
 
   #open(object: ObjectQuestion): void {
     if (!this.#digests.includes(object.kind)) throw this.#digestRefused(object.kind)
-    if (object.lengthBytes > this.#limits.objectBytes) {
-      throw limitExceeded('an object', object.lengthBytes, this.#limits.objectBytes, 'raise limits.objectBytes')
-    }
+    this.#checkLength(object.lengthBytes)
     this.#object = object
     this.#parts = object.lengthBytes === 0 ? [] : [undefined]
+  }
+
+  #checkLength(lengthBytes: number): void {
+    const { objectBytes } = this.#limits
+    if (lengthBytes > objectBytes) throw limitExceeded('an object', lengthBytes, objectBytes, 'raise limits.objectBytes')
   }
 
   /** Answers a question about the missing stretches, and replaces in `#parts` what was found. */
@@ -256,7 +254,7 @@ class ObjectReceiver<Place> implements ChunkDecoder {
     const gaps = new KnownStretches(this.#parts, (chunks) => this.#read(chunks))
     let gap = 0
     let before = gaps.at(0)
-    yield* bytesOf(before)
+    yield* blocksOf(before, PART_BYTES)
     let isBegun = false
     for (let group = await this.#nextGroup(source); group !== undefined; group = await this.#nextGroup(source)) {
       const { continues, lengths, packed } = group
@@ -271,8 +269,9 @@ class ObjectReceiver<Place> implements ChunkDecoder {
       for (const [index, length] of lengths.entries()) {
         yield bytes.subarray(at, at + length)
         at += length
-        yield* bytesOf(after[index])
-        before = after[index] ?? before
+        const known = after[index]
+        if (known !== undefined) yield* blocksOf(known, PART_BYTES)
+        before = known ?? before
       }
       gap = ends
       isBegun = continues
@@ -286,10 +285,9 @@ class ObjectReceiver<Place> implements ChunkDecoder {
   }
 
   async #nextGroup(source: FrameReader): Promise<GroupHead | undefined> {
-    const frame = await source.frame()
-    const reader = readerOf(frame)
+    const reader = await source.fields()
     const kind = reader.u8()
-    if (kind === FRAMES.group) return readGroup(reader, frame.length, this.#limits.groupBytes)
+    if (kind === FRAMES.group) return readGroup(reader, this.#limits.groupBytes)
     if (kind !== FRAMES.end) throw corrupt(`a frame of kind ${kind} instead of a group`)
     this.#endFrame = reader
     return undefined

@@ -33,8 +33,6 @@ export function digestText(kind: DigestKind, digest: Uint8Array): Digest {
   return `${kind}:${Buffer.from(digest).toString('hex')}`
 }
 
-/** Returns the bytes of a digest, or undefined if it is not of this kind. */
-export function digestBytesOf(kind: DigestKind, digest: Digest): Uint8Array | undefined {
-  const [found, hex = ''] = digest.split(':')
-  return found === kind ? Buffer.from(hex, 'hex') : undefined
+export function digestBytesOf(digest: Digest): Uint8Array {
+  return Buffer.from(digest.split(':')[1] ?? '', 'hex')
 }

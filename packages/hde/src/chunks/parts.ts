@@ -8,9 +8,6 @@ export type Part<Place> = readonly HeldChunk<Place>[] | DeltaBase | undefined
 
 export type ReadChunks<Place> = (chunks: readonly HeldChunk<Place>[]) => Promise<readonly Uint8Array[]>
 
-/** A known stretch is yielded in parts of this length. */
-const PART_BYTES = 1 << 20
-
 export function partBytes<Place>(part: Part<Place>): number {
   if (part === undefined) return 0
   return 'read' in part ? part.lengthBytes : part.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
@@ -62,11 +59,6 @@ export class KnownStretches<Place> {
   }
 }
 
-export async function* bytesOf(gap: DeltaBase | undefined): AsyncGenerator<Uint8Array, void, undefined> {
-  if (gap === undefined) return
-  for (let at = 0; at < gap.lengthBytes; at += PART_BYTES) yield await gap.read(at, Math.min(PART_BYTES, gap.lengthBytes - at))
-}
-
 /** Reads the known bytes around a group that it was compressed with, as {@link contextOf} selects them. */
 export async function readContext(
   lengths: readonly number[],
@@ -75,29 +67,24 @@ export async function readContext(
   mostBytes: number,
 ): Promise<Uint8Array> {
   const group: Span[] = []
-  const starts: { readonly offset: number; readonly base: DeltaBase }[] = []
-  let at = before?.lengthBytes ?? 0
-  if (before !== undefined) starts.push({ offset: 0, base: before })
+  const heldBefore = before?.lengthBytes ?? 0
+  const heldAfter = after.map((base) => base?.lengthBytes ?? 0)
+  const starts = [{ offset: 0, base: before }]
+  let at = heldBefore
   for (const [index, lengthBytes] of lengths.entries()) {
     group.push({ offset: at, lengthBytes })
-    at += lengthBytes
-    const base = after[index]
-    if (base !== undefined) starts.push({ offset: at, base })
-    at += base?.lengthBytes ?? 0
+    starts.push({ offset: at + lengthBytes, base: after[index] })
+    at += lengthBytes + (heldAfter[index] ?? 0)
   }
-  const context = contextOf(
-    group,
-    before?.lengthBytes ?? 0,
-    after.map((base) => base?.lengthBytes ?? 0),
-  )
+  const context = contextOf(group, heldBefore, heldAfter)
   const contextBytes = context.reduce((sum, span) => sum + span.lengthBytes, 0)
   if (contextBytes > mostBytes) throw limitExceeded('what is held around a group', contextBytes, mostBytes, 'raise limits.groupBytes')
   const bytes: Uint8Array[] = []
   let next = 0
   for (const { offset, lengthBytes } of context) {
-    while (next + 1 < starts.length && (starts[next + 1]?.offset ?? 0) <= offset) next += 1
+    while ((starts[next + 1]?.offset ?? Number.POSITIVE_INFINITY) <= offset) next += 1
     const held = starts[next]
-    if (held !== undefined) bytes.push(await held.base.read(offset - held.offset, lengthBytes))
+    if (held?.base !== undefined) bytes.push(await held.base.read(offset - held.offset, lengthBytes))
   }
   return Buffer.concat(bytes)
 }

@@ -25,12 +25,12 @@ export function writeGroup({ lengths, continues, packed }: GroupHead): Uint8Arra
 }
 
 /** Reads a group. The caller has already read the kind of the frame. */
-export function readGroup(reader: ByteReader, frameBytes: number, mostBytes: number): GroupHead {
+export function readGroup(reader: ByteReader, mostBytes: number): GroupHead {
   const flag = reader.u8()
   if (flag > 1) throw corrupt(`a group of kind ${flag}`)
   const count = reader.varint()
   // Each stretch takes at least one byte of the frame.
-  if (count === 0 || count > frameBytes) throw corrupt(`${count} stretches in a frame of ${frameBytes} bytes`)
+  if (count === 0 || count > reader.endOffset) throw corrupt(`${count} stretches in a frame of ${reader.endOffset} bytes`)
   let total = 0
   const lengths = Array.from({ length: count }, () => {
     const length = reader.varint()

@@ -1,6 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
-import { checkBytes, listOf } from '@dwcp/base'
+import { checkBytes, disposeOnError, listOf } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { allocateBytes } from '@dwcp/native-rdma/delta'
 import type { Hash } from '@dwcp/native-rdma/hash'
@@ -43,16 +43,10 @@ export function bytesBase(bytes: Uint8Array): DeltaBase {
  */
 export async function fileBase(path: string): Promise<DeltaBase> {
   const file = await open(path, 'r')
-  try {
-    const lengthBytes = await baseLength(file, path)
-    return {
-      lengthBytes,
-      read: (offset, length) => readExactly(file, path, offset, length),
-      [Symbol.asyncDispose]: () => file.close(),
-    }
-  } catch (error) {
-    await file.close()
-    throw error
+  return {
+    lengthBytes: await disposeOnError(file, () => baseLength(file, path)),
+    read: (offset, length) => readExactly(file, path, offset, length),
+    [Symbol.asyncDispose]: () => file.close(),
   }
 }
 

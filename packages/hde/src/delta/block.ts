@@ -1,16 +1,15 @@
 import { type ByteReader, ByteWriter } from '@dwcp/base'
-import { isDwcpError } from '@dwcp/interface'
 import { zstdCompress } from '@dwcp/native-rdma/codec'
 import { type DeltaStreams, deltaApply, deltaMatch, deltaReference } from '@dwcp/native-rdma/delta'
-import { corrupt, limitExceeded } from '../errors.js'
+import { corrupt, limitExceeded, unlessCorrupt } from '../errors.js'
 import type { DeltaKernels } from '../kernels.js'
-import { CODECS, checkMethod, type Packed, packStream, REFERRING, unpack } from '../packing.js'
+import { CODECS, checkMethod, NOTHING, type Packed, packStream, REFERRING, unpack } from '../packing.js'
+import type { DeltaLimits } from './bounds.js'
 import { framedInPieces, HASH_BYTES, KINDS } from './format.js'
 import { type Effort, literalLevelOf } from './levels.js'
 
 /** The streams of a block in the order of the wire format. Literals are last, because their reference is derived from the operations. */
 export const STREAM_ORDER = ['literalLengths', 'copyLengths', 'shifts', 'patchGaps', 'patchValues', 'literals'] as const
-const NOTHING = new Uint8Array()
 
 /** The length of a block, and the part of the base (its window) that it may copy from. */
 export interface BlockPlace {
@@ -121,14 +120,8 @@ function maxStreamsBytes(blockBytes: number): number {
 }
 
 function allLiteral(block: Uint8Array): DeltaStreams {
-  return {
-    literalLengths: new ByteWriter().varint(block.length).finish(),
-    copyLengths: NOTHING,
-    shifts: NOTHING,
-    literals: block,
-    patchGaps: NOTHING,
-    patchValues: NOTHING,
-  }
+  const literalLengths = new ByteWriter().varint(block.length).finish()
+  return { literalLengths, copyLengths: NOTHING, shifts: NOTHING, literals: block, patchGaps: NOTHING, patchValues: NOTHING }
 }
 
 export interface BlockHead {
@@ -139,11 +132,7 @@ export interface BlockHead {
 }
 
 /** Reads and checks the head of a block, before memory is allocated by it. The caller has already read the kind of the frame. */
-export function readBlock(
-  reader: ByteReader,
-  baseBytes: number,
-  limits: { readonly blockBytes: number; readonly windowBytes: number },
-): BlockHead {
+export function readBlock(reader: ByteReader, baseBytes: number, limits: DeltaLimits): BlockHead {
   const place = { lengthBytes: reader.varint(), windowOffset: reader.varint(), windowBytes: reader.varint(), position: reader.zigzag() }
   if (place.lengthBytes === 0) throw corrupt('an empty block')
   if (place.lengthBytes > limits.blockBytes)
@@ -165,6 +154,8 @@ export function readBlock(
   return { place, lengths: heads.map(({ lengthBytes }) => lengthBytes), packed, hash }
 }
 
+const MISFIT = 'a block whose operations do not fit its length or the base'
+
 /** Decodes and verifies a block. @throws `ERR_HDE_CORRUPT` if the streams or the base differ from those of the encoder. */
 export async function decodeBlock(
   kernels: DeltaKernels,
@@ -180,22 +171,14 @@ export async function decodeBlock(
   const operations = { literalLengths, copyLengths, shifts }
   const isReferring = packed[5]?.method === REFERRING
   const literalBytes = lengths[5] ?? 0
-  const reference = isReferring ? await withCorruptError(deltaReference(operations, window, { ...place, literalBytes })) : NOTHING
+  const reference = isReferring
+    ? await unlessCorrupt(MISFIT, () => deltaReference(operations, window, { ...place, literalBytes }))
+    : NOTHING
   const literals = await plain(5, reference)
   const streams: DeltaStreams = { ...operations, literals, patchGaps, patchValues }
-  const block = await withCorruptError(deltaApply(streams, window, { ...place, ...(signal && { signal }) }))
+  const block = await unlessCorrupt(MISFIT, () => deltaApply(streams, window, { ...place, ...(signal && { signal }) }))
   if (Buffer.compare(await kernels.hash.xxh3_128Async(block), hash) !== 0) {
     throw corrupt('the digest of a block does not match: the block was damaged, or the base differs from that of the encoder')
   }
   return block
-}
-
-async function withCorruptError(work: Promise<Uint8Array>): Promise<Uint8Array> {
-  try {
-    return await work
-  } catch (error) {
-    throw isDwcpError(error, 'ERR_NATIVE_CORRUPT')
-      ? corrupt('a block whose operations do not fit its length or the base', {}, error)
-      : error
-  }
 }

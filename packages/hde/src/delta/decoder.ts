@@ -5,7 +5,6 @@ import type { HashStream } from '@dwcp/native-rdma/hash'
 import { checkBase, checkBaselines, checkOptions, withLimits } from '../arguments.js'
 import { corrupt, type HdeErrorCode } from '../errors.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
-import { readerOf } from '../reader-of.js'
 import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase } from './base.js'
 import { decodeBlock, readBlock } from './block.js'
 import { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './bounds.js'
@@ -50,46 +49,42 @@ export function createDeltaDecoder(options: DeltaDecoderOptions = {}): DeltaDeco
       checkOptions(wanted, { base: checkBase, onProgress: checkFunction })
       const { base: given, signal, onProgress } = wanted
       const kernels = await deltaKernelsOnce()
-      const source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES, signal)
-      try {
-        await source.magic()
-        const head = readHead(readerOf(await source.frame()))
-        await using kept = given === undefined && head.baseline !== undefined ? await options.baselines?.base(head.baseline) : undefined
-        const base = given ?? kept ?? bytesBase(new Uint8Array())
-        // A base that fits into one window is read only once.
-        const fits = base.lengthBytes === head.baseBytes && base.lengthBytes <= limits.windowBytes
-        const held = fits ? bytesBase(await base.read(0, base.lengthBytes)) : base
-        await requireSameBase(kernels, held, head, signal)
-        const checks = kernels.hash.stream()
-        using segments = new SegmentDecoder(kernels, held, signal)
-        let window: { readonly key: string; readonly bytes: Uint8Array } | undefined
-        const blockOf = async (reader: ByteReader): Promise<{ readonly bytes: Uint8Array; readonly hash: Uint8Array }> => {
-          const block = readBlock(reader, head.baseBytes, limits)
-          const { windowOffset, windowBytes } = block.place
-          const key = `${windowOffset} ${windowBytes}`
-          if (window?.key !== key) window = { key, bytes: await held.read(windowOffset, windowBytes) }
-          return { bytes: await decodeBlock(kernels, block, window.bytes, signal), hash: block.hash }
+      await using source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES, signal)
+      await source.magic()
+      const head = readHead(await source.fields())
+      await using kept = given === undefined && head.baseline !== undefined ? await options.baselines?.base(head.baseline) : undefined
+      const base = given ?? kept ?? bytesBase(new Uint8Array())
+      // A base that fits into one window is read only once.
+      const fits = base.lengthBytes === head.baseBytes && base.lengthBytes <= limits.windowBytes
+      const held = fits ? bytesBase(await base.read(0, base.lengthBytes)) : base
+      await requireSameBase(kernels, held, head, signal)
+      const checks = kernels.hash.stream()
+      using segments = new SegmentDecoder(kernels, held, signal)
+      let window: { readonly key: string; readonly bytes: Uint8Array } | undefined
+      const blockOf = async (reader: ByteReader): Promise<{ readonly bytes: Uint8Array; readonly hash: Uint8Array }> => {
+        const block = readBlock(reader, head.baseBytes, limits)
+        const { windowOffset, windowBytes } = block.place
+        const key = `${windowOffset} ${windowBytes}`
+        if (window?.key !== key) window = { key, bytes: await held.read(windowOffset, windowBytes) }
+        return { bytes: await decodeBlock(kernels, block, window.bytes, signal), hash: block.hash }
+      }
+      let rawBytes = 0
+      // The loop ends with the source, because each pass reads a frame of it.
+      for (;;) {
+        signal?.throwIfAborted()
+        const reader = await source.fields()
+        const kind = reader.u8()
+        if (kind === KINDS.end) return checkEnd(reader, rawBytes, checks, await source.atEnd())
+        checkKind(kind, head.version)
+        if (kind === KINDS.segment) {
+          await segments.begin(readSegment(reader, head.baseBytes, limits.windowBytes))
+          continue
         }
-        let rawBytes = 0
-        // The loop ends with the source, because each pass reads a frame of it.
-        for (;;) {
-          signal?.throwIfAborted()
-          const reader = readerOf(await source.frame())
-          const kind = reader.u8()
-          if (kind === KINDS.end) return checkEnd(reader, rawBytes, checks, await source.atEnd())
-          checkKind(kind, head.version)
-          if (kind === KINDS.segment) {
-            await segments.begin(readSegment(reader, head.baseBytes, limits.windowBytes))
-            continue
-          }
-          const { bytes, hash } = kind === KINDS.pages ? await segments.decode(reader.rest()) : await blockOf(reader)
-          checks.update(hash)
-          rawBytes += bytes.length
-          yield bytes
-          onProgress?.({ rawBytes, targetBytes: head.targetBytes })
-        }
-      } finally {
-        await source.close()
+        const { bytes, hash } = kind === KINDS.pages ? await segments.decode(reader.rest()) : await blockOf(reader)
+        checks.update(hash)
+        rawBytes += bytes.length
+        yield bytes
+        onProgress?.({ rawBytes, targetBytes: head.targetBytes })
       }
     },
   }

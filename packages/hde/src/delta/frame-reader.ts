@@ -1,7 +1,8 @@
 import { isUint8Array } from 'node:util/types'
-import { checkBytes, untilAborted } from '@dwcp/base'
+import { type ByteReader, checkBytes, untilAborted } from '@dwcp/base'
 import { checkFrames } from '../arguments.js'
 import { corrupt, limitExceeded } from '../errors.js'
+import { readerOf } from '../reader-of.js'
 import { MAGIC } from './format.js'
 
 /** After this many pieces small ones are joined, because each takes some hundred bytes of memory besides its content. */
@@ -9,7 +10,7 @@ const PIECES = 1_024
 const SMALL_BYTES = 4_096
 
 /** Reads frames from bytes that arrive in pieces of any size. The length of a frame is checked before its bytes are collected. */
-export class FrameReader {
+export class FrameReader implements AsyncDisposable {
   readonly #source: AsyncIterator<Uint8Array>
   readonly #maxFrameBytes: number
   #parts: Uint8Array[] = []
@@ -44,13 +45,15 @@ export class FrameReader {
     throw corrupt('a length that does not end')
   }
 
+  /** Reads the next frame, and returns a reader of its fields. */
+  async fields(): Promise<ByteReader> {
+    return readerOf(await this.frame())
+  }
+
   /** Yields the bytes that were not read yet, as they arrive, and closes the source at the end. */
   async *rest(): AsyncGenerator<Uint8Array, void, undefined> {
-    try {
-      while (this.#length > 0 || !(await this.atEnd())) yield this.#take(this.#length)
-    } finally {
-      await this.close()
-    }
+    await using _source = this
+    while (this.#length > 0 || !(await this.atEnd())) yield this.#take(this.#length)
   }
 
   async atEnd(): Promise<boolean> {
@@ -58,7 +61,7 @@ export class FrameReader {
     return this.#length === 0
   }
 
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.#source.return?.()
   }
 

@@ -1,7 +1,6 @@
 import type { DeltaStreams } from '@dwcp/native-rdma/delta'
 import { checkOptions, withLimits } from '../arguments.js'
 import { corrupt } from '../errors.js'
-import { readerOf } from '../reader-of.js'
 import { readBlock, STREAM_ORDER } from './block.js'
 import { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './bounds.js'
 import { checkKind, KINDS, MAX_HEAD_BYTES, readEnd, readHead } from './format.js'
@@ -35,7 +34,7 @@ export async function inspectDelta(
 ): Promise<DeltaSummary> {
   checkOptions(options)
   const limits = withLimits(DEFAULT_DELTA_LIMITS, options.limits)
-  const source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES)
+  await using source = new FrameReader(frames, 2 * limits.blockBytes + MAX_HEAD_BYTES)
   const none = (): { rawBytes: number; packedBytes: number } => ({ rawBytes: 0, packedBytes: 0 })
   const streams = {
     literalLengths: none(),
@@ -45,35 +44,31 @@ export async function inspectDelta(
     patchValues: none(),
     literals: none(),
   }
-  try {
-    await source.magic()
-    const { version, baseBytes, baseHash } = readHead(readerOf(await source.frame()))
-    let [blocks, blockBytes, packedBytes] = [0, 0, 0]
-    // The loop ends with the source, because each pass reads a frame of it.
-    for (;;) {
-      const reader = readerOf(await source.frame())
-      const kind = reader.u8()
-      if (kind === KINDS.end) {
-        const { targetBytes } = readEnd(reader)
-        if (!(await source.atEnd())) throw corrupt('bytes follow the end of the stream')
-        const pages = { rawBytes: targetBytes - blockBytes, packedBytes }
-        const base = { baseBytes, baseHash: Buffer.from(baseHash).toString('hex') }
-        return { ...base, targetBytes, wireBytes: source.takenBytes, blocks, pages, streams }
-      }
-      checkKind(kind, version)
-      if (kind !== KINDS.block) {
-        packedBytes += reader.rest().length
-        continue
-      }
-      const { place, lengths, packed } = readBlock(reader, baseBytes, limits)
-      blocks += 1
-      blockBytes += place.lengthBytes
-      for (const [index, name] of STREAM_ORDER.entries()) {
-        streams[name].rawBytes += lengths[index] ?? 0
-        streams[name].packedBytes += packed[index]?.bytes.length ?? 0
-      }
+  await source.magic()
+  const { version, baseBytes, baseHash } = readHead(await source.fields())
+  let [blocks, blockBytes, packedBytes] = [0, 0, 0]
+  // The loop ends with the source, because each pass reads a frame of it.
+  for (;;) {
+    const reader = await source.fields()
+    const kind = reader.u8()
+    if (kind === KINDS.end) {
+      const { targetBytes } = readEnd(reader)
+      if (!(await source.atEnd())) throw corrupt('bytes follow the end of the stream')
+      const pages = { rawBytes: targetBytes - blockBytes, packedBytes }
+      const base = { baseBytes, baseHash: Buffer.from(baseHash).toString('hex') }
+      return { ...base, targetBytes, wireBytes: source.takenBytes, blocks, pages, streams }
     }
-  } finally {
-    await source.close()
+    checkKind(kind, version)
+    if (kind !== KINDS.block) {
+      packedBytes += reader.rest().length
+      continue
+    }
+    const { place, lengths, packed } = readBlock(reader, baseBytes, limits)
+    blocks += 1
+    blockBytes += place.lengthBytes
+    for (const [index, name] of STREAM_ORDER.entries()) {
+      streams[name].rawBytes += lengths[index] ?? 0
+      streams[name].packedBytes += packed[index]?.bytes.length ?? 0
+    }
   }
 }

@@ -89,7 +89,7 @@ const LAYOUT = numberPages([{ pageBytes: PAGE_BYTES, lengthBytes: WINDOW_BYTES, 
 export async function imageOf(
   images: PageImages,
   base: DeltaBase,
-  { windowOffset, windowBytes }: { readonly windowOffset: number; readonly windowBytes: number },
+  { windowOffset, windowBytes }: SegmentWindow,
   signal: AbortSignal | undefined,
 ): Promise<PageImage> {
   const image = images.create(LAYOUT)

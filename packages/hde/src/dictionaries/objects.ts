@@ -1,5 +1,5 @@
 import { ByteWriter, checkBytes, checkString, withMethods } from '@dwcp/base'
-import { type Digest, isDwcpError } from '@dwcp/interface'
+import { isDwcpError } from '@dwcp/interface'
 import {
   dictionaryBackend,
   lz4Compress,
@@ -12,8 +12,9 @@ import {
 import { checkLimit, checkOptions } from '../arguments.js'
 import { corrupt, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
+import type { Packed } from '../packing.js'
 import { readerOf } from '../reader-of.js'
-import { digestOf, missingDictionary, NAME_BYTES, nameOfDigest, partialDigestOf } from './name.js'
+import { dictionaryNamed, digestOf, NAME_BYTES, nameOfDigest } from './name.js'
 import type { DictionaryStore } from './store-types.js'
 
 const DEFAULT_OBJECT_BYTES = 16 << 20
@@ -67,7 +68,7 @@ export async function decodeObject(frame: Uint8Array, options: ObjectDecodeOptio
   checkOptions(options, { dictionaries: withMethods('get'), objectBytes: checkLimit })
   const { dictionaries, objectBytes = DEFAULT_OBJECT_BYTES, signal } = options
   signal?.throwIfAborted()
-  const object = await unpackObject(frame, (digest) => dictionaries?.get(digest), objectBytes)
+  const object = await unpackObject(frame, dictionaries, objectBytes)
   signal?.throwIfAborted()
   return object
 }
@@ -81,25 +82,18 @@ const ZSTD_LEVEL = 19
 /** Every zstd frame starts with these bytes, so the frames of this format leave them out. */
 const ZSTD_MAGIC = Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd)
 
-type DictionaryOf = (digest: Digest) => Uint8Array | undefined
-
-interface PackedObject {
-  readonly method: number
-  readonly body: Uint8Array
-}
-
 /** Encodes an object with the dictionary, with a codec alone, or raw, whichever is shortest. */
 export async function packObject(object: Uint8Array, dictionary: Uint8Array | undefined, signal?: AbortSignal): Promise<Uint8Array> {
   const { hash, zstdEncodes } = await deltaKernelsOnce()
   let packed = await packAlone(object, zstdEncodes, signal)
   if (dictionary !== undefined && dictionaryBackend().canEncode) {
     const zstd = await zstdCompressWith(object, dictionary, { level: ZSTD_LEVEL })
-    const body = Buffer.concat([nameOfDigest(digestOf(dictionary)), zstd.subarray(ZSTD_MAGIC.length)])
-    if (body.length < packed.body.length) packed = { method: METHODS.dictionary, body }
+    const bytes = Buffer.concat([nameOfDigest(digestOf(dictionary)), zstd.subarray(ZSTD_MAGIC.length)])
+    if (bytes.length < packed.bytes.length) packed = { method: METHODS.dictionary, bytes }
   }
   const head = new ByteWriter().u8((VERSION << VERSION_SHIFT) | packed.method)
   if (packed.method === METHODS.lz4) head.varint(object.length)
-  return new Uint8Array(Buffer.concat([head.finish(), packed.body, hash.xxh3_128(object).subarray(0, CHECK_BYTES)]))
+  return new Uint8Array(Buffer.concat([head.finish(), packed.bytes, hash.xxh3_128(object).subarray(0, CHECK_BYTES)]))
 }
 
 /** Tells whether a frame of {@link packObject} needs a dictionary. */
@@ -107,23 +101,27 @@ export function namesDictionary([first = 0]: Uint8Array): boolean {
   return (first & 0x0f) === METHODS.dictionary
 }
 
-async function packAlone(object: Uint8Array, zstdEncodes: boolean, signal?: AbortSignal): Promise<PackedObject> {
+async function packAlone(object: Uint8Array, zstdEncodes: boolean, signal?: AbortSignal): Promise<Packed> {
   const options = { level: ZSTD_LEVEL, ...(signal && { signal }) }
   const packed = zstdEncodes
-    ? { method: METHODS.zstd, body: (await zstdCompress(object, options)).subarray(ZSTD_MAGIC.length) }
-    : { method: METHODS.lz4, body: await lz4Compress(object) }
-  return packed.body.length < object.length ? packed : { method: METHODS.raw, body: object }
+    ? { method: METHODS.zstd, bytes: (await zstdCompress(object, options)).subarray(ZSTD_MAGIC.length) }
+    : { method: METHODS.lz4, bytes: await lz4Compress(object) }
+  return packed.bytes.length < object.length ? packed : { method: METHODS.raw, bytes: object }
 }
 
 /** Decodes and verifies the object of a frame. It may be at most `objectBytes` long. */
-export async function unpackObject(frame: Uint8Array, dictionaryOf: DictionaryOf, objectBytes: number): Promise<Uint8Array> {
+export async function unpackObject(
+  frame: Uint8Array,
+  store: ObjectDecodeOptions['dictionaries'],
+  objectBytes: number,
+): Promise<Uint8Array> {
   const kernels = await deltaKernelsOnce()
-  const object = await unpack(frame, dictionaryOf, objectBytes)
+  const object = await unpack(frame, store, objectBytes)
   if (Buffer.compare(kernels.hash.xxh3_128(object).subarray(0, CHECK_BYTES), frame.subarray(-CHECK_BYTES)) === 0) return object
   throw corrupt('an object whose digest is not the one that was sent with it')
 }
 
-async function unpack(frame: Uint8Array, dictionaryOf: DictionaryOf, objectBytes: number): Promise<Uint8Array> {
+async function unpack(frame: Uint8Array, store: ObjectDecodeOptions['dictionaries'], objectBytes: number): Promise<Uint8Array> {
   if (frame.length < 1 + CHECK_BYTES) throw corrupt('an object that ends early')
   const reader = readerOf(frame.subarray(0, -CHECK_BYTES))
   const first = reader.u8()
@@ -145,9 +143,7 @@ async function unpack(frame: Uint8Array, dictionaryOf: DictionaryOf, objectBytes
       case METHODS.zstd:
         return await zstdDecompress(Buffer.concat([ZSTD_MAGIC, reader.rest()]), limit)
       case METHODS.dictionary: {
-        const digest = partialDigestOf(reader.take(NAME_BYTES))
-        const dictionary = dictionaryOf(digest)
-        if (dictionary === undefined) throw missingDictionary(digest)
+        const dictionary = dictionaryNamed(reader.take(NAME_BYTES), store)
         return await zstdDecompressWith(Buffer.concat([ZSTD_MAGIC, reader.rest()]), dictionary, limit)
       }
       default:

@@ -44,5 +44,5 @@ export class SentDictionaries {
 /** Reads a dictionary that was sent before an object, and adds it to the store. */
 export async function receiveDictionary(reader: FrameReader, store: DictionaryStore, mostBytes: number): Promise<void> {
   await reader.magic(DICTIONARY_MAGIC)
-  store.add(await unpackObject(await reader.frame(), () => undefined, mostBytes))
+  store.add(await unpackObject(await reader.frame(), undefined, mostBytes))
 }

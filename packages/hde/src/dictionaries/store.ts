@@ -67,18 +67,14 @@ interface Kind {
 }
 
 class MemoryDictionaryStore implements DictionaryStore {
-  readonly #options: Required<Omit<DictionaryStoreOptions, 'random' | 'logger'>>
-  readonly #random: () => number
-  readonly #logger: Logger
+  readonly #options: Required<DictionaryStoreOptions>
   readonly #kinds = new Map<string, Kind>()
   /** The dictionaries by the first digits of their digests, the least recently used one first. */
   readonly #held = new Map<string, { readonly digest: Digest; readonly bytes: Uint8Array }>()
   #heldBytes = 0
 
-  constructor({ random = Math.random, logger = silentLogger, ...options }: DictionaryStoreOptions) {
-    this.#options = { ...DEFAULTS, ...withoutUndefined(options) }
-    this.#random = random
-    this.#logger = logger
+  constructor(options: DictionaryStoreOptions) {
+    this.#options = { ...DEFAULTS, random: Math.random, logger: silentLogger, ...withoutUndefined(options) }
   }
 
   add(dictionary: Uint8Array): Digest {
@@ -124,9 +120,9 @@ class MemoryDictionaryStore implements DictionaryStore {
     held.reservoir.offer(make)
     if (held.training !== undefined || held.reservoir.seen < held.intervalFactor * this.#options.trainAfterObjects) return
     this.train(kind).then(
-      (digest) => this.#logger.debug({ kind, digest }, 'a training of dictionaries has finished'),
+      (digest) => this.#options.logger.debug({ kind, digest }, 'a training of dictionaries has finished'),
       // Objects are still encoded, with the current dictionary or without one. The next training may succeed.
-      (error: unknown) => this.#logger.warn({ kind, error }, 'training a dictionary failed: the current one stays in use'),
+      (error: unknown) => this.#options.logger.warn({ kind, error }, 'training a dictionary failed: the current one stays in use'),
     )
   }
 
@@ -170,7 +166,7 @@ class MemoryDictionaryStore implements DictionaryStore {
   }
 
   #reservoir(): Reservoir {
-    return new Reservoir(SAMPLES, this.#options.sampleBytes, this.#random)
+    return new Reservoir(SAMPLES, this.#options.sampleBytes, this.#options.random)
   }
 
   #makeRoom(newest: string): void {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { dictionaryBackend, zstdTrain } from '@dwcp/native-rdma/codec'
 import { encodeBatch } from '../documents/batch.js'
-import { JSON_TEXTS, MSGPACK } from '../documents/forms.js'
+import { BYTE_FORMS } from '../documents/forms.js'
 import { documentDictionary, loadDictionary } from '../documents/loaded-dictionary.js'
 import { DEFAULT_DOCUMENT_LIMITS } from '../documents/session.js'
 import { deltaKernelsOnce } from '../kernels.js'
@@ -54,6 +54,6 @@ async function encodeSample(object: Uint8Array, form: SampleForm, dictionary: Ui
   if (form === 'bytes') return packObject(object, dictionary)
   const kernels = await deltaKernelsOnce()
   const loaded = dictionary === undefined ? undefined : await loadDictionary(kernels, dictionary)
-  const batch = { form: form === 'json' ? JSON_TEXTS : MSGPACK, formers: [undefined], dictionary: loaded }
+  const batch = { form: BYTE_FORMS[form], formers: [undefined], dictionary: loaded }
   return encodeBatch(kernels, batch, [object], DEFAULT_DOCUMENT_LIMITS)
 }

@@ -3,7 +3,7 @@ import { DwcpError } from '@dwcp/interface'
 import { NAME_BYTES } from '../dictionaries/name.js'
 import { corrupt, type HdeErrorCode, limitExceeded, unsupportedVersion } from '../errors.js'
 import type { DeltaKernels } from '../kernels.js'
-import { checkMethod, type Packed, packStream, REFERRING, unpack } from '../packing.js'
+import { checkMethod, NOTHING, type Packed, packStream, REFERRING, unpack } from '../packing.js'
 import { readerOf } from '../reader-of.js'
 import type { Form } from './forms.js'
 import { codeNodes, Model } from './model.js'
@@ -18,7 +18,6 @@ const FLAGS = { formers: 4, group: 8, dictionary: 16 } as const
 const CHECK_BYTES = 8
 const FORMERS_CHECK_BYTES = 4
 const ZSTD_LEVEL = 19
-const NOTHING = new Uint8Array()
 /** Shorter payloads are compressed without a reference, because it would save too little for the time that it takes. */
 const REFERENCED_BYTES = 256
 
@@ -63,10 +62,7 @@ export async function encodeBatch<Document>(
   const parts = [head.finish()]
   if (known !== undefined) parts.push(kernels.hash.xxh3_128(known).subarray(0, FORMERS_CHECK_BYTES))
   if (loaded !== undefined) parts.push(loaded.name)
-  if (groupBy !== undefined) {
-    const name = Buffer.from(groupBy)
-    parts.push(Uint8Array.of(name.length), name)
-  }
+  if (groupBy !== undefined) parts.push(Uint8Array.of(Buffer.byteLength(groupBy)), Buffer.from(groupBy))
   parts.push(columns, packed?.bytes ?? NOTHING, kernels.hash.xxh3_128(form.canonical(documents)).subarray(0, CHECK_BYTES))
   return new Uint8Array(Buffer.concat(parts))
 }
@@ -114,12 +110,8 @@ export async function decodeBatch<Document>(
   signal?.throwIfAborted()
   const payload = new PayloadReader(bytes, partBytes)
   const older = (flags & FLAGS.formers) === 0 ? [] : nodesOf(form, formers)
-  const nodes = codeNodes(
-    new Model(loaded?.model),
-    { coder: columns, payload, budget: new Budget(limits), groupBy },
-    older,
-    emptyNodes(count),
-  )
+  const way = { coder: columns, payload, budget: new Budget(limits), groupBy }
+  const nodes = codeNodes(new Model(loaded?.model), way, older, emptyNodes(count))
   if (!payload.atEnd) throw corrupt('bytes that no document uses')
   const documents = nodes.map((node) => form.documentOf(node))
   if (Buffer.compare(kernels.hash.xxh3_128(form.canonical(documents)).subarray(0, CHECK_BYTES), rest.subarray(-CHECK_BYTES)) !== 0) {

@@ -6,8 +6,6 @@ import { CHANGES } from './forms.js'
 import { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from './session.js'
 import type { ChangeValue } from './values.js'
 
-export type { ChangeValue } from './values.js'
-
 /** The options of {@link encodeChanges}. @public */
 export interface ChangeEncodeOptions {
   /**

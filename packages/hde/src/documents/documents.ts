@@ -1,15 +1,13 @@
 import { checkArray, checkBytes, checkFields, checkString, listOf, oneOf, withMethods } from '@dwcp/base'
 import { checkOptions, withLimits } from '../arguments.js'
-import { missingDictionary, partialDigestOf } from '../dictionaries/name.js'
+import { dictionaryNamed } from '../dictionaries/name.js'
 import type { DictionaryStore } from '../dictionaries/store-types.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { decodeBatch, encodeBatch, type LoadedDictionary } from './batch.js'
-import { type Form, JSON_TEXTS, JSON_VALUES, MSGPACK } from './forms.js'
+import { BYTE_FORMS, type Form, JSON_VALUES, MSGPACK } from './forms.js'
 import { loadDictionary } from './loaded-dictionary.js'
 import { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from './session.js'
 import type { JsonValue } from './values.js'
-
-export type { JsonValue } from './values.js'
 
 /** The options of {@link encodeDocuments} and {@link encodeDocumentBytes}. @public */
 export interface DocumentEncodeOptions {
@@ -105,12 +103,10 @@ export async function decodeDocumentBytes(
   return decode(formOf(options, previous), bytes, previous, options)
 }
 
-const FORMS = { json: JSON_TEXTS, msgpack: MSGPACK } as const
-
 function formOf(options: { readonly form: 'json' | 'msgpack' }, previous: unknown): Form<Uint8Array> {
-  checkFields('options', options, { form: oneOf(Object.keys(FORMS)) })
+  checkFields('options', options, { form: oneOf(Object.keys(BYTE_FORMS)) })
   listOf((name, former) => former === undefined || checkBytes(name, former))('previous', previous)
-  return FORMS[options.form]
+  return BYTE_FORMS[options.form]
 }
 
 async function encode<Document>(
@@ -149,11 +145,6 @@ async function decode<Document>(
   checkOptions(options, { dictionaries: withMethods('get') })
   const { limits, dictionaries, signal } = options
   const kernels = await deltaKernelsOnce()
-  const loaded = async (name: Uint8Array): Promise<LoadedDictionary> => {
-    const digest = partialDigestOf(name)
-    const dictionary = dictionaries?.get(digest)
-    if (dictionary === undefined) throw missingDictionary(digest)
-    return loadDictionary(kernels, dictionary)
-  }
+  const loaded = (name: Uint8Array): Promise<LoadedDictionary> => loadDictionary(kernels, dictionaryNamed(name, dictionaries))
   return decodeBatch(kernels, { form, formers }, bytes, withLimits(DEFAULT_DOCUMENT_LIMITS, limits), signal, loaded)
 }

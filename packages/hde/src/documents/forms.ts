@@ -37,6 +37,9 @@ export const MSGPACK: Form<Uint8Array> = {
   canonical: joined,
 }
 
+/** The forms of documents that are bytes, by their names in options. */
+export const BYTE_FORMS: Readonly<Record<'json' | 'msgpack', Form<Uint8Array>>> = { json: JSON_TEXTS, msgpack: MSGPACK }
+
 export const CHANGES: Form<ChangeValue> = {
   code: 3,
   nodeOf: (document) => nodeOfValue(document, MAX_DEPTH),

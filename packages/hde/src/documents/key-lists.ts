@@ -9,6 +9,7 @@ type Keys = readonly string[]
 /** Codes the keys of maps in one column. Each list of keys is one that the column already had, or a new one, coded as texts. */
 export class KeyLists {
   readonly #known: Keys[]
+  /** The index of each known list by its JSON text. Only a writer needs it. */
   readonly #indexes: Map<string, number>
   readonly #odds: Odds
   readonly #counts: Odds
@@ -49,10 +50,8 @@ export class KeyLists {
     const keys = this.#keys.code(session, keyCount, newKeys)
     let at = 0
     for (const length of fresh) {
-      const tuple = keys.slice(at, at + length)
+      this.#known.push(keys.slice(at, at + length))
       at += length
-      this.#known.push(tuple)
-      if (!coder.writing) this.#indexes.set(JSON.stringify(tuple), this.#known.length - 1)
     }
     return Array.from({ length: count }, (_, row) => this.#known[rows[isUniform ? 0 : row] ?? 0] ?? [])
   }

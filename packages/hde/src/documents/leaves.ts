@@ -3,14 +3,10 @@ import { corrupt } from '../errors.js'
 import { codeInteger } from './integers.js'
 import type { Coder, Odds } from './range-coder.js'
 import type { Session } from './session.js'
-import { Double, Extension, KINDS, type Node, Opaque, Single } from './tree.js'
+import { Extension, Float, KINDS, type Node, Opaque } from './tree.js'
 
-/** Codes leaves that are neither texts nor numbers with few decimals. Their bits have even odds, and their bytes go into the payload. */
-export function codeRareLeaves(session: Session, kind: number, given: readonly Node[], count: number, lengths: Odds): Node[] {
-  return Array.from({ length: count }, (_, nth) => codeRareLeaf(session, kind, given[nth] ?? null, lengths))
-}
-
-function codeRareLeaf(session: Session, kind: number, node: Node, lengths: Odds): Node {
+/** Codes a leaf that is neither a text nor a number with few decimals. Its bits have even odds, and its bytes go into the payload. */
+export function codeRareLeaf(session: Session, kind: number, node: Node, lengths: Odds): Node {
   const { coder } = session
   switch (kind) {
     case KINDS.null:
@@ -22,9 +18,9 @@ function codeRareLeaf(session: Session, kind: number, node: Node, lengths: Odds)
     case KINDS.float:
       return codeFloat64(coder, typeof node === 'number' ? node : 0)
     case KINDS.double:
-      return new Double(codeFloat64(coder, node instanceof Double ? node.value : 0))
+      return new Float(64, codeFloat64(coder, node instanceof Float ? node.value : 0))
     case KINDS.single:
-      return new Single(codeFloat32(coder, node instanceof Single ? node.value : 0))
+      return new Float(32, codeFloat32(coder, node instanceof Float ? node.value : 0))
     case KINDS.wide:
       return codeWide(coder, typeof node === 'bigint' ? node : 0n)
     case KINDS.bytes:

@@ -1,3 +1,4 @@
+import { ByteWriter } from '@dwcp/base'
 import { corrupt } from '../errors.js'
 
 /**
@@ -41,8 +42,7 @@ function adaptOdds(odds: Odds, at: number, bit: number): void {
 /** A range coder (Martin 1979) that handles carries like LZMA. */
 export class RangeWriter implements Coder {
   readonly writing: boolean = true
-  #bytes = new Uint8Array(256)
-  #length = 0
+  readonly #output = new ByteWriter()
   #low = 0
   #range = 0xffffffff
   #held = 0
@@ -80,10 +80,11 @@ export class RangeWriter implements Coder {
       break
     }
     for (let more = 0; more < 5; more += 1) this.#shift()
-    let end = this.#length
-    while (end > Math.max(1, this.#length - SPARED_BYTES) && this.#bytes[end - 1] === 0) end -= 1
+    const bytes = this.#output.finish()
+    let end = bytes.length
+    while (end > Math.max(1, bytes.length - SPARED_BYTES) && bytes[end - 1] === 0) end -= 1
     // The first byte only exists for a carry, and is always 0.
-    return this.#bytes.slice(1, end)
+    return bytes.subarray(1, end)
   }
 
   #settle(): void {
@@ -96,20 +97,11 @@ export class RangeWriter implements Coder {
   #shift(): void {
     if (this.#low < 0xff000000 || this.#low >= 2 ** 32) {
       const carry = this.#low >= 2 ** 32 ? 1 : 0
-      this.#put(this.#held + carry)
-      for (; this.#heldCount > 0; this.#heldCount -= 1) this.#put(0xff + carry)
+      this.#output.u8(this.#held + carry)
+      for (; this.#heldCount > 0; this.#heldCount -= 1) this.#output.u8(0xff + carry)
       this.#held = Math.floor(this.#low / TOP) & 0xff
     } else this.#heldCount += 1
     this.#low = (this.#low % TOP) * 256
-  }
-
-  #put(byte: number): void {
-    if (this.#length === this.#bytes.length) {
-      const grown = new Uint8Array(2 * this.#length)
-      grown.set(this.#bytes)
-      this.#bytes = grown
-    }
-    this.#bytes[this.#length++] = byte
   }
 }
 

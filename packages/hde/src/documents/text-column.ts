@@ -54,7 +54,8 @@ export class TextColumn {
     const fresh: (string | undefined)[] = []
     const freshGroups: number[] = []
     const rows: number[] = []
-    const isUniform = count > 1 && coder.bit(session.shared, SHARED.uniform, coder.writing && isUniformIn(texts) ? 1 : 0) === 1
+    const isUniform =
+      count > 1 && coder.bit(session.shared, SHARED.uniform, coder.writing && texts.every((text) => text === texts[0]) ? 1 : 0) === 1
     for (let row = 0; row < (isUniform ? 1 : count); row += 1) {
       const text = texts[row] ?? ''
       const wanted = coder.writing ? this.#seen.indexOf(text) : undefined
@@ -73,11 +74,10 @@ export class TextColumn {
     }
     const newTexts = coder.writing ? fresh.flatMap((text, nth) => (text === undefined ? [this.#seen.at(known + nth)] : [])) : []
     const contents = this.#codeNewTexts(session, freshGroups, newTexts).values()
-    for (const [nth, elsewhere] of fresh.entries()) {
+    for (const elsewhere of fresh) {
       const text = elsewhere ?? contents.next().value ?? ''
       if (elsewhere === undefined) session.texts.add(text)
       if (!coder.writing) this.#seen.add(text)
-      fresh[nth] = text
     }
     const all = Array.from({ length: count }, (_, row) => this.#seen.at(rows[isUniform ? 0 : row] ?? 0))
     for (const text of all) session.budget.spendBytes(text.length)
@@ -158,10 +158,6 @@ export class TextColumn {
     this.#slots.set(name, columns)
     return columns
   }
-}
-
-function isUniformIn(texts: readonly string[]): boolean {
-  return texts.every((text) => text === texts[0])
 }
 
 const HEX_DIGITS_A_CHUNK = 12

@@ -4,7 +4,7 @@ import { isUint8Array } from 'node:util/types'
 export type Node = Leaf | ArrayNode | MapNode
 
 /** A value without other values inside. Numbers that are not integers have 64 bits. Integers above 2^53 are bigints. */
-export type Leaf = null | boolean | number | string | bigint | Uint8Array | Double | Single | Extension | Opaque
+export type Leaf = null | boolean | number | string | bigint | Uint8Array | Float | Extension | Opaque
 
 export class ArrayNode {
   readonly items: Node[]
@@ -25,20 +25,13 @@ export class MapNode {
   }
 }
 
-/** A float of 64 bits that is an integer, infinite or not a number, so that its type must be kept. */
-export class Double {
+/** A float whose type must be kept: one of 32 bits, or one of 64 bits that is an integer, infinite or not a number. */
+export class Float {
+  readonly bits: 32 | 64
   readonly value: number
 
-  constructor(value: number) {
-    this.value = value
-  }
-}
-
-/** A float of 32 bits. */
-export class Single {
-  readonly value: number
-
-  constructor(value: number) {
+  constructor(bits: 32 | 64, value: number) {
+    this.bits = bits
     this.value = value
   }
 }
@@ -87,22 +80,14 @@ export function emptyNodes(count: number): Node[] {
 
 /** Returns the kind of a value. Numbers are always `number` here. The column makes them `float` if its decimal places are not enough. */
 export function kindOf(node: Node): number {
-  switch (typeof node) {
-    case 'string':
-      return KINDS.text
-    case 'number':
-      return KINDS.number
-    case 'boolean':
-      return node ? KINDS.true : KINDS.false
-    case 'bigint':
-      return KINDS.wide
-    default:
-  }
+  if (typeof node === 'string') return KINDS.text
+  if (typeof node === 'number') return KINDS.number
+  if (typeof node === 'boolean') return node ? KINDS.true : KINDS.false
+  if (typeof node === 'bigint') return KINDS.wide
   if (node === null) return KINDS.null
   if (node instanceof MapNode) return KINDS.map
   if (node instanceof ArrayNode) return KINDS.array
-  if (node instanceof Double) return KINDS.double
-  if (node instanceof Single) return KINDS.single
+  if (node instanceof Float) return node.bits === 64 ? KINDS.double : KINDS.single
   if (node instanceof Extension) return KINDS.extension
   return node instanceof Opaque ? KINDS.opaque : KINDS.bytes
 }
@@ -112,8 +97,7 @@ export function isSameWithoutContent(one: Node, other: Node): boolean {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return Object.is(one, other)
   if (one instanceof MapNode) return other instanceof MapNode && sameKeys(one.keys, other.keys)
   if (one instanceof ArrayNode) return other instanceof ArrayNode && one.items.length === other.items.length
-  if (one instanceof Double) return other instanceof Double && Object.is(one.value, other.value)
-  if (one instanceof Single) return other instanceof Single && Object.is(one.value, other.value)
+  if (one instanceof Float) return other instanceof Float && one.bits === other.bits && Object.is(one.value, other.value)
   if (one instanceof Extension) return other instanceof Extension && one.type === other.type && sameBytes(one.bytes, other.bytes)
   if (one instanceof Opaque) return other instanceof Opaque && sameBytes(one.bytes, other.bytes)
   return isUint8Array(other) && sameBytes(one, other)

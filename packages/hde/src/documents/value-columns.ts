@@ -1,7 +1,7 @@
 import { corrupt } from '../errors.js'
 import { codeInteger, codeSymbol, integerOdds } from './integers.js'
 import { KeyLists } from './key-lists.js'
-import { codeRareLeaves } from './leaves.js'
+import { codeRareLeaf } from './leaves.js'
 import { decimalsOf, isExact, NumberColumn } from './number-column.js'
 import type { Odds } from './range-coder.js'
 import { type Session, SHARED } from './session.js'
@@ -46,7 +46,7 @@ export class Rows {
 /** Codes the values at one place of all documents in columns, and then the values inside them. */
 export class ValueColumns {
   readonly #parent: ValueColumns | undefined
-  #odds: Odds
+  readonly #odds: Odds = new Uint32Array(2)
   #lengths: Odds | undefined
   #sameMode = 3
   #lastKind = -1
@@ -61,10 +61,7 @@ export class ValueColumns {
 
   constructor(parent?: ValueColumns) {
     this.#parent = parent
-    if (parent === undefined) {
-      this.#odds = new Uint32Array(2)
-      return
-    }
+    if (parent === undefined) return
     this.#odds = parent.#odds.slice()
     this.#lengths = parent.#lengths?.slice()
     this.#numbers = parent.#numbers?.fork()
@@ -90,7 +87,7 @@ export class ValueColumns {
     const newRows: number[] = []
     for (const [row, former] of formers.entries()) (former === undefined ? newRows : known).push(row)
     if (known.length === 0) return newRows
-    const changed = new Set(coder.writing ? known.filter((row) => !isSame(formers[row], nodes[row])) : [])
+    const changed = new Set(coder.writing ? known.filter((row) => !isSameWithoutContent(formers[row] ?? null, nodes[row] ?? null)) : [])
     const wanted = changed.size === 0 ? SAME.all : changed.size === known.length ? SAME.none : SAME.some
     const mode = codeSymbol(coder, shared, SHARED.same + this.#sameMode * 2 ** SAME_BITS, SAME_BITS, wanted)
     this.#sameMode = mode
@@ -145,8 +142,7 @@ export class ValueColumns {
         return take(this.#texts.code(session, list.length, given.map(String), ownGroups))
       }
       case KINDS.array: {
-        this.#lengths ??= integerOdds()
-        const lengths = this.#lengths
+        const lengths = (this.#lengths ??= integerOdds())
         const made = list.map((_, nth) => {
           const node = given[nth]
           const length = codeInteger(coder, lengths, node instanceof ArrayNode ? node.items.length : 0)
@@ -162,9 +158,10 @@ export class ValueColumns {
         for (const keys of tuples) budget.spendNodes(keys.length)
         return take(tuples.map((keys) => new MapNode(keys, coder.writing ? [] : emptyNodes(keys.length))))
       }
-      default:
-        this.#lengths ??= integerOdds()
-        return take(codeRareLeaves(session, kind, given, list.length, this.#lengths))
+      default: {
+        const lengths = (this.#lengths ??= integerOdds())
+        return take(list.map((_, nth) => codeRareLeaf(session, kind, given[nth] ?? null, lengths)))
+      }
     }
   }
 
@@ -198,7 +195,7 @@ export class ValueColumns {
       const isAligned = formerMap?.keys === node.keys || (formerMap !== undefined && isSameWithoutContent(formerMap, node))
       for (const [index, key] of node.keys.entries()) {
         if (depth === 0 && key === session.groupBy) continue
-        let into = this.#hasPlace(key) ? members.get(key) : others
+        let into = MAPS_A_KEY * this.#countOf(key) >= this.#maps ? members.get(key) : others
         if (into === undefined) members.set(key, (into = new Rows()))
         const at = isAligned ? index : (formerMap?.keys.indexOf(key) ?? -1)
         into.add(node.items[index] ?? null, formerMap?.items[at], rows.groups[row] ?? 0, node.items, index)
@@ -247,17 +244,9 @@ export class ValueColumns {
     }
   }
 
-  #hasPlace(key: string): boolean {
-    return MAPS_A_KEY * this.#countOf(key) >= this.#maps
-  }
-
   #countOf(key: string): number {
     return (this.#keyCounts.get(key) ?? 0) + (this.#parent === undefined ? 0 : this.#parent.#countOf(key))
   }
-}
-
-function isSame(former: Node | undefined, node: Node | undefined): boolean {
-  return former !== undefined && node !== undefined && isSameWithoutContent(former, node)
 }
 
 /** Copies an array or a map without its content, which is decoded later. Other values are returned as they are. */

@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { corrupt } from '../errors.js'
-import { ArrayNode, Double, MapNode, type Node } from './tree.js'
+import { ArrayNode, Float, MapNode, type Node } from './tree.js'
 
 /** A value in a change: any JSON value, any number, an integer of up to 64 bits, or bytes. @public */
 export type ChangeValue =
@@ -31,7 +31,7 @@ export function nodeOfValue(value: ChangeValue, depth: number): Node {
     default:
       throw new TypeError(`a change cannot hold a ${typeof value}: leave it out`)
   }
-  if (value === null || isBytes(value)) return value
+  if (value === null || isUint8Array(value)) return value
   if (depth === 0) throw new RangeError('a change that is nested too deeply')
   const items: Node[] = []
   // The recursion ends because each call lowers the depth by one.
@@ -42,14 +42,9 @@ export function nodeOfValue(value: ChangeValue, depth: number): Node {
 export function valueOfNode(node: Node): ChangeValue {
   if (node instanceof ArrayNode) return node.items.map(valueOfNode)
   if (node instanceof MapNode) return Object.fromEntries(node.keys.map((key, index) => [key, valueOfNode(node.items[index] ?? null)]))
-  if (node instanceof Double) return node.value
-  if (node === null || typeof node !== 'object') return node
-  if (isUint8Array(node)) return node
+  if (node instanceof Float && node.bits === 64) return node.value
+  if (node === null || typeof node !== 'object' || isUint8Array(node)) return node
   throw corrupt('a value that changes do not have')
-}
-
-function isBytes(value: ChangeValue & object): value is Uint8Array {
-  return isUint8Array(value)
 }
 
 /** A value that JSON can represent. @public */

@@ -2,17 +2,11 @@ import { type ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { framed, HASH_BYTES } from '../delta/format.js'
 import { FrameReader } from '../delta/frame-reader.js'
-import {
-  type DocumentDecodeOptions,
-  type DocumentEncodeOptions,
-  decodeDocuments,
-  encodeDocuments,
-  type JsonValue,
-} from '../documents/documents.js'
+import { type DocumentDecodeOptions, type DocumentEncodeOptions, decodeDocuments, encodeDocuments } from '../documents/documents.js'
 import { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from '../documents/session.js'
+import type { JsonValue } from '../documents/values.js'
 import { corrupt, type HdeErrorCode, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
-import { readerOf } from '../reader-of.js'
 
 /** A list of documents, of any length. @public */
 export interface DocumentSet {
@@ -89,37 +83,33 @@ export async function* decodeDocumentSet(
   const limits: DocumentLimits = { ...DEFAULT_DOCUMENT_LIMITS, ...options.limits }
   const { hash } = await deltaKernelsOnce()
   const checks = hash.stream()
-  const source = new FrameReader(frames, 2 * limits.documentBytes + NODE_BYTES * limits.nodes, options.signal)
-  try {
-    await source.magic(DOCUMENTS_MAGIC)
-    const total = readHead(readerOf(await source.frame()))
-    if (former !== undefined && former.length !== total) {
-      const text = `${total} documents were sent, but there are ${former.length} former versions here: have them sent without these`
-      throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: { documents: total, former: former.length } })
-    }
-    for (let at = 0; at < total; ) {
-      const reader = readerOf(await source.frame())
-      if (reader.u8() !== KINDS.batch) throw corrupt('a frame of another kind instead of a batch of documents')
-      const count = reader.varint()
-      if (count === 0 || count > total - at) throw corrupt(`a batch of ${count} documents where ${total - at} are left`)
-      if (count > limits.documents)
-        throw limitExceeded('the documents of a batch', count, limits.documents, 'send fewer at once, or raise limits.documents')
-      const batch = reader.rest()
-      const held = former?.slice(at, at + count) ?? Array.from({ length: count }, () => undefined)
-      const documents = await decodeDocuments(batch, held, options)
-      if (documents.length !== count) throw corrupt(`a batch of ${documents.length} documents where ${count} were declared`)
-      checks.update(batch.subarray(-CHECK_BYTES))
-      at += count
-      yield documents
-    }
-    const end = readerOf(await source.frame())
-    if (end.u8() !== KINDS.end || Buffer.compare(end.take(HASH_BYTES), checks.digest()) !== 0)
-      throw corrupt('the documents are not those that were encoded')
-    end.end()
-    if (!(await source.atEnd())) throw corrupt('bytes follow the end of the documents')
-  } finally {
-    await source.close()
+  await using source = new FrameReader(frames, 2 * limits.documentBytes + NODE_BYTES * limits.nodes, options.signal)
+  await source.magic(DOCUMENTS_MAGIC)
+  const total = readHead(await source.fields())
+  if (former !== undefined && former.length !== total) {
+    const text = `${total} documents were sent, but there are ${former.length} former versions here: have them sent without these`
+    throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: { documents: total, former: former.length } })
   }
+  for (let at = 0; at < total; ) {
+    const reader = await source.fields()
+    if (reader.u8() !== KINDS.batch) throw corrupt('a frame of another kind instead of a batch of documents')
+    const count = reader.varint()
+    if (count === 0 || count > total - at) throw corrupt(`a batch of ${count} documents where ${total - at} are left`)
+    if (count > limits.documents)
+      throw limitExceeded('the documents of a batch', count, limits.documents, 'send fewer at once, or raise limits.documents')
+    const batch = reader.rest()
+    const held = former?.slice(at, at + count) ?? Array.from({ length: count }, () => undefined)
+    const documents = await decodeDocuments(batch, held, options)
+    if (documents.length !== count) throw corrupt(`a batch of ${documents.length} documents where ${count} were declared`)
+    checks.update(batch.subarray(-CHECK_BYTES))
+    at += count
+    yield documents
+  }
+  const end = await source.fields()
+  if (end.u8() !== KINDS.end || Buffer.compare(end.take(HASH_BYTES), checks.digest()) !== 0)
+    throw corrupt('the documents are not those that were encoded')
+  end.end()
+  if (!(await source.atEnd())) throw corrupt('bytes follow the end of the documents')
 }
 
 function readHead(reader: ByteReader): number {

@@ -1,21 +1,21 @@
 import { isUint8Array } from 'node:util/types'
-import { checkArray, checkFunction, listOf, oneOf, untilAborted, withMethods, withoutUndefined } from '@dwcp/base'
+import { checkArray, checkFunction, disposeOnError, listOf, oneOf, untilAborted, withMethods, withoutUndefined } from '@dwcp/base'
 import { checkBase, checkDigestKind, checkFrames, checkOptions } from '../arguments.js'
-import { type ChunkDecoder, type ChunkDecoderOptions, type ChunkLimits, createChunkDecoder } from '../chunks/chunk-decoder.js'
+import { type ChunkDecoder, type ChunkLimits, createChunkDecoder } from '../chunks/chunk-decoder.js'
 import type { DigestKind } from '../chunks/modes.js'
 import { CHUNK_MAGIC } from '../chunks/stream-format.js'
 import type { DeltaBase } from '../delta/base.js'
 import { blocksOf } from '../delta/blocks.js'
 import type { DeltaLimits } from '../delta/bounds.js'
-import { createDeltaDecoder, type DeltaDecodeOptions, type DeltaDecoder } from '../delta/decoder.js'
+import { createDeltaDecoder, type DeltaDecodeOptions } from '../delta/decoder.js'
 import { MAGIC } from '../delta/format.js'
 import { FrameReader } from '../delta/frame-reader.js'
 import { decodeObject } from '../dictionaries/objects.js'
 import { DICTIONARY_MAGIC, receiveDictionary } from '../dictionaries/sent-dictionaries.js'
 import { createDictionaryStore } from '../dictionaries/store.js'
 import type { DictionaryStore } from '../dictionaries/store-types.js'
-import type { JsonValue } from '../documents/documents.js'
 import type { DocumentLimits } from '../documents/session.js'
+import type { JsonValue } from '../documents/values.js'
 import { corrupt, limitExceeded } from '../errors.js'
 import type { BaselineStore } from '../store/store.js'
 import { DOCUMENTS_MAGIC, type DocumentSet, decodeDocumentSet } from './document-set.js'
@@ -30,6 +30,8 @@ export interface ObjectLimits extends DeltaLimits, ChunkLimits, DocumentLimits {
   /** The most pages of a set. Each number takes 4 bytes of memory. @defaultValue 2^20 */
   readonly pages: number
 }
+
+type BytesDecodeOptions = DeltaDecodeOptions & { readonly as?: never }
 
 /** How a page set is decoded. @public */
 export interface PageSetDecodeOptions {
@@ -67,7 +69,7 @@ export interface ObjectDecoder {
    * @throws `ERR_HDE_BASELINE_MISSING` and `ERR_HDE_DICTIONARY_MISSING` if the object must be encoded again without the baseline or
    * dictionary; `ERR_HDE_CORRUPT`; `ERR_HDE_LIMIT`; `ERR_HDE_VERSION`; `signal.reason`.
    */
-  decode(frames: Frames, options?: DeltaDecodeOptions & { readonly as?: never }): AsyncGenerator<Uint8Array, void, undefined>
+  decode(frames: Frames, options?: BytesDecodeOptions): AsyncGenerator<Uint8Array, void, undefined>
   /**
    * Decodes a page set. It yields whole pages in ascending order, after it has verified all page numbers. Frames of anything else are
    * `ERR_HDE_CORRUPT`.
@@ -90,79 +92,54 @@ const FRAME_OVERHEAD_BYTES = 1024
 /** Creates a decoder for the frames of `createEncoder`. @public */
 export function createDecoder(options: DecoderOptions = {}): ObjectDecoder {
   checkOptions(options, { dictionaries: withMethods('add', 'get'), digests: listOf(checkDigestKind) })
-  return new TieredDecoder(options)
-}
+  const { baselines, dictionaries = createDictionaryStore(), digests, limits = {} } = options
+  const { smallObjectBytes = 16 * 1024 ** 2, dictionaryBytes = 256 * 1024, pages: mostPages = 2 ** 20 } = limits
+  const delta = createDeltaDecoder({ limits, ...withoutUndefined({ baselines }) })
+  const chunkOptions = { limits, ...(digests && { digests }) }
 
-class TieredDecoder implements ObjectDecoder {
-  readonly #baselines: BaselineStore | undefined
-  readonly #limits: Partial<ObjectLimits> & Pick<ObjectLimits, 'smallObjectBytes' | 'dictionaryBytes' | 'pages'>
-  readonly #dictionaries: DictionaryStore
-  readonly #delta: DeltaDecoder
-  readonly #chunkOptions: ChunkDecoderOptions
-
-  constructor({ baselines, dictionaries = createDictionaryStore(), digests, limits = {} }: DecoderOptions) {
-    this.#baselines = baselines
-    const { smallObjectBytes = 16 * 1024 ** 2, dictionaryBytes = 256 * 1024, pages = 2 ** 20 } = limits
-    this.#limits = { ...limits, smallObjectBytes, dictionaryBytes, pages }
-    this.#dictionaries = dictionaries
-    this.#delta = createDeltaDecoder({ limits, ...withoutUndefined({ baselines }) })
-    this.#chunkOptions = { limits, ...(digests && { digests }) }
-  }
-
-  decode(frames: Frames, options?: DeltaDecodeOptions & { readonly as?: never }): AsyncGenerator<Uint8Array, void, undefined>
-  decode(frames: Frames, options: PageSetDecodeOptions): AsyncGenerator<PageSet, void, undefined>
-  decode(frames: Frames, options: DocumentSetDecodeOptions): AsyncGenerator<JsonValue[], void, undefined>
-  decode(
-    frames: Frames,
-    options: (DeltaDecodeOptions & { readonly as?: never }) | PageSetDecodeOptions | DocumentSetDecodeOptions = {},
-  ): AsyncGenerator<Uint8Array, void, undefined> | AsyncGenerator<PageSet, void, undefined> | AsyncGenerator<JsonValue[], void, undefined> {
+  function decode(frames: Frames, wanted?: BytesDecodeOptions): AsyncGenerator<Uint8Array, void, undefined>
+  function decode(frames: Frames, wanted: PageSetDecodeOptions): AsyncGenerator<PageSet, void, undefined>
+  function decode(frames: Frames, wanted: DocumentSetDecodeOptions): AsyncGenerator<JsonValue[], void, undefined>
+  function decode(frames: Frames, wanted: BytesDecodeOptions | PageSetDecodeOptions | DocumentSetDecodeOptions = {}): AsyncGenerator {
     checkFrames('frames', frames)
-    checkOptions(options, { as: oneOf(['pages', 'documents']), base: checkBase, former: checkArray, onProgress: checkFunction })
-    const [delta, baselines, mostPages] = [this.#delta, this.#baselines, this.#limits.pages]
-    if (options.as === 'pages') return decodePageSet(frames, { delta, baselines, mostPages, base: options.base, signal: options.signal })
-    return options.as === 'documents' ? this.#documents(frames, options) : this.#bytes(frames, options)
+    checkOptions(wanted, { as: oneOf(['pages', 'documents']), base: checkBase, former: checkArray, onProgress: checkFunction })
+    if (wanted.as === 'pages') return decodePageSet(frames, { delta, baselines, mostPages, base: wanted.base, signal: wanted.signal })
+    return wanted.as === 'documents' ? decodeDocuments(frames, wanted) : decodeBytes(frames, wanted)
   }
 
-  receiver(name?: string): ChunkDecoder {
-    const store = this.#baselines
-    return createChunkDecoder({ ...this.#chunkOptions, ...(store && { store }), ...(name !== undefined && { name }) })
+  async function* decodeDocuments(frames: Frames, { former, signal }: DocumentSetDecodeOptions): AsyncGenerator<JsonValue[]> {
+    const { whole } = await takeDictionary(frames, signal)
+    yield* decodeDocumentSet(whole, former, { limits, dictionaries, ...(signal && { signal }) })
   }
 
-  async *#documents(frames: Frames, { former, signal }: DocumentSetDecodeOptions): AsyncGenerator<JsonValue[], void, undefined> {
-    const { whole } = await this.#takeDictionary(frames, signal)
-    yield* decodeDocumentSet(whole, former, { limits: this.#limits, dictionaries: this.#dictionaries, ...(signal && { signal }) })
-  }
-
-  async *#bytes(frames: Frames, options: DeltaDecodeOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    const { smallObjectBytes } = this.#limits
-    const { signal } = options
+  async function* decodeBytes(frames: Frames, wanted: DeltaDecodeOptions): AsyncGenerator<Uint8Array> {
+    const { signal } = wanted
     const abortOptions = signal && { signal }
-    const { head, whole } = await this.#takeDictionary(frames, signal)
+    const { head, whole } = await takeDictionary(frames, signal)
     if (startsWith(head, PAGES_MAGIC) || startsWith(head, DOCUMENTS_MAGIC))
       throw corrupt('pages or documents instead of bytes: decode them with the option `as`')
-    if (startsWith(head, MAGIC)) yield* this.#delta.decode(whole, options)
+    if (startsWith(head, MAGIC)) yield* delta.decode(whole, wanted)
     else if (startsWith(head, CHUNK_MAGIC)) {
-      await using receiver = createChunkDecoder(this.#chunkOptions)
+      await using receiver = createChunkDecoder(chunkOptions)
       yield* receiver.decode(whole, abortOptions)
     } else {
       const frame = await collect(whole, smallObjectBytes + FRAME_OVERHEAD_BYTES)
-      yield await decodeObject(frame, { objectBytes: smallObjectBytes, dictionaries: this.#dictionaries, ...abortOptions })
+      yield await decodeObject(frame, { objectBytes: smallObjectBytes, dictionaries, ...abortOptions })
     }
   }
 
   /** Takes a dictionary from the front of the frames, if there is one, and adds it to the store. @returns the frames that follow. */
-  async #takeDictionary(frames: Frames, signal: AbortSignal | undefined): ReturnType<typeof peek> {
-    const { dictionaryBytes } = this.#limits
+  async function takeDictionary(frames: Frames, signal: AbortSignal | undefined): ReturnType<typeof peek> {
     const all = await peek(isUint8Array(frames) ? frames : untilAborted(frames, signal))
     if (!startsWith(all.head, DICTIONARY_MAGIC)) return all
     const reader = new FrameReader(all.whole, dictionaryBytes + FRAME_OVERHEAD_BYTES)
-    try {
-      await receiveDictionary(reader, this.#dictionaries, dictionaryBytes)
-    } catch (error) {
-      await reader.close()
-      throw error
-    }
+    await disposeOnError(reader, () => receiveDictionary(reader, dictionaries, dictionaryBytes))
     return peek(reader.rest())
+  }
+
+  return {
+    decode,
+    receiver: (name) => createChunkDecoder({ ...chunkOptions, ...(baselines && { store: baselines }), ...withoutUndefined({ name }) }),
   }
 }
 

@@ -4,17 +4,11 @@ import type { Digest } from '@dwcp/interface'
 import { checkLimits, checkOptions } from '../arguments.js'
 import { type ChunkEncoder, type ChunkHave, createChunkEncoder } from '../chunks/chunk-encoder.js'
 import type { ChunkMode } from '../chunks/modes.js'
-import type { BaselineSource, DeltaBase } from '../delta/base.js'
+import type { DeltaBase } from '../delta/base.js'
 import { isStream } from '../delta/blocks.js'
-import {
-  checkEncodeOptions,
-  createDeltaEncoder,
-  type DeltaEncodeOptions,
-  type DeltaEncoder,
-  type DeltaEncoderOptions,
-} from '../delta/encoder.js'
+import { checkEncodeOptions, createDeltaEncoder, type DeltaEncodeOptions, type DeltaEncoderOptions } from '../delta/encoder.js'
 import { encodeObject, namesDictionary } from '../dictionaries/objects.js'
-import { pinDictionary, SentDictionaries } from '../dictionaries/sent-dictionaries.js'
+import { type PinnedDictionary, pinDictionary, SentDictionaries } from '../dictionaries/sent-dictionaries.js'
 import type { DictionaryStore } from '../dictionaries/store-types.js'
 import type { DocumentLimits } from '../documents/session.js'
 import { type DocumentSet, encodeDocumentSet, usesDictionary } from './document-set.js'
@@ -59,11 +53,7 @@ export interface ObjectEncoder {
    * @param ask - Sends a question to `answer` of `ObjectDecoder.receiver`, and returns the answer.
    * @throws the errors of `ChunkEncoder.have`.
    */
-  have(
-    object: Uint8Array | DeltaBase,
-    ask: (question: Uint8Array) => Promise<Uint8Array>,
-    options?: { readonly signal?: AbortSignal },
-  ): Promise<ChunkHave>
+  have: ChunkEncoder['have']
   /**
    * Encodes an object into frames for `createDecoder`. docs/wire describes them (delta.md, chunks.md, dictionaries.md, objects.md). Of a
    * long object, at most a block of 128 MiB and a window of 256 MiB of its base are in memory at a time.
@@ -83,6 +73,9 @@ export interface ObjectEncoder {
   dictionaryMissing(digest: Digest): void
   stats(): ObjectEncoderStats
 }
+
+type EncodedFrames = AsyncGenerator<Uint8Array, void, undefined>
+type PinnedOptions = { readonly kind: string; readonly dictionaries: PinnedDictionary }
 
 /** Objects that are longer than this are not compressed with a dictionary, because one of 16 KiB gains nothing there. */
 const SMALL_OBJECT_BYTES = 256 * 1024
@@ -114,104 +107,67 @@ const SMALL_OBJECT_BYTES = 256 * 1024
  */
 export function createEncoder(options: EncoderOptions = {}): ObjectEncoder {
   checkOptions(options, { dictionaries: withMethods('current', 'get', 'sample'), sendDictionaries: checkBoolean, limits: checkLimits })
-  return new TieredEncoder(options)
-}
+  const { dictionaries: store, sendDictionaries = true, chunks: mode, limits = {}, ...deltaOptions } = options
+  const delta = createDeltaEncoder(deltaOptions)
+  // Pages have an encoder of their own, because they compress unlike files, and measurements of the last blocks choose the level.
+  const pages = createDeltaEncoder(deltaOptions)
+  const chunks = createChunkEncoder(mode === undefined ? {} : { chunks: mode })
+  const sent = sendDictionaries ? new SentDictionaries() : undefined
+  const counters = new TierCounters()
+  let missedPageBaselines = 0
+  const stats = (): ObjectEncoderStats => counters.stats(delta.stats(), { ...pages.stats(), missedBaselines: missedPageBaselines })
 
-class TieredEncoder implements ObjectEncoder {
-  readonly #delta: DeltaEncoder
-  /** Pages have an encoder of their own, because they compress unlike files, and measurements of the last blocks choose the level. */
-  readonly #pages: DeltaEncoder
-  readonly #chunks: ChunkEncoder
-  readonly #baselines: BaselineSource | undefined
-  readonly #dictionaries: DictionaryStore | undefined
-  readonly #sent: SentDictionaries | undefined
-  readonly #limits: Partial<DocumentLimits>
-  readonly #counters = new TierCounters()
-  #missedPageBaselines = 0
-
-  constructor({ dictionaries, sendDictionaries = true, chunks, limits = {}, ...delta }: EncoderOptions) {
-    this.#delta = createDeltaEncoder(delta)
-    this.#pages = createDeltaEncoder(delta)
-    this.#chunks = createChunkEncoder(chunks === undefined ? {} : { chunks })
-    this.#baselines = delta.baselines
-    this.#dictionaries = dictionaries
-    this.#sent = sendDictionaries ? new SentDictionaries() : undefined
-    this.#limits = limits
-  }
-
-  readonly have: ObjectEncoder['have'] = (object, ask, options) => this.#chunks.have(object, ask, options)
-
-  async *encode(object: EncoderInput, wanted: EncodeOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    checkObject('object', object)
-    checkEncodeOptions(wanted)
-    checkOptions(wanted, { kind: checkString })
-    const { have, kind, onProgress, ...options } = wanted
-    const { base, baseline, signal } = options
-    const abortOptions = signal === undefined ? {} : { signal }
-    const count = (tier: ObjectTier, frames: AsyncGenerator<Uint8Array, void, undefined>, rawBytes = 0): typeof frames =>
-      this.#counters.count(tier, frames, () => onProgress?.(this.stats()), rawBytes)
-    const hasBase = base !== undefined || baseline !== undefined
-    if ('documents' in object) {
-      checkFields('object', object, { documents: checkArray }, { former: checkArray })
-      if (hasBase || have !== undefined) throw new TypeError('documents have former versions, not a base, a baseline or `have`')
-      yield* count('documents', this.#encodeDocuments(object, kind, abortOptions))
-    } else if ('pages' in object) {
-      if (have !== undefined || (base !== undefined && baseline !== undefined))
-        throw new TypeError('pages have a base or a baseline, not both, nor `have`')
-      await using kept = baseline === undefined ? undefined : await this.#baselines?.base(baseline)
-      if (baseline !== undefined && kept === undefined) this.#missedPageBaselines += 1
-      yield* count('pages', encodePageSet(this.#pages, object, base ?? kept, options))
-    } else if (have !== undefined) {
-      if (hasBase) throw new TypeError('an object has a base, a baseline or `have`, not two of them')
-      if (!isUint8Array(object) && isStream(object))
-        throw new TypeError('an object with `have` must be bytes or a base, because it is read a second time')
-      yield* count('chunks', this.#chunks.encode(object, { have, ...abortOptions }), lengthOf(object))
-    } else {
-      const isSmall = isUint8Array(object) && object.length <= SMALL_OBJECT_BYTES && !hasBase
-      const dictionaries = this.#dictionaries
-      if (isSmall && kind !== undefined && dictionaries !== undefined) {
-        yield* count('dictionary', this.#encodeSmall(object, dictionaries, kind, abortOptions), object.length)
-      } else yield* count('delta', this.#delta.encode(object, options))
-    }
-  }
-
-  dictionaryMissing(digest: Digest): void {
-    checkString('digest', digest)
-    this.#sent?.forget(digest)
-  }
-
-  stats(): ObjectEncoderStats {
-    return this.#counters.stats(this.#delta.stats(), { ...this.#pages.stats(), missedBaselines: this.#missedPageBaselines })
-  }
-
-  async *#encodeSmall(
-    object: Uint8Array,
-    store: DictionaryStore,
-    kind: string,
-    abortOptions: { readonly signal?: AbortSignal },
-  ): AsyncGenerator<Uint8Array, void, undefined> {
-    const dictionaries = pinDictionary(store, kind)
-    const frame = await encodeObject(object, { dictionaries, kind, ...abortOptions })
-    if (this.#sent !== undefined && namesDictionary(frame)) yield* this.#sent.sendIfNew(kind, dictionaries)
+  async function* encodeSmall(object: Uint8Array, wanted: PinnedOptions): EncodedFrames {
+    const frame = await encodeObject(object, wanted)
+    if (sent !== undefined && namesDictionary(frame)) yield* sent.sendIfNew(wanted.kind, wanted.dictionaries)
     yield frame
   }
 
-  async *#encodeDocuments(
-    set: DocumentSet,
-    kind: string | undefined,
-    abortOptions: { readonly signal?: AbortSignal },
-  ): AsyncGenerator<Uint8Array, void, undefined> {
-    const options = { ...abortOptions, limits: this.#limits }
-    const counted = (rawBytes: number): void => this.#counters.add('documents', rawBytes)
-    if (this.#dictionaries === undefined || kind === undefined) yield* encodeDocumentSet(set, options, counted)
-    else {
-      const dictionaries = pinDictionary(this.#dictionaries, kind)
-      if (this.#sent !== undefined && usesDictionary(set)) yield* this.#sent.sendIfNew(kind, dictionaries)
-      yield* encodeDocumentSet(set, { ...options, dictionaries, kind }, counted)
-    }
+  async function* encodeDocuments(set: DocumentSet, pinned: PinnedOptions | undefined, signal: AbortSignal | undefined): EncodedFrames {
+    if (sent !== undefined && pinned !== undefined && usesDictionary(set)) yield* sent.sendIfNew(pinned.kind, pinned.dictionaries)
+    yield* encodeDocumentSet(set, { ...pinned, ...(signal && { signal }), limits }, (rawBytes) => counters.add('documents', rawBytes))
   }
-}
 
-function lengthOf(object: Uint8Array | DeltaBase): number {
-  return isUint8Array(object) ? object.length : object.lengthBytes
+  return {
+    have: chunks.have,
+    async *encode(object, wanted = {}) {
+      checkObject('object', object)
+      checkEncodeOptions(wanted)
+      checkOptions(wanted, { kind: checkString })
+      const { have, kind, onProgress, ...ofDelta } = wanted
+      const { base, baseline, signal } = ofDelta
+      const abortOptions = signal === undefined ? {} : { signal }
+      const count = (tier: ObjectTier, frames: EncodedFrames, rawBytes = 0): EncodedFrames =>
+        counters.count(tier, frames, () => onProgress?.(stats()), rawBytes)
+      const pin = (): PinnedOptions | undefined =>
+        store === undefined || kind === undefined ? undefined : { kind, dictionaries: pinDictionary(store, kind), ...abortOptions }
+      const hasBase = base !== undefined || baseline !== undefined
+      if ('documents' in object) {
+        checkFields('object', object, { documents: checkArray }, { former: checkArray })
+        if (hasBase || have !== undefined) throw new TypeError('documents have former versions, not a base, a baseline or `have`')
+        yield* count('documents', encodeDocuments(object, pin(), signal))
+      } else if ('pages' in object) {
+        if (have !== undefined || (base !== undefined && baseline !== undefined))
+          throw new TypeError('pages have a base or a baseline, not both, nor `have`')
+        await using kept = baseline === undefined ? undefined : await deltaOptions.baselines?.base(baseline)
+        if (baseline !== undefined && kept === undefined) missedPageBaselines += 1
+        yield* count('pages', encodePageSet(pages, object, base ?? kept, ofDelta))
+      } else if (have !== undefined) {
+        if (hasBase) throw new TypeError('an object has a base, a baseline or `have`, not two of them')
+        if (!isUint8Array(object) && isStream(object))
+          throw new TypeError('an object with `have` must be bytes or a base, because it is read a second time')
+        yield* count('chunks', chunks.encode(object, { have, ...abortOptions }), isUint8Array(object) ? object.length : object.lengthBytes)
+      } else {
+        const isSmall = isUint8Array(object) && object.length <= SMALL_OBJECT_BYTES && !hasBase
+        const pinned = isSmall ? pin() : undefined
+        if (isSmall && pinned !== undefined) yield* count('dictionary', encodeSmall(object, pinned), object.length)
+        else yield* count('delta', delta.encode(object, ofDelta))
+      }
+    },
+    dictionaryMissing(digest) {
+      checkString('digest', digest)
+      sent?.forget(digest)
+    },
+    stats,
+  }
 }

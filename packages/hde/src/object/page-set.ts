@@ -3,14 +3,14 @@ import { ByteWriter, checkArray, checkBytes, checkFields } from '@dwcp/base'
 import { type Digest, DwcpError } from '@dwcp/interface'
 import { checkLength } from '../arguments.js'
 import { type BaselineSource, bytesBase, type DeltaBase, joinedBase } from '../delta/base.js'
-import type { createDeltaDecoder } from '../delta/decoder.js'
+import type { DeltaDecoder } from '../delta/decoder.js'
 import type { DeltaEncodeOptions, DeltaEncoder } from '../delta/encoder.js'
 import { framed } from '../delta/format.js'
 import { FrameReader } from '../delta/frame-reader.js'
 import { corrupt, type HdeErrorCode, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
 import { readDigest, readerOf } from '../reader-of.js'
-import { isPageLength } from '../state/layout.js'
+import { checkPageNumbers, isPageLength } from '../state/layout.js'
 import { readPageNumbers, writePageNumbers } from '../state/pages-frame.js'
 
 /**
@@ -41,9 +41,12 @@ interface PagesHead extends PageNumbers {
 const VERSION = 1
 
 function writePagesHead({ pages, pageBytes, lengthBytes, hasBase, baseline }: PagesHead): Uint8Array {
-  const writer = new ByteWriter().u8(VERSION).u8(Number(hasBase))
-  writer.text(baseline ?? '')
-  writer.varint(pageBytes).varint(lengthBytes).varint(pages.length)
+  const writer = new ByteWriter().u8(VERSION).flag(hasBase)
+  writer
+    .text(baseline ?? '')
+    .varint(pageBytes)
+    .varint(lengthBytes)
+    .varint(pages.length)
   writePageNumbers(writer, pages)
   return writer.finish()
 }
@@ -80,13 +83,7 @@ function checkPageSet(set: PageSet): void {
   if (!ArrayBuffer.isView(pages)) checkArray('object.pages', pages)
   if (!isPageLength(pageBytes)) throw new RangeError(`pages of ${pageBytes} bytes: it must be a power of two from 64 to 2 MiB`)
   if (!(Number.isSafeInteger(lengthBytes) && lengthBytes >= 0)) throw new RangeError(`pages of an object of ${lengthBytes} bytes`)
-  const end = endPage(lengthBytes, pageBytes)
-  let last = -1
-  for (const page of pages) {
-    if (!Number.isInteger(page) || page <= last || page >= end)
-      throw new RangeError(`page ${page} after page ${last}: page numbers must ascend and be below ${end}`)
-    last = page
-  }
+  checkPageNumbers(pages, endPage(lengthBytes, pageBytes))
   const wanted = pagesLength(set, 0, pages.length)
   if (bytes.length !== wanted) throw new RangeError(`${bytes.length} bytes for ${pages.length} pages: they must have ${wanted}`)
 }
@@ -166,7 +163,7 @@ export async function* encodePageSet(
 }
 
 interface PageSource {
-  readonly delta: ReturnType<typeof createDeltaDecoder>
+  readonly delta: DeltaDecoder
   readonly mostPages: number
   readonly baselines: BaselineSource | undefined
   readonly base: DeltaBase | undefined
@@ -179,29 +176,25 @@ export async function* decodePageSet(
   { delta, mostPages, baselines, base: given, signal }: PageSource,
 ): AsyncGenerator<PageSet, void, undefined> {
   const { hash } = await deltaKernelsOnce()
-  const source = new FrameReader(frames, mostPages * RUN_BYTES + HEAD_BYTES, signal)
-  try {
-    await source.magic(PAGES_MAGIC)
-    const bytes = await source.frame()
-    const head = readPagesHead(bytes, mostPages)
-    const { baseline, hasBase, pageBytes, lengthBytes } = head
-    await using kept = given === undefined && baseline !== undefined ? await baselines?.base(baseline) : undefined
-    const base = hasBase ? (given ?? kept) : undefined
-    if (hasBase && base === undefined) {
-      const text = `the pages were encoded against ${baseline ?? 'a base that the decoder must be given'}, which is not here`
-      throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: baseline === undefined ? {} : { baseline } })
-    }
-    const former = formerPages(base, head, hash.xxh3_128(bytes))
-    let first = 0
-    for await (const part of delta.decode(source.rest(), { base: former, ...(signal && { signal }) })) {
-      const count = Math.ceil(part.length / pageBytes)
-      if (first + count > head.pages.length || part.length !== pagesLength(head, first, count))
-        throw corrupt('a block that does not consist of whole pages')
-      yield { pages: head.pages.slice(first, first + count), pageBytes, lengthBytes, bytes: part }
-      first += count
-    }
-    if (first !== head.pages.length) throw corrupt(`${first} pages where ${head.pages.length} were declared`)
-  } finally {
-    await source.close()
+  await using source = new FrameReader(frames, mostPages * RUN_BYTES + HEAD_BYTES, signal)
+  await source.magic(PAGES_MAGIC)
+  const bytes = await source.frame()
+  const head = readPagesHead(bytes, mostPages)
+  const { baseline, hasBase, pageBytes, lengthBytes } = head
+  await using kept = given === undefined && baseline !== undefined ? await baselines?.base(baseline) : undefined
+  const base = hasBase ? (given ?? kept) : undefined
+  if (hasBase && base === undefined) {
+    const text = `the pages were encoded against ${baseline ?? 'a base that the decoder must be given'}, which is not here`
+    throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: baseline === undefined ? {} : { baseline } })
   }
+  const former = formerPages(base, head, hash.xxh3_128(bytes))
+  let first = 0
+  for await (const part of delta.decode(source.rest(), { base: former, ...(signal && { signal }) })) {
+    const count = Math.ceil(part.length / pageBytes)
+    if (first + count > head.pages.length || part.length !== pagesLength(head, first, count))
+      throw corrupt('a block that does not consist of whole pages')
+    yield { pages: head.pages.slice(first, first + count), pageBytes, lengthBytes, bytes: part }
+    first += count
+  }
+  if (first !== head.pages.length) throw corrupt(`${first} pages where ${head.pages.length} were declared`)
 }

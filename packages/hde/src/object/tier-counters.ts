@@ -25,13 +25,7 @@ export interface TierStats {
 }
 
 /** The statistics of an encoder, over all objects so far. @public */
-export interface ObjectEncoderStats {
-  readonly rawBytes: number
-  readonly wireBytes: number
-  /** The number of raw bytes for each byte on the wire. It is 0 before the first. */
-  readonly ratio: number
-  /** Raw bytes per second of the encoder's working time; 0 before the first. */
-  readonly bytesPerSecond: number
+export interface ObjectEncoderStats extends Omit<TierStats, 'objects'> {
   readonly tiers: Readonly<Record<ObjectTier, TierStats>>
   /** Details of the tier `delta`, such as the levels of its blocks. */
   readonly delta: DeltaStats
@@ -78,11 +72,9 @@ export class TierCounters {
 
   /** The statistics over all objects. The encoders of `delta` and `pages` count their raw bytes themselves. */
   stats(delta: DeltaStats, pages: DeltaStats): ObjectEncoderStats {
-    const counts = {
-      ...this.#tiers,
-      delta: { ...this.#tiers.delta, rawBytes: delta.rawBytes },
-      pages: { ...this.#tiers.pages, rawBytes: pages.rawBytes },
-    }
+    const counts = this.#tiers
+    counts.delta.rawBytes = delta.rawBytes
+    counts.pages.rawBytes = pages.rawBytes
     const tiers = {
       delta: tierStats(counts.delta),
       chunks: tierStats(counts.chunks),
@@ -90,14 +82,8 @@ export class TierCounters {
       pages: tierStats(counts.pages),
       documents: tierStats(counts.documents),
     }
-    const all = emptyCount()
-    for (const { rawBytes, wireBytes, workMs } of Object.values(counts)) {
-      all.rawBytes += rawBytes
-      all.wireBytes += wireBytes
-      all.workMs += workMs
-    }
-    const { rawBytes, wireBytes, ratio, bytesPerSecond } = tierStats(all)
-    return { rawBytes, wireBytes, ratio, bytesPerSecond, tiers, delta, pages }
+    const sum = (name: keyof TierCount): number => Object.values(counts).reduce((total, count) => total + count[name], 0)
+    return { ...ratesOf(sum('rawBytes'), sum('wireBytes'), sum('workMs')), tiers, delta, pages }
   }
 }
 
@@ -106,6 +92,10 @@ function emptyCount(): TierCount {
 }
 
 function tierStats({ objects, rawBytes, wireBytes, workMs }: TierCount): TierStats {
+  return { objects, ...ratesOf(rawBytes, wireBytes, workMs) }
+}
+
+function ratesOf(rawBytes: number, wireBytes: number, workMs: number): Omit<TierStats, 'objects'> {
   const ratio = wireBytes === 0 ? 0 : rawBytes / wireBytes
-  return { objects, rawBytes, wireBytes, ratio, bytesPerSecond: workMs === 0 ? 0 : (rawBytes * 1000) / workMs }
+  return { rawBytes, wireBytes, ratio, bytesPerSecond: workMs === 0 ? 0 : (rawBytes * 1000) / workMs }
 }

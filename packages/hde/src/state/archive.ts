@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Digest, Logger } from '@dwcp/interface'
 import type { PageImage, PageImages } from '@dwcp/native-rdma/codec'
-import { CODECS } from '../packing.js'
+import { CODECS, NOTHING } from '../packing.js'
 import { isDigest } from '../reader-of.js'
 import type { BaselineStore } from '../store/store.js'
 import { readRecord, writeRecord } from './archive-record.js'
@@ -18,7 +18,6 @@ const QUIET_MS = 500
 const MAX_WAITING = 8
 const KIND = 'state'
 const WORKLOAD_DIGITS = 32
-const NOTHING = new Uint8Array()
 const NO_NUMBERS = new Uint32Array()
 /** The fields of a frame that only carries pages to or from an image. It has no check, because the store verifies what it reads. */
 const WITHOUT_PAYLOAD = {

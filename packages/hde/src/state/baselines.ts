@@ -8,8 +8,6 @@ interface Baseline {
   readonly workload: string
   readonly digest: Digest
   readonly image: PageImage
-  /** Counts up with each baseline that is kept, so that they can be sorted by age. */
-  readonly arrival: number
   /** How often the baseline was stored or looked up. */
   uses: number
   /** The value of `#age` when this baseline was last used. */
@@ -25,9 +23,9 @@ export class Baselines {
   readonly #limitBytes: number
   readonly #perWorkload: number
   readonly #siblings: number
+  /** The baselines, oldest first. */
   readonly #kept = new Map<string, Baseline>()
   #bytes = 0
-  #arrivals = 0
   /** The value of the baseline that was evicted last. */
   #age = 0
 
@@ -47,7 +45,7 @@ export class Baselines {
     const key = keyOf(workload, digest)
     this.#drop(key)
     if (BASELINE_FIXED_BYTES + image.lengthBytes > this.#limitBytes) return false
-    this.#kept.set(key, { workload, digest, image, arrival: this.#arrivals++, uses: 1, usedAt: this.#age })
+    this.#kept.set(key, { workload, digest, image, uses: 1, usedAt: this.#age })
     this.#bytes += BASELINE_FIXED_BYTES + image.keep()
     for (const former of this.own(workload).slice(this.#perWorkload)) this.#drop(keyOf(workload, former))
     while (this.#bytes > this.#limitBytes) this.#drop(this.#leastWorth(key))
@@ -110,7 +108,7 @@ export class Baselines {
   }
 
   #newestFirst(): readonly Baseline[] {
-    return [...this.#kept.values()].sort((a, b) => b.arrival - a.arrival)
+    return [...this.#kept.values()].toReversed()
   }
 
   #drop(key: string): void {

@@ -163,12 +163,11 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     if (whole && image !== undefined) archive?.save(workload, digest, image)
     if (whole && image !== undefined && baselines.keep(workload, digest, image)) return
     image?.close()
-    const why = !whole
-      ? 'the transfer did not succeed'
-      : image === undefined
-        ? 'this profile keeps no image'
-        : 'it is larger than baselineBytes'
-    logger.debug({ workload, digest, why }, 'no baseline of this transfer was kept in memory')
+    const unfit = image === undefined ? 'this profile keeps no image' : 'it is larger than baselineBytes'
+    logger.debug(
+      { workload, digest, why: whole ? unfit : 'the transfer did not succeed' },
+      'no baseline of this transfer was kept in memory',
+    )
   }
   return {
     baselines(workload) {
@@ -200,11 +199,7 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
         kernels,
         active,
         profile: () => withImage(profileNamed(profile(link)), hasImage),
-        costChoice: shareBytesPerSecond && {
-          choice: new LiveChoice(explorationRatio),
-          bytesPerSecond: () => shareBytesPerSecond(link),
-          clock,
-        },
+        costChoice: shareBytesPerSecond && new LiveChoice(() => shareBytesPerSecond(link), clock, { explorationRatio }),
         layout,
         hasImage,
         onFastLink: !chosen.image,

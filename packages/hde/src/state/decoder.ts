@@ -2,6 +2,7 @@ import { type DecodeLimits, type Decoder, type Digest, DwcpError, type StateChun
 import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
 import { corrupt, type HdeErrorCode } from '../errors.js'
 import type { Kernels } from '../kernels.js'
+import { NOTHING } from '../packing.js'
 import { readDigest } from '../reader-of.js'
 import { CallGuard } from './call-guard.js'
 import { FRAME_KINDS, type OpenFrame, openFrame } from './frame.js'
@@ -9,8 +10,6 @@ import { beginImage, fitsPageNumbers, fitsRegions, type MemoryOf } from './layou
 import { OpaqueJoiner } from './opaque-frame.js'
 import { type Destination, PagesDecoder } from './pages-decoder.js'
 import { readStart } from './start-frame.js'
-
-const NOTHING = new Uint8Array(0)
 
 export interface DecoderParts {
   readonly kernels: () => Promise<Kernels>

@@ -1,20 +1,19 @@
 import type { Digest, Encoder, StateChunk } from '@dwcp/interface'
 import type { PageImage } from '@dwcp/native-rdma/codec'
+import type { LiveChoice } from '../choice/live-choice.js'
 import { limitExceeded } from '../errors.js'
 import type { Kernels } from '../kernels.js'
+import { NOTHING } from '../packing.js'
 import { type Candidates, chooseBaseImage } from './baseline-choice.js'
 import { CallGuard } from './call-guard.js'
 import { EncoderCounters, type PageEncoderStats } from './encoder-counters.js'
 import { beginFrame, FRAME_KINDS, sealFrame } from './frame.js'
-import { beginImage, type LaidOutRegion } from './layout.js'
+import { beginImage, checkPageNumbers, type LaidOutRegion } from './layout.js'
 import { DEFAULT_DECODE_LIMITS } from './limits.js'
 import { encodeOpaque } from './opaque-frame.js'
 import { PagesEncoder } from './pages-encoder.js'
-import type { CostBasedChoice } from './payload-choice.js'
 import { type Profile, withImage } from './profiles.js'
 import { writeStart } from './start-frame.js'
-
-const NOTHING = new Uint8Array(0)
 
 export interface EncoderParts {
   readonly kernels: () => Promise<Kernels>
@@ -22,7 +21,7 @@ export interface EncoderParts {
   readonly active: () => void
   readonly profile: () => Profile
   /** Chooses methods by their measured costs. Without it the profile alone decides. */
-  readonly costChoice: CostBasedChoice | undefined
+  readonly costChoice: LiveChoice | undefined
   readonly layout: readonly LaidOutRegion[]
   readonly onFastLink: boolean
   /** Whether the encoder keeps an image of the pages that the other side holds. */
@@ -83,7 +82,7 @@ export class StateEncoder implements PageEncoder {
   }
 
   stats(): PageEncoderStats {
-    const choice = this.#parts.costChoice?.choice.stats()
+    const choice = this.#parts.costChoice?.stats()
     return {
       ...this.#counters.stats(),
       profile: this.#parts.profile().name,
@@ -159,11 +158,9 @@ export class StateEncoder implements PageEncoder {
       this.#sequence += frames.length
       return frames
     }
-    if (chunk.kind === 'stopped') this.#parts.costChoice?.choice.lastRound()
+    if (chunk.kind === 'stopped') this.#parts.costChoice?.lastRound()
     const head = beginFrame(FRAME_KINDS[chunk.kind], this.#sequence++)
-    if (chunk.kind === 'round') {
-      head.float64(chunk.remainingBytes).float64(chunk.dirtyBytesPerSecond)
-    }
+    if (chunk.kind === 'round') head.float64(chunk.remainingBytes).float64(chunk.dirtyBytesPerSecond)
     if (chunk.kind === 'final') head.text(chunk.digest)
     return [sealFrame(head.finish(), NOTHING, NOTHING, kernels.hash)]
   }
@@ -187,10 +184,5 @@ function checkChunk(chunk: StateChunk, layout: readonly LaidOutRegion[]): void {
   if (copy !== undefined && (copy.pageBytes !== shape.pageBytes || copy.held.length !== chunk.pages.length)) {
     throw new RangeError(`a copy of ${copy.held.length} pages of ${copy.pageBytes} bytes for ${chunk.pages.length} of ${shape.pageBytes}`)
   }
-  let last = -1
-  for (const page of chunk.pages) {
-    if (page <= last || page >= shape.maxPages)
-      throw new RangeError(`page ${page} after page ${last}: page numbers must ascend and be below ${shape.maxPages}`)
-    last = page
-  }
+  checkPageNumbers(chunk.pages, shape.maxPages)
 }

@@ -41,6 +41,16 @@ export function isPageLength(pageBytes: number): boolean {
   return Number.isInteger(Math.log2(pageBytes)) && pageBytes >= PAGE_BYTES_MIN && pageBytes <= PAGE_BYTES_MAX
 }
 
+/** @throws `RangeError` unless the page numbers ascend and are below `end`. */
+export function checkPageNumbers(pages: Uint32Array, end: number): void {
+  let last = -1
+  for (const page of pages) {
+    if (!Number.isInteger(page) || page <= last || page >= end)
+      throw new RangeError(`page ${page} after page ${last}: page numbers must ascend and be below ${end}`)
+    last = page
+  }
+}
+
 function badRegion(text: string): DwcpError<HdeErrorCode> {
   return new DwcpError('ERR_HDE_LIMIT', `bad region: its ${text}`)
 }

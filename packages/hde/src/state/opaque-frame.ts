@@ -1,11 +1,10 @@
 import { corrupt, limitExceeded } from '../errors.js'
 import type { Kernels } from '../kernels.js'
-import { CODECS, checkMethod, type Packed, pack, unpack } from '../packing.js'
+import { CODECS, checkMethod, NOTHING, type Packed, pack, unpack } from '../packing.js'
 import { beginFrame, FRAME_KINDS, type OpenFrame, sealFrame } from './frame.js'
 
 /** Opaque state is sent in parts of this length, so that each fits into a frame even if it does not compress. */
 const PART_BYTES = 1024 * 1024
-const NOTHING = new Uint8Array(0)
 
 /** Makes one frame of each part. All but the last say that more follows. `level` means the same as for `pack`. */
 export async function encodeOpaque(

@@ -1,14 +1,12 @@
 import { isUint8Array } from 'node:util/types'
-import { isDwcpError, type LentMemory } from '@dwcp/interface'
-import type { PageFrame, PageImage, PageReader } from '@dwcp/native-rdma/codec'
-import { corrupt } from '../errors.js'
+import type { LentMemory } from '@dwcp/interface'
+import type { PageImage, PageReader } from '@dwcp/native-rdma/codec'
+import { corrupt, unlessCorrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
-import { CODECS, checkMethod, PAGE_DELTA } from '../packing.js'
+import { CODECS, checkMethod, NOTHING, PAGE_DELTA } from '../packing.js'
 import type { OpenFrame } from './frame.js'
 import type { LaidOutRegion, MemoryOf } from './layout.js'
 import { OUTCOMES, type PagesHead, readPagesHead } from './pages-frame.js'
-
-const NOTHING = new Uint8Array(0)
 
 /** Where pages go: to a memory, to a new buffer, or nowhere if their frame has them as they are. */
 export type Destination = MemoryOf | undefined | 'frame'
@@ -54,7 +52,9 @@ export class PagesDecoder {
     }
     const memoryOf = destination === 'frame' ? undefined : destination
     const memory = pages.length === 0 ? undefined : await memoryOf?.(region, ((pages.at(-1) ?? 0) + 1) * pageBytes)
-    const bytes = await this.#read(imageReader ?? this.#plainReader, { ...read, pageBytes, payload: reader.rest(), head, check }, memory)
+    const bytes = await unlessCorrupt('a frame whose pages cannot be decoded, or do not match its check', () =>
+      (imageReader ?? this.#plainReader).read({ ...read, pageBytes, payload: reader.rest(), head, check }, memory),
+    )
     const isPlaced = memory !== undefined && !isUint8Array(memory)
     return isPlaced ? { region, pages, bytes: NOTHING, placed: bytes } : { region, pages, bytes }
   }
@@ -63,16 +63,6 @@ export class PagesDecoder {
   close(): void {
     this.#imageReader?.close()
     this.#plainReader.close()
-  }
-
-  async #read(reader: PageReader, frame: PageFrame, memory: Uint8Array | LentMemory | undefined): Promise<Uint8Array> {
-    try {
-      return await reader.read(frame, memory)
-    } catch (error) {
-      throw isDwcpError(error, 'ERR_NATIVE_CORRUPT')
-        ? corrupt('a frame whose pages cannot be decoded, or do not match its check', {}, error)
-        : error
-    }
   }
 }
 

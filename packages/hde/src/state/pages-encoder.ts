@@ -1,5 +1,6 @@
 import type { PageCopy } from '@dwcp/interface'
 import type { PageBatch, PageImage, TakenPages } from '@dwcp/native-rdma/codec'
+import type { LiveChoice } from '../choice/live-choice.js'
 import type { Kernels } from '../kernels.js'
 import { CODECS, PAGE_DELTA } from '../packing.js'
 import { copiedPages } from './copied-pages.js'
@@ -7,7 +8,7 @@ import type { EncoderCounters } from './encoder-counters.js'
 import { beginFrame, FRAME_KINDS, HASH_BYTES, sealInPlace } from './frame.js'
 import { BATCH_BYTES, IMAGE_BATCH_BYTES, LISTED_BYTES, LISTED_PAGES } from './limits.js'
 import { OUTCOMES, type PagesHead, writePagesHead } from './pages-frame.js'
-import { type ChangedPages, type CostBasedChoice, PayloadChoice } from './payload-choice.js'
+import { type ChangedPages, PayloadChoice } from './payload-choice.js'
 import type { Profile } from './profiles.js'
 
 const NO_PAGES = new Uint32Array(0)
@@ -29,7 +30,7 @@ export interface PagesEncoderParts {
   /** Whether the image has begun with content, of a baseline or of siblings. */
   readonly hasBaseline: boolean
   readonly counters: EncoderCounters
-  readonly costChoice: CostBasedChoice | undefined
+  readonly costChoice: LiveChoice | undefined
 }
 
 /** Turns lists of pages into frames, in jobs off this thread. The constants of limits.ts bound the pages of a frame. */

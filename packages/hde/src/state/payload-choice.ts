@@ -1,7 +1,7 @@
-import type { Clock } from '@dwcp/interface'
 import type { PackedPages, PackOptions, PageBatch } from '@dwcp/native-rdma/codec'
 import type { LiveChoice } from '../choice/live-choice.js'
 import type { PageMethod } from '../choice/methods.js'
+import type { PagesSample } from '../choice/page-features.js'
 import type { Kernels } from '../kernels.js'
 import { CODECS, PAGE_DELTA, pack } from '../packing.js'
 import type { Profile } from './profiles.js'
@@ -20,7 +20,8 @@ const SAMPLE_PAUSE = 7
  */
 const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3 } as const
 
-const RAW = { method: CODECS.raw, level: 0 } as const
+type Packing = Omit<PackOptions, 'spareBytes'>
+const RAW: Packing = { method: CODECS.raw, level: 0 }
 
 /** The changed pages of a batch, with what the choice of a method depends on. */
 export interface ChangedPages {
@@ -35,54 +36,36 @@ export interface ChangedPages {
   readonly sharedMs: number
 }
 
-/** What the choice of a method by its cost needs: the cost model, the rate of the link, and a clock. */
-export interface CostBasedChoice {
-  readonly choice: LiveChoice
-  /** Returns the rate that the link gives to this traffic, or undefined or 0 if it is not known. */
-  readonly bytesPerSecond: () => number | undefined
-  readonly clock: Clock
-}
-
 /** Packs the changed pages of a batch. It chooses the method by its cost if the link's rate is known, and by the profile if not. */
 export class PayloadChoice {
   readonly #kernels: Kernels
-  readonly #costChoice: CostBasedChoice | undefined
+  readonly #costChoice: LiveChoice | undefined
   #pause = 0
 
-  constructor(kernels: Kernels, costChoice: CostBasedChoice | undefined) {
+  constructor(kernels: Kernels, costChoice: LiveChoice | undefined) {
     this.#kernels = kernels
     this.#costChoice = costChoice
   }
 
   async pack(profile: Profile, changed: ChangedPages, spareBytes: (method: number) => number): Promise<PackedPages> {
     const { batch, count, pageBytes, hasFormer, sharedMs } = changed
+    const packWith = (options: Packing): Promise<PackedPages> => batch.pack({ ...options, spareBytes: spareBytes(options.method) })
     const bytesPerSecond = this.#costChoice?.bytesPerSecond() ?? 0
     // The profile `v1` must do what version 1 did, so it never chooses by cost.
     if (this.#costChoice === undefined || !(bytesPerSecond > 0) || profile.name === 'v1' || count === 0) {
       // A datacenter link without a known rate was never filled by what was sent, so it is faster than the codec.
       const isUnfilled = this.#costChoice !== undefined && profile.codec === 'lz4-if-worth-it'
-      const options = isUnfilled ? RAW : await this.#byProfile(profile, changed)
-      return batch.pack({ ...options, spareBytes: spareBytes(options.method) })
+      return packWith(isUnfilled ? RAW : await this.#byProfile(profile, changed))
     }
     const isSteady = !hasFormer && bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= STEADY.toBytesPerSecond
-    if (isSteady && this.#kernels.zstdEncodes)
-      return batch.pack({ method: CODECS.zstd, level: STEADY.level, spareBytes: spareBytes(CODECS.zstd) })
-    const { choice, clock } = this.#costChoice
+    if (isSteady && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.level })
     const payloadBytes = count * pageBytes
-    const chosen = choice.choose(payloadBytes, (most) => ({ ...batch.sample(most), pageBytes, payloadBytes }), {
-      bytesPerSecond,
-      hasOld: profile.delta && hasFormer,
-      zstd: this.#kernels.zstdEncodes,
-      sharedMs,
-    })
-    const method = METHODS[chosen.packing.kind]
-    const startedMs = clock.monotonicMs()
-    const packed = await batch.pack({ method, level: chosen.packing.level, spareBytes: spareBytes(method) })
-    choice.learn(chosen, clock.monotonicMs() - startedMs, packed.payloadBytes)
-    return packed
+    const sample = (mostPages: number): PagesSample => ({ ...batch.sample(mostPages), pageBytes, payloadBytes })
+    const conditions = { bytesPerSecond, hasOld: profile.delta && hasFormer, zstd: this.#kernels.zstdEncodes, sharedMs }
+    return this.#costChoice.pack({ ...conditions, payloadBytes, sample }, ({ kind, level }) => packWith({ method: METHODS[kind], level }))
   }
 
-  async #byProfile({ codec, levelDelta, levelFull, delta }: Profile, changed: ChangedPages): Promise<Omit<PackOptions, 'spareBytes'>> {
+  async #byProfile({ codec, levelDelta, levelFull, delta }: Profile, changed: ChangedPages): Promise<Packing> {
     if (changed.count === 0) return RAW
     if (codec === 'lz4-if-worth-it') return (await this.#sampleCompresses(changed)) ? { method: CODECS.lz4, level: 0 } : RAW
     if (delta && changed.hasImage) return { method: PAGE_DELTA, level: levelDelta }

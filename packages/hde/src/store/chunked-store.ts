@@ -8,7 +8,7 @@ import { chunkedBase, type DeltaBase } from '../delta/base.js'
 import type { HdeErrorCode } from '../errors.js'
 import type { Catalog, HeldChunk, HeldObject, NewChunk, ObjectHead } from './catalog.js'
 import type { ChunkStorage, PackWriter } from './chunk-storage.js'
-import type { Baseline, BaselineStore, PutOptions, StoreStats } from './store.js'
+import type { Baseline, BaselineStore, PutOptions, StoreOptions, StoreStats } from './store.js'
 
 const MAX_NAME_CHARACTERS = 200
 
@@ -33,7 +33,7 @@ export class ChunkedStore<Place> implements BaselineStore {
   #evicted = 0
   #damaged = 0
 
-  constructor(catalog: Catalog<Place>, storage: ChunkStorage<Place>, options: { readonly bytes: number; readonly digest: DigestKind }) {
+  constructor(catalog: Catalog<Place>, storage: ChunkStorage<Place>, options: Required<StoreOptions>) {
     this.catalog = catalog
     this.#storage = storage
     this.#maxBytes = options.bytes
@@ -109,13 +109,10 @@ export class ChunkedStore<Place> implements BaselineStore {
   }
 
   stats(): StoreStats {
-    let [baselines, rawBytes] = [0, 0]
-    for (const { lengthBytes } of this.catalog.objects()) {
-      baselines += 1
-      rawBytes += lengthBytes
-    }
+    const objects = [...this.catalog.objects()]
+    const rawBytes = objects.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
     const counts = { evicted: this.#evicted, damaged: this.#damaged }
-    return { baselines, chunks: this.catalog.chunkCount, rawBytes, keptBytes: this.#storage.keptBytes, ...counts }
+    return { baselines: objects.length, chunks: this.catalog.chunkCount, rawBytes, keptBytes: this.#storage.keptBytes, ...counts }
   }
 
   async close(): Promise<void> {

@@ -1,11 +1,9 @@
-import { checkString } from '@dwcp/base'
-import { checkDigestKind, checkOptions } from '../arguments.js'
+import { checkString, disposeOnError } from '@dwcp/base'
 import { loadDigestOf } from '../chunks/object-digest.js'
 import { Catalog, type HeldChunk } from './catalog.js'
 import { ChunkedStore } from './chunked-store.js'
-import { requireBytes } from './memory-store.js'
 import { PackFiles, type PackPlace } from './pack-files.js'
-import { type BaselineStore, DEFAULT_STORE_BYTES, type StoreOptions } from './store.js'
+import { type BaselineStore, type StoreOptions, storeSettings } from './store.js'
 import { diskFiles, type StoreFiles } from './store-files.js'
 
 /**
@@ -25,11 +23,9 @@ export async function openDiskStore(directory: string, options: StoreOptions = {
 /** Does the same with any {@link StoreFiles}, so that tests can make their calls fail. */
 export async function openStoreOn(files: StoreFiles, directory: string, options: StoreOptions): Promise<ChunkedStore<PackPlace>> {
   checkString('directory', directory)
-  checkOptions(options, { digest: checkDigestKind })
-  const { bytes = DEFAULT_STORE_BYTES, digest = 'blake3' } = options
-  requireBytes(bytes)
+  const { bytes, digest } = storeSettings(options)
   const lock = await files.lock(directory)
-  try {
+  return disposeOnError(lock, async () => {
     const digestOf = await loadDigestOf(digest)
     const storage = new PackFiles(directory, files, digest, digestOf, lock)
     const catalog = new Catalog<PackPlace>(digestOf)
@@ -37,10 +33,7 @@ export async function openStoreOn(files: StoreFiles, directory: string, options:
     const store = new ChunkedStore(catalog, storage, { bytes, digest })
     await store.fit()
     return store
-  } catch (error) {
-    await lock[Symbol.asyncDispose]()
-    throw error
-  }
+  })
 }
 
 async function fill(catalog: Catalog<PackPlace>, storage: PackFiles): Promise<void> {

@@ -1,9 +1,8 @@
-import { checkDigestKind, checkOptions } from '../arguments.js'
 import { loadDigestOf } from '../chunks/object-digest.js'
 import { Catalog } from './catalog.js'
 import type { ChunkStorage, PackWriter } from './chunk-storage.js'
 import { ChunkedStore } from './chunked-store.js'
-import { type BaselineStore, DEFAULT_STORE_BYTES, type StoreOptions } from './store.js'
+import { type BaselineStore, type StoreOptions, storeSettings } from './store.js'
 
 /**
  * Creates a {@link BaselineStore} in memory. Its content is lost when the process ends.
@@ -20,14 +19,8 @@ import { type BaselineStore, DEFAULT_STORE_BYTES, type StoreOptions } from './st
  * @public
  */
 export async function createMemoryStore(options: StoreOptions = {}): Promise<BaselineStore> {
-  checkOptions(options, { digest: checkDigestKind })
-  const { bytes = DEFAULT_STORE_BYTES, digest = 'blake3' } = options
-  requireBytes(bytes)
-  return new ChunkedStore(new Catalog<Uint8Array>(await loadDigestOf(digest)), new MemoryChunks(), { bytes, digest })
-}
-
-export function requireBytes(bytes: number): void {
-  if (!Number.isSafeInteger(bytes) || bytes < 1) throw new RangeError(`bytes is ${bytes}: it must be a positive integer`)
+  const settings = storeSettings(options)
+  return new ChunkedStore(new Catalog<Uint8Array>(await loadDigestOf(settings.digest)), new MemoryChunks(), settings)
 }
 
 class MemoryChunks implements ChunkStorage<Uint8Array> {

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { isSystemError } from '@dwcp/base'
+import { ignoring } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import type { DigestKind } from '../chunks/modes.js'
 import type { DigestOf } from '../chunks/object-digest.js'
@@ -66,7 +66,7 @@ export class PackFiles implements ChunkStorage<PackPlace> {
       const number = Number(PACK_NAME.exec(name)?.[1] ?? Number.NaN)
       if (Number.isNaN(number)) continue
       this.#lastNumber = number
-      const read = await this.#readPack(path)
+      const read = await this.#reading(path, (file) => this.#readPack(path, file))
       if (read === undefined) await this.#files.unlink(path)
       else found.push(read)
     }
@@ -250,11 +250,7 @@ export class PackFiles implements ChunkStorage<PackPlace> {
   }
 
   async #unlink(path: string): Promise<void> {
-    try {
-      await this.#files.unlink(path)
-    } catch (error) {
-      if (!isSystemError(error, 'ENOENT')) throw error
-    }
+    await this.#files.unlink(path).catch(ignoring('ENOENT'))
   }
 
   /** Reads chunks that are next to each other. @returns undefined if their file, or a part of it, is gone. */
@@ -263,37 +259,31 @@ export class PackFiles implements ChunkStorage<PackPlace> {
     if (first === undefined) return undefined
     const { pack, offset } = first.place
     const lengthBytes = chunks.reduce((sum, chunk) => sum + chunk.lengthBytes, 0)
-    try {
-      const file = await this.#files.open(pack.path, 'r')
-      try {
-        const bytes = await file.read(offset, lengthBytes)
-        return bytes.length === lengthBytes ? bytes : undefined
-      } finally {
-        await file.close()
-      }
-    } catch (error) {
-      if (isSystemError(error, 'ENOENT')) return undefined
-      throw error
-    }
+    const bytes = await this.#reading(pack.path, (file) => file.read(offset, lengthBytes)).catch(ignoring('ENOENT'))
+    return bytes?.length === lengthBytes ? bytes : undefined
   }
 
-  async #readPack(path: string): Promise<FoundPack | undefined> {
+  async #reading<Result>(path: string, read: (file: StoreFile) => Promise<Result>): Promise<Result> {
     const file = await this.#files.open(path, 'r')
     try {
-      const fileBytes = await file.size()
-      const tailLength = tailBytes(this.#kind)
-      if (fileBytes < tailLength) return undefined
-      const tail = await file.read(fileBytes - tailLength, tailLength)
-      const tableBytes = tableLength(this.#kind, tail, fileBytes)
-      if (tableBytes === undefined) return undefined
-      const table = readTable(this.#kind, this.#digestOf, await file.read(fileBytes - tailLength - tableBytes, tableBytes), tail)
-      if (table === undefined) return undefined
-      const dataBytes = table.chunks.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
-      if (dataBytes + tableBytes + tailLength !== fileBytes) return undefined
-      return { table, pack: { path, fileBytes, live: new Set() } }
+      return await read(file)
     } finally {
       await file.close()
     }
+  }
+
+  async #readPack(path: string, file: StoreFile): Promise<FoundPack | undefined> {
+    const fileBytes = await file.size()
+    const tailLength = tailBytes(this.#kind)
+    if (fileBytes < tailLength) return undefined
+    const tail = await file.read(fileBytes - tailLength, tailLength)
+    const tableBytes = tableLength(this.#kind, tail, fileBytes)
+    if (tableBytes === undefined) return undefined
+    const table = readTable(this.#kind, this.#digestOf, await file.read(fileBytes - tailLength - tableBytes, tableBytes), tail)
+    if (table === undefined) return undefined
+    const dataBytes = table.chunks.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
+    if (dataBytes + tableBytes + tailLength !== fileBytes) return undefined
+    return { table, pack: { path, fileBytes, live: new Set() } }
   }
 }
 

@@ -30,9 +30,7 @@ export function writeTable(kind: DigestKind, digestOf: DigestOf, { chunks, objec
   writeNames(writer, chunks)
   writer.u8(object === undefined ? 0 : MODE_CODES[object.head.mode])
   if (object !== undefined) {
-    writer.raw(digestBytesOf(kind, object.head.digest) ?? new Uint8Array())
-    const name = Buffer.from(object.head.name)
-    writer.varint(name.length).raw(name)
+    writer.raw(digestBytesOf(object.head.digest)).text(object.head.name)
     writeNames(writer, object.chunks)
   }
   const table = writer.view()
@@ -73,9 +71,7 @@ export function readTable(kind: DigestKind, digestOf: DigestOf, table: Uint8Arra
 
 function writeNames(writer: ByteWriter, names: readonly ChunkName[]): void {
   writer.varint(names.length)
-  for (const { key, lengthBytes } of names) {
-    writer.varint(lengthBytes).raw(Buffer.from(key, 'latin1'))
-  }
+  for (const { key, lengthBytes } of names) writer.varint(lengthBytes).raw(Buffer.from(key, 'latin1'))
 }
 
 function readNames(reader: ByteReader, kind: DigestKind): readonly ChunkName[] {

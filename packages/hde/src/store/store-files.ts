@@ -1,5 +1,5 @@
 import { type FileHandle, mkdir, open, readdir, rename, unlink } from 'node:fs/promises'
-import { syncDirectory, writeAll } from '@dwcp/base'
+import { readInto, syncDirectory, writeAll } from '@dwcp/base'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import type { HdeErrorCode } from '../errors.js'
 
@@ -43,13 +43,7 @@ function storeFile(handle: FileHandle): StoreFile {
     write: (bytes) => writeAll(handle, bytes),
     async read(offset, lengthBytes) {
       const bytes = Buffer.allocUnsafeSlow(lengthBytes)
-      let done = 0
-      while (done < lengthBytes) {
-        const { bytesRead } = await handle.read(bytes, done, lengthBytes - done, offset + done)
-        if (bytesRead === 0) break
-        done += bytesRead
-      }
-      return bytes.subarray(0, done)
+      return bytes.subarray(0, await readInto(handle, offset, bytes))
     },
     size: async () => (await handle.stat()).size,
     sync: () => handle.datasync(),

@@ -1,4 +1,5 @@
 import type { Digest } from '@dwcp/interface'
+import { checkDigestKind, checkOptions } from '../arguments.js'
 import type { ChunkMode, DigestKind } from '../chunks/modes.js'
 import type { DeltaBase } from '../delta/base.js'
 
@@ -75,3 +76,11 @@ export interface StoreOptions {
 
 /** The default of `StoreOptions.bytes`. @public */
 export const DEFAULT_STORE_BYTES: number = 1024 ** 3
+
+/** Checks the options of a store, and fills in the defaults. */
+export function storeSettings(options: StoreOptions): Required<StoreOptions> {
+  checkOptions(options, { digest: checkDigestKind })
+  const { bytes = DEFAULT_STORE_BYTES, digest = 'blake3' } = options
+  if (!Number.isSafeInteger(bytes) || bytes < 1) throw new RangeError(`bytes is ${bytes}: it must be a positive integer`)
+  return { bytes, digest }
+}

@@ -1,4 +1,4 @@
-import { checkString } from '@dwcp/base'
+import { checkString, SerialQueue } from '@dwcp/base'
 import { checkLength, checkLimit, checkOptions } from '../arguments.js'
 import { baselineIdBytes } from './baseline-id.js'
 import { decodeV1Packet, type V1DecodeOptions, type V1Object } from './packet.js'
@@ -48,58 +48,44 @@ const DEFAULT_KEPT_BYTES = 1024 ** 3
  */
 export function createV1Decoder(options: V1DecoderOptions = {}): V1Decoder {
   checkOptions(options, { objectBytes: checkLength, keptBytes: checkLimit })
-  return new Decoder(options)
-}
-
-class Decoder implements V1Decoder {
-  readonly #limit: Pick<V1DecodeOptions, 'objectBytes'>
-  readonly #keptLimitBytes: number
+  const { objectBytes, keptBytes: keptLimitBytes = DEFAULT_KEPT_BYTES } = options
+  const limit = objectBytes === undefined ? {} : { objectBytes }
   /** The last object of each id. The one that was sent last is at the end. */
-  readonly #kept = new Map<string, Uint8Array>()
-  #keptBytes = 0
-  /** The call before, which each call waits for, because a delta needs the object before it. */
-  #last: Promise<unknown> = Promise.resolve()
+  const kept = new Map<string, Uint8Array>()
+  let keptBytes = 0
+  /** Calls run one after the other, because a delta needs the object before it. */
+  const calls = new SerialQueue()
 
-  constructor({ objectBytes, keptBytes = DEFAULT_KEPT_BYTES }: V1DecoderOptions) {
-    this.#limit = objectBytes === undefined ? {} : { objectBytes }
-    this.#keptLimitBytes = keptBytes
+  const drop = (id: string): void => {
+    keptBytes -= kept.get(id)?.length ?? 0
+    kept.delete(id)
   }
-
-  decode(id: string, packet: Uint8Array, options: Pick<V1DecodeOptions, 'lengthBytes' | 'signal'> = {}): Promise<V1Object> {
-    baselineIdBytes(id)
-    checkOptions(options)
-    const decoded = this.#last.then(() => this.#decode(id, packet, options))
-    this.#last = decoded.catch(() => undefined)
-    return decoded
-  }
-
-  forget(id: string): void {
-    checkString('id', id)
-    this.#last = this.#last.then(() => this.#drop(id))
-  }
-
-  async #decode(id: string, packet: Uint8Array, options: V1DecodeOptions): Promise<V1Object> {
-    const last = this.#kept.get(id)
-    // If this packet cannot be decoded, the next delta must find no object.
-    this.#drop(id)
-    const baseline = (named: string): Uint8Array | undefined => (named === id ? last : undefined)
-    const object = await decodeV1Packet(packet, { ...options, ...this.#limit, baseline })
-    this.#keep(id, object.bytes)
-    return object
-  }
-
-  #keep(id: string, bytes: Uint8Array): void {
-    if (bytes.length > this.#keptLimitBytes) return
-    this.#kept.set(id, bytes)
-    this.#keptBytes += bytes.length
-    for (const oldest of this.#kept.keys()) {
-      if (this.#keptBytes <= this.#keptLimitBytes) return
-      this.#drop(oldest)
+  const keep = (id: string, bytes: Uint8Array): void => {
+    if (bytes.length > keptLimitBytes) return
+    kept.set(id, bytes)
+    keptBytes += bytes.length
+    for (const oldest of kept.keys()) {
+      if (keptBytes <= keptLimitBytes) return
+      drop(oldest)
     }
   }
 
-  #drop(id: string): void {
-    this.#keptBytes -= this.#kept.get(id)?.length ?? 0
-    this.#kept.delete(id)
+  return {
+    decode(id, packet, wanted = {}) {
+      baselineIdBytes(id)
+      checkOptions(wanted)
+      return calls.run(async () => {
+        const last = kept.get(id)
+        // If this packet cannot be decoded, the next delta must find no object.
+        drop(id)
+        const object = await decodeV1Packet(packet, { ...wanted, ...limit, baseline: (named) => (named === id ? last : undefined) })
+        keep(id, object.bytes)
+        return object
+      })
+    },
+    forget(id) {
+      checkString('id', id)
+      void calls.run(() => drop(id))
+    },
   }
 }

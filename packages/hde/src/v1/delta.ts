@@ -1,5 +1,5 @@
+import { viewOf } from '../reader-of.js'
 import { BASELINE_ID_LIMIT_BYTES, baselineIdBytes } from './baseline-id.js'
-import { viewOf } from './header.js'
 import type { LoopYield } from './loop-yield.js'
 import { baselineMissing, objectTooLong } from './refusal.js'
 

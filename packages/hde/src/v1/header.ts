@@ -1,11 +1,12 @@
 import { checkBytes } from '@dwcp/base'
+import { viewOf } from '../reader-of.js'
 import { invalidPacket } from './refusal.js'
 
 /** How much a v1 node compressed a packet: with zstd level 0, 3 or 9. The tier does not affect decoding. @public */
 export type V1Tier = 'local' | 'regional' | 'global'
 
 /** The tiers in the order of their numbers on the wire. */
-const TIERS: readonly V1Tier[] = ['local', 'regional', 'global']
+export const TIERS: readonly V1Tier[] = ['local', 'regional', 'global']
 const LENGTH_AT = 8
 export const HEADER_BYTES = 16
 
@@ -13,11 +14,6 @@ export interface Header {
   /** Whether the frame has a delta or an object of which most blocks changed. v1 nodes set the same flag for both. */
   readonly isDelta: boolean
   readonly tier: V1Tier
-}
-
-export function requireTier(tier: V1Tier): V1Tier {
-  if (!TIERS.includes(tier)) throw new RangeError(`tier must be one of ${TIERS.join(', ')}, not ${tier}`)
-  return tier
 }
 
 /** Writes the header into the first 16 bytes of `packet`. The other bytes must be the frame. */
@@ -44,16 +40,11 @@ export function readHeader(packet: Uint8Array): Header {
   return { isDelta: flag === 1, tier }
 }
 
-export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-}
-
 /** The length of the prefix: the number of the block and a length, each in 4 bytes. */
-const PREFIX_BYTES = 8
+export const PREFIX_BYTES = 8
 
 /** The prefix that a v1 node writes before the packet of a disk's block. */
 export interface DiskPrefix {
-  readonly prefixBytes: number
   readonly block: number
   readonly lengthBytes: number
 }
@@ -90,5 +81,5 @@ export function readDiskPrefix(packet: Uint8Array): DiskPrefix | undefined {
   if (packet.length < PREFIX_BYTES + HEADER_BYTES) return undefined
   const view = viewOf(packet)
   const lengthBytes = view.getUint32(4)
-  return lengthBytes === 0 ? undefined : { prefixBytes: PREFIX_BYTES, block: view.getUint32(0), lengthBytes }
+  return lengthBytes === 0 ? undefined : { block: view.getUint32(0), lengthBytes }
 }

@@ -4,7 +4,7 @@ import { checkOptions } from '../arguments.js'
 import { limitExceeded } from '../errors.js'
 import { applyDelta, deltaLimitBytes, makeDelta, readDelta, type V1Baseline } from './delta.js'
 import { decodeFrame, makeFrameAfter } from './frame.js'
-import { HEADER_BYTES, readDiskPrefix, readHeader, requireTier, type V1Tier, writeHeader } from './header.js'
+import { HEADER_BYTES, PREFIX_BYTES, readDiskPrefix, readHeader, TIERS, type V1Tier, writeHeader } from './header.js'
 import { LoopYield } from './loop-yield.js'
 import { invalidPacket, objectTooLong } from './refusal.js'
 
@@ -53,7 +53,6 @@ export interface V1Object {
 }
 
 const LEVELS: Readonly<Record<V1Tier, number>> = { local: 0, regional: 3, global: 9 }
-const DEFAULT_TIER: V1Tier = 'regional'
 const DEFAULT_OBJECT_BYTES = 1024 ** 3
 const TRANSFER_LIMIT_BYTES = 2 ** 32 - 1
 
@@ -78,7 +77,8 @@ export async function encodeV1Packet(object: Uint8Array, options: V1EncodeOption
   checkOptions(options, { baseline: checkObject })
   const { baseline, packetBytes = TRANSFER_LIMIT_BYTES, signal } = options
   checkBytes('object', object)
-  const tier = requireTier(options.tier ?? DEFAULT_TIER)
+  const tier = options.tier ?? 'regional'
+  if (!TIERS.includes(tier)) throw new RangeError(`tier must be one of ${TIERS.join(', ')}, not ${tier}`)
   requireLimit('packetBytes', packetBytes)
   const loopYield = new LoopYield(signal)
   if (baseline !== undefined) checkBytes('baseline.bytes', baseline.bytes)
@@ -108,7 +108,7 @@ export async function decodeV1Packet(packet: Uint8Array, options: V1DecodeOption
   const objectBytes = Math.min(limitBytes, lengthBytes ?? limitBytes)
   const loopYield = new LoopYield(signal)
   const prefix = readDiskPrefix(packet)
-  const bare = prefix === undefined ? packet : packet.subarray(prefix.prefixBytes)
+  const bare = prefix === undefined ? packet : packet.subarray(PREFIX_BYTES)
   const { isDelta, tier } = readHeader(bare)
   const contentBytes = isDelta ? deltaLimitBytes(objectBytes) : objectBytes
   const content = await decodeFrame(bare.subarray(HEADER_BYTES), contentBytes, objectBytes, loopYield)

@@ -22,7 +22,7 @@ export function imitateRule(network: WasteNetwork, steps: readonly Step[], turns
   minimise(network, turns, 0.004, (gradient) => {
     for (let turn = 0; turn < BATCH; turn += 1) {
       const step = steps[Math.floor(random() * steps.length)]
-      if (step) network.addGradient(step.inputs, 0, network.value(step.inputs) - step.fragment, gradient)
+      if (step) network.addGradient(step.inputs, network.value(step.inputs) - step.fragment, gradient)
     }
   })
 }
@@ -45,7 +45,7 @@ export function learnWaste(network: WasteNetwork, steps: readonly Step[], turns:
       if (!step) continue
       const error = network.value(step.inputs) - targetValue(step, target)
       const correction = Math.min(1, 1 / (steps.length * tree.share(number))) ** CORRECTION_POWER
-      network.addGradient(step.inputs, 0, correction * error, gradient)
+      network.addGradient(step.inputs, correction * error, gradient)
       tree.set(number, (Math.abs(error) + MIN_PRIORITY) ** PRIORITY_POWER)
     }
   })

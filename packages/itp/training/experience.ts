@@ -2,6 +2,7 @@ import type { FleetNode, FleetTask } from '@dwcp/interface'
 import { FleetState } from '../src/fleet/fleet-state.js'
 import type { Member } from '../src/fleet/node-state.js'
 import { NodeChooser } from '../src/placement/choose-node.js'
+import { capacityOf, gpuMilliOf } from '../src/replay/task-arrivals.js'
 import { Geography } from '../src/scoring/network-distance.js'
 import type { UtilisationPolicy } from '../src/scoring/utilisation.js'
 import { describeNode, WASTE_INPUTS } from '../src/scoring/waste-forecast.js'
@@ -60,9 +61,8 @@ export function recordFilling(
     if (!latest.has(best.member)) note(best.member)
     fleet.take(task, best.member, best.choice)
     note(best.member)
-    allocated += task.gpu ? task.gpu.count * task.gpu.milli : 0
+    allocated += gpuMilliOf(task)
   }
   for (const step of steps.toReversed()) step.idle = step.next ? step.next.idle : step.free
-  const capacity = nodes.reduce((sum, { gpus }) => sum + 1000 * gpus.length, 0)
-  return { steps, gpuAllocationRatio: (100 * allocated) / capacity }
+  return { steps, gpuAllocationRatio: (100 * allocated) / capacityOf(nodes).gpuMilli }
 }

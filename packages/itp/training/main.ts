@@ -1,4 +1,5 @@
 // Trains the network that this package contains, and measures how good it is on other workloads.
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -6,6 +7,7 @@ import { seededRandom } from '@dwcp/base'
 import type { FleetNode, FleetTask } from '@dwcp/interface'
 import { parseNodes, parseTasks } from '../src/replay/cluster-trace.js'
 import { arrivalsOf, capacityOf } from '../src/replay/task-arrivals.js'
+import type { TrainedWeights } from '../src/scoring/trained-weights.js'
 import type { UtilisationPolicy } from '../src/scoring/utilisation.js'
 import type { WasteNetwork } from '../src/scoring/waste-network.js'
 import { firstNetwork, imitateRule, learnWaste } from './deep-q.js'
@@ -32,11 +34,6 @@ const LATER_RATIO = 2 / 3
 const VALIDATING = 6
 const RULES = ['first-fit', 'fgd', 'fgd-coarse'] as const
 
-interface Cluster {
-  readonly nodes: readonly FleetNode[]
-  readonly tasks: readonly FleetTask[]
-}
-
 main()
 
 function main(): void {
@@ -58,24 +55,28 @@ function main(): void {
     process.exitCode = values.help ? 0 : 2
     return
   }
-  const cluster = { nodes: parseNodes(readFileSync(values.nodes, 'utf8')), tasks: parseTasks(readFileSync(values.tasks, 'utf8')) }
-  const network = train(cluster, Number(values.rounds), Number(values.turns), Number(values.seed))
-  const unseen = compareWithRules(cluster.nodes, values.unseen, network, Number(values.seeds))
+  const [nodes, tasks] = [parseNodes(readFileSync(values.nodes, 'utf8')), parseTasks(readFileSync(values.tasks, 'utf8'))]
+  const network = train(nodes, tasks, Number(values.rounds), Number(values.turns), Number(values.seed))
+  const unseen = compareWithRules(nodes, values.unseen, network, Number(values.seeds))
   if (!values.write) return
   const command = `pnpm --filter @dwcp/itp train --nodes ${basename(values.nodes)} --tasks ${basename(values.tasks)} ${values.unseen.map((file) => `--unseen ${basename(file)}`).join(' ')} --seeds ${values.seeds} --rounds ${values.rounds} --turns ${values.turns} --seed ${values.seed} --write`
   writeFileSync(WEIGHTS, weightsFile(command, unseen, network))
 }
 
 /** Returns the network of the round that was best on variants that were not used for learning. */
-function train({ nodes, tasks }: Cluster, rounds: number, turns: number, seed: number): WasteNetwork {
+function train(nodes: readonly FleetNode[], tasks: readonly FleetTask[], rounds: number, turns: number, seed: number): WasteNetwork {
   const random = seededRandom(seed)
   const network = firstNetwork(random)
-  const validating = Array.from({ length: VALIDATING }, (_, at) => workloadOf({ nodes, tasks }, seededRandom(1000 + at)))
+  const workloadOf = (draw: () => number): { readonly tasks: readonly FleetTask[]; readonly arriving: readonly FleetTask[] } => {
+    const variant = variantOf(tasks, nodes, draw)
+    return { tasks: variant, arriving: arrivalsOf(variant, capacityOf(nodes), 1, draw) }
+  }
+  const validating = Array.from({ length: VALIDATING }, (_, at) => workloadOf(seededRandom(1000 + at)))
   const steps: Step[] = []
   let best = { ratio: 0, weights: network.weights.slice() }
   for (let round = 0; round < rounds; round += 1) {
     for (let filling = 0; filling < (round === 0 ? FIRST_FILLINGS : FILLINGS); filling += 1) {
-      const workload = workloadOf({ nodes, tasks }, random)
+      const workload = workloadOf(random)
       const policy = round > 0 ? 'learned' : filling % 3 === 2 ? 'first-fit' : 'fgd'
       for (const step of recordFilling(nodes, workload.tasks, workload.arriving, policy, network).steps) steps.push(step)
     }
@@ -92,19 +93,7 @@ function train({ nodes, tasks }: Cluster, rounds: number, turns: number, seed: n
   return network
 }
 
-function workloadOf(
-  { nodes, tasks }: Cluster,
-  random: () => number,
-): { readonly tasks: readonly FleetTask[]; readonly arriving: readonly FleetTask[] } {
-  const variant = variantOf(tasks, nodes, random)
-  return { tasks: variant, arriving: arrivalsOf(variant, capacityOf(nodes), 1, random) }
-}
-
-interface Unseen {
-  readonly learned: number
-  readonly rule: number
-  readonly ruleName: UtilisationPolicy
-}
+type Unseen = TrainedWeights['unseen']
 
 /** Returns the mean allocation over all files, with the network and with the rule that is best over all files. */
 function compareWithRules(nodes: readonly FleetNode[], files: readonly string[], network: WasteNetwork, seeds: number): Unseen {

@@ -50,7 +50,8 @@ export interface HorizonOptions {
 /**
  * Forecasts one quantity of a link over one horizon. Each forecast is later compared with the measured value. Three things learn from this:
  * a factor corrects the neural network by the gradient of the relative error, Hedge (Freund and Schapire 1997) weights the network and the
- * simple rules, and the {@link PredictionInterval} is stretched.
+ * simple rules, and the interval between the 10th and the 90th percentile is stretched on each side until one value in ten falls outside of
+ * that side (adaptive conformal inference, Gibbs and Candès 2021).
  */
 export class HorizonForecast {
   /**
@@ -66,7 +67,9 @@ export class HorizonForecast {
   readonly #waiting: Float64Array
   /** The logarithmic weights of the neural network and then of each simple rule. */
   readonly #scores: Float64Array
-  readonly #interval: PredictionInterval
+  /** The factor by which each side of the interval is stretched, as a natural logarithm. */
+  #below: number
+  #above: number
   /** The correction of the neural network for this link, in units of the spread. */
   #factor = 0
 
@@ -79,7 +82,8 @@ export class HorizonForecast {
     this.#waiting = new Float64Array(overlapping * (guesses + 1 + KEPT))
     this.#scores = new Float64Array(guesses + 1).fill(Math.log((1 - trust) / guesses))
     this.#scores[0] = Math.log(trust)
-    this.#interval = new PredictionInterval(neighbour ? neighbour.#interval : { below: stretch, above: stretch })
+    this.#below = neighbour ? neighbour.#below : stretch
+    this.#above = neighbour ? neighbour.#above : stretch
     if (!neighbour) return
     for (const [expert, score] of neighbour.#scores.entries()) this.#scores[expert] = (this.#scores[expert] ?? 0) + NEIGHBOUR_SHARE * score
   }
@@ -93,7 +97,9 @@ export class HorizonForecast {
       const scale = Math.max(value, least)
       this.#correct(this.#waiting[from] ?? 0, value, scale, this.#waiting[rest + SPREAD] ?? 0)
       this.#learn(from, value, scale)
-      this.#interval.learn(value, this.#waiting[rest + LOW] ?? 0, this.#waiting[rest + HIGH] ?? 0)
+      const margin = 1e-9 * value
+      this.#below = adaptStretch(this.#below, value < (this.#waiting[rest + LOW] ?? 0) - margin)
+      this.#above = adaptStretch(this.#above, value > (this.#waiting[rest + HIGH] ?? 0) + margin)
     }
     const corrected = distribution.point * Math.exp(spread * this.#factor)
     this.#mix(corrected, guesses, distribution, least)
@@ -137,8 +143,8 @@ export class HorizonForecast {
     this.point = mixed / sum
     // The neural network gives the width of the interval, and the weighted mean gives its middle.
     const center = this.point + least
-    const upper = stretched((distribution.high + least) / (distribution.point + least), this.#interval.above)
-    const lower = stretched((distribution.point + least) / (distribution.low + least), this.#interval.below)
+    const upper = stretched((distribution.high + least) / (distribution.point + least), this.#above)
+    const lower = stretched((distribution.point + least) / (distribution.low + least), this.#below)
     this.low = Math.max(0, center * Math.exp(-lower) - least)
     this.high = center * Math.exp(upper) - least
     const median = (center * (distribution.median + least)) / (distribution.point + least) - least
@@ -151,28 +157,6 @@ const [MIN, MAX] = [-1.5, 4] as const
 const OUTSIDE = 0.1
 /** The least and the largest width of each side, in natural logarithms. */
 const [MIN_WIDTH, MAX_WIDTH] = [0.002, 5] as const
-
-/**
- * The interval between the 10th and the 90th percentile of a forecast. The interval of a network is stretched on each side until one value
- * in ten falls outside of that side (adaptive conformal inference, Gibbs and Candès 2021).
- */
-class PredictionInterval {
-  /** The factor by which each side is stretched, as a natural logarithm. */
-  below: number
-  above: number
-
-  constructor({ above, below }: Pick<PredictionInterval, 'above' | 'below'>) {
-    this.below = below
-    this.above = above
-  }
-
-  /** Adapts the stretch to a measured value, for which the interval from `low` to `high` was forecast. */
-  learn(value: number, low: number, high: number): void {
-    const margin = 1e-9 * value
-    this.below = adaptStretch(this.below, value < low - margin)
-    this.above = adaptStretch(this.above, value > high + margin)
-  }
-}
 
 /** Returns the width of one side, as a logarithm. @param ratio - The ratio of its ends, by the network. */
 function stretched(ratio: number, stretch: number): number {

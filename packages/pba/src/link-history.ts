@@ -1,5 +1,5 @@
 import { CHANGE_RUN, ChangeDetector } from './change-detector.js'
-import { PATH_INPUTS, PathHistory, type PathObservation } from './path-history.js'
+import { bounded, MIN_SPREAD, mixed, PATH_INPUTS, PathHistory, type PathObservation } from './path-history.js'
 
 /** What a link carried since the observation before. */
 export interface Observation extends PathObservation {
@@ -33,11 +33,7 @@ export const INPUTS: number = 16 + PATH_INPUTS + RECENT
 
 /** Rates below this share of the mean are treated as an outage. */
 const MIN_SHARE = 0.03
-const MAX = 3
-const MIN_SPREAD = 0.01
 const MEGABIT_BYTES = 125_000
-
-const bounded = (value: number): number => Math.max(-MAX, Math.min(MAX, value))
 
 /** Summarises the past of one link in a fixed number of values: simple forecasts, and the inputs of the neural network. */
 export class LinkHistory {
@@ -150,8 +146,4 @@ export class LinkHistory {
     this.#level = level
     guesses[HOLT] = Math.max(0, level + this.#trend)
   }
-}
-
-function mixed(old: number | undefined, value: number, share: number): number {
-  return (old ?? 0) + share * (value - (old ?? 0))
 }

@@ -6,10 +6,10 @@ export interface LstmShape {
 }
 
 /**
- * The offset of each part of the weights. Matrices have a row for each input. The gates are in the order input, forget, candidate, output.
+ * The offset of each part of the weights, which begin with those of the gates. Matrices have a row for each input. The gates are in the
+ * order input, forget, candidate, output.
  */
 export interface LstmLayout {
-  readonly gates: number
   readonly gateBiases: number
   /** The output weights of the hidden state, and then of the inputs, which are connected to the outputs too. */
   readonly readout: number
@@ -21,7 +21,7 @@ export function layoutOf({ cells, inputs, outputs }: LstmShape): LstmLayout {
   const gateBiases = (inputs + cells) * 4 * cells
   const readout = gateBiases + 4 * cells
   const outputBiases = readout + (cells + inputs) * outputs
-  return { gates: 0, gateBiases, readout, outputBiases, length: outputBiases + outputs }
+  return { gateBiases, readout, outputBiases, length: outputBiases + outputs }
 }
 
 export const sigmoid = (value: number): number => 1 / (1 + Math.exp(-value))
@@ -93,8 +93,8 @@ export class Lstm {
       const [gate, here, next, answer] = [step * 4 * cells, step * cells, (step + 1) * cells, step * answers]
       for (let at = 0; at < 4 * cells; at += 1) gates[gate + at] = weights[layout.gateBiases + at] ?? 0
       const known = { values: inputs, first: step * width, stride: 1 }
-      addProduct(gates, gate, 4 * cells, known, weights, layout.gates, width)
-      addProduct(gates, gate, 4 * cells, { values: hidden, first: here, stride: 1 }, weights, layout.gates + width * 4 * cells, cells)
+      addProduct(gates, gate, 4 * cells, known, weights, 0, width)
+      addProduct(gates, gate, 4 * cells, { values: hidden, first: here, stride: 1 }, weights, width * 4 * cells, cells)
       for (let cell = 0; cell < cells; cell += 1) {
         const entering = sigmoid(gates[gate + cell] ?? 0)
         const forget = sigmoid(gates[gate + cells + cell] ?? 0)

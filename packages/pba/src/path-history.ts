@@ -16,15 +16,15 @@ export const WINDOW_GUESSES = 3
 export const LOSS_GUESSES = 3
 const LITTLE_LOSS = 1e-4
 const [QUICK, SLOW] = [0.4, 0.1] as const
-const MIN_SPREAD = 0.01
+export const MIN_SPREAD = 0.01
 const MAX = 3
 /** Shorter round trips are impossible, and are treated as not measured. */
 export const MIN_RTT_MS = 0.001
 
 export const PATH_INPUTS = 9
 
-const bounded = (value: number): number => Math.max(-MAX, Math.min(MAX, value))
-const mixed = (old: number, value: number, share: number): number => old + share * (value - old)
+export const bounded = (value: number): number => Math.max(-MAX, Math.min(MAX, value))
+export const mixed = (old: number | undefined, value: number, share: number): number => (old ?? 0) + share * (value - (old ?? 0))
 
 /** Summarises the round trips, windows and losses of one path: simple forecasts of each, and the inputs of the neural network. */
 export class PathHistory {
@@ -48,7 +48,7 @@ export class PathHistory {
   observe({ cwndBytes = 0, lossRatio, rttMs = 0 }: PathObservation): boolean {
     if (lossRatio !== undefined) {
       for (const [place, share] of [QUICK, SLOW].entries())
-        this.losses[place] = mixed(this.losses[place] ?? 0, lossRatio, this.#hasLosses ? share : 1)
+        this.losses[place] = mixed(this.losses[place], lossRatio, this.#hasLosses ? share : 1)
       this.losses[LOSS_GUESSES - 1] = LITTLE_LOSS
       this.#hasLosses = true
     }
@@ -104,5 +104,5 @@ export class PathHistory {
 function smooth(guesses: Float64Array, value: number): void {
   const isFirst = guesses[0] === 0
   guesses[0] = value
-  for (const [place, share] of [QUICK, SLOW].entries()) guesses[place + 1] = mixed(guesses[place + 1] ?? 0, value, isFirst ? 1 : share)
+  for (const [place, share] of [QUICK, SLOW].entries()) guesses[place + 1] = mixed(guesses[place + 1], value, isFirst ? 1 : share)
 }

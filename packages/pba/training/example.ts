@@ -1,10 +1,4 @@
-import {
-  DISTRIBUTION_OUTPUTS,
-  emptyDistribution,
-  type ForecastDistribution,
-  HORIZONS,
-  readDistribution,
-} from '../src/forecast-distribution.js'
+import { DISTRIBUTION_OUTPUTS, emptyDistribution, HORIZONS, readDistribution } from '../src/forecast-distribution.js'
 import { MIN_SHARE } from '../src/horizon.js'
 import { GUESSES, INPUTS, LinkHistory } from '../src/link-history.js'
 import { sigmoid } from '../src/lstm.js'
@@ -66,7 +60,7 @@ export function examplesOf(traces: readonly Trace[]): readonly Example[] {
 
 /** The weight of each horizon in the loss, and of the quantiles relative to the point. */
 const [HORIZON_SHARES, QUANTILE_SHARE] = [[1, 1, 0.4, 1], 0.3] as const
-const distribution: ForecastDistribution = emptyDistribution()
+const distribution = emptyDistribution()
 
 /**
  * Computes the gradient of the loss by the outputs of one step. The loss of the point is the score itself, the relative error of at most 1.

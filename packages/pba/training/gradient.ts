@@ -1,32 +1,24 @@
-import { addProduct, type Column, type LstmLayout, type LstmShape, layoutOf, type Passage } from '../src/lstm.js'
+import { addProduct, type Column, type LstmShape, layoutOf, type Passage } from '../src/lstm.js'
 
 /** Computes the gradient of an `Lstm` by truncated back-propagation through time (Williams and Peng 1990). */
 export class LstmGradient {
   readonly gradient: Float32Array
   readonly #shape: LstmShape
   readonly #weights: Float32Array
-  readonly #layout: LstmLayout
-  readonly #hiddenBack: Float32Array
-  readonly #cellsBack: Float32Array
-  /** The gradient of the loss by the gates of each step. */
-  #gatesBack = new Float32Array()
 
   constructor(shape: LstmShape, weights: Float32Array) {
     this.#shape = shape
-    this.#layout = layoutOf(shape)
     this.#weights = weights
     this.gradient = new Float32Array(weights.length)
-    this.#hiddenBack = new Float32Array(shape.cells)
-    this.#cellsBack = new Float32Array(shape.cells)
   }
 
   /** Adds to the gradient. @param outputsBack - The gradient of the loss by each output of each step. */
   backward(inputs: Float32Array, steps: number, { cells: kept, gates, hidden }: Passage, outputsBack: Float32Array): void {
     const { cells, inputs: width, outputs: answers } = this.#shape
-    const [weights, layout] = [this.#weights, this.#layout]
-    const [hiddenBack, cellsBack] = [this.#hiddenBack.fill(0), this.#cellsBack.fill(0)]
-    if (this.#gatesBack.length < steps * 4 * cells) this.#gatesBack = new Float32Array(steps * 4 * cells)
-    const gatesBack = this.#gatesBack
+    const [weights, layout] = [this.#weights, layoutOf(this.#shape)]
+    const [hiddenBack, cellsBack] = [new Float32Array(cells), new Float32Array(cells)]
+    /** The gradient of the loss by the gates of each step. */
+    const gatesBack = new Float32Array(steps * 4 * cells)
     for (let step = steps - 1; step >= 0; step -= 1) {
       const [gate, here, next] = [step * 4 * cells, step * cells, (step + 1) * cells]
       for (let row = 0; row < cells; row += 1)
@@ -42,8 +34,7 @@ export class LstmGradient {
         gatesBack[gate + 3 * cells + cell] = (hiddenBack[cell] ?? 0) * squashed * leaving * (1 - leaving)
         cellsBack[cell] = back * forget
       }
-      for (let row = 0; row < cells; row += 1)
-        hiddenBack[row] = dot(gatesBack, gate, weights, layout.gates + (width + row) * 4 * cells, 4 * cells)
+      for (let row = 0; row < cells; row += 1) hiddenBack[row] = dot(gatesBack, gate, weights, (width + row) * 4 * cells, 4 * cells)
     }
     const all = { values: new Float32Array(steps).fill(1), first: 0, stride: 1 }
     const add = (at: number, length: number, column: Column, back: Float32Array): void =>
@@ -52,12 +43,12 @@ export class LstmGradient {
     add(layout.outputBiases, answers, all, outputsBack)
     for (let row = 0; row < width; row += 1) {
       const column = { values: inputs, first: row, stride: width }
-      add(layout.gates + row * 4 * cells, 4 * cells, column, gatesBack)
+      add(row * 4 * cells, 4 * cells, column, gatesBack)
       add(layout.readout + (cells + row) * answers, answers, column, outputsBack)
     }
     for (let row = 0; row < cells; row += 1) {
       // The hidden state after a step is an input of the next one.
-      add(layout.gates + (width + row) * 4 * cells, 4 * cells, { values: hidden, first: row, stride: cells }, gatesBack)
+      add((width + row) * 4 * cells, 4 * cells, { values: hidden, first: row, stride: cells }, gatesBack)
       add(layout.readout + row * answers, answers, { values: hidden, first: cells + row, stride: cells }, outputsBack)
     }
   }

@@ -3,8 +3,6 @@ import { LinkForecasts } from '../src/link-forecasts.js'
 import type { Lstm } from '../src/lstm.js'
 import { meanOf, meanScores, replay, type ScoreTable } from '../src/scores.js'
 import type { Trace } from '../src/traces.js'
-import { type PathErrors, replayPath } from './path-errors.js'
-import { replayTransfers, type TransferErrors } from './transfers.js'
 
 /** A trained network, and the traces that it was not trained on, by family. */
 export interface KeptOut {
@@ -30,9 +28,10 @@ export function neededStretches(networks: readonly KeptOut[]): readonly number[]
 
 function worstDistance(all: readonly KeptOut[], horizon: number, stretch: number): number {
   const stretches = HORIZONS.map(() => stretch)
-  const coverages = byFamily(
+  const coverages = replayFamilies(
     all,
-    (trace, lstm) => replay(trace, new LinkForecasts({ lstm, stretches }), [horizon])?.scores['pba']?.[`h${horizon}`]?.coverage,
+    stretches,
+    (trace, link) => replay(trace, link, [horizon])?.scores['pba']?.[`h${horizon}`]?.coverage,
   )
   return Math.max(0, ...[...coverages.values()].flatMap((some) => (some.length > 0 ? Math.abs(meanOf(some) - COVERAGE) : [])))
 }
@@ -44,31 +43,23 @@ export const SCORED_HORIZONS = [1, 2, 5, 20] as const
 export function scoresBySeed(all: readonly KeptOut[], stretches: readonly number[]): readonly Readonly<Record<string, ScoreTable>>[] {
   const seeds = [...new Set(all.map(({ seed }) => seed))]
   return seeds.map((seed) => {
-    const tables = byFamily(
-      all.filter((one) => one.seed === seed),
-      (trace, lstm) => replay(trace, new LinkForecasts({ lstm, stretches }), SCORED_HORIZONS)?.scores,
-    )
+    const own = all.filter((one) => one.seed === seed)
+    const tables = replayFamilies(own, stretches, (trace, link) => replay(trace, link, SCORED_HORIZONS)?.scores)
     return Object.fromEntries([...tables].map(([family, scores]) => [family, meanScores(scores)]))
   })
 }
 
-export function transfersOf(all: readonly KeptOut[], stretches: readonly number[]): ReadonlyMap<string, readonly TransferErrors[]> {
-  return byFamily(all, (trace, lstm) => replayTransfers(trace, new LinkForecasts({ lstm, stretches })))
-}
-
-export function pathsOf(all: readonly KeptOut[], stretches: readonly number[]): ReadonlyMap<string, readonly PathErrors[]> {
-  return byFamily(all, (trace, lstm) => replayPath(trace, new LinkForecasts({ lstm, stretches })))
-}
-
-function byFamily<Result>(
+/** Replays each trace with a new forecast by the network that was not trained on it, and collects the results of each family. */
+export function replayFamilies<Result>(
   all: readonly KeptOut[],
-  use: (trace: Trace, lstm: Lstm) => Result | undefined,
+  stretches: readonly number[],
+  use: (trace: Trace, link: LinkForecasts) => Result | undefined,
 ): ReadonlyMap<string, readonly Result[]> {
   const results = new Map<string, readonly Result[]>()
   for (const { families, lstm } of all)
-    for (const [family, traces] of families)
-      results.set(family, [...(results.get(family) ?? []), ...traces.flatMap((trace) => listOf(use(trace, lstm)))])
+    for (const [family, traces] of families) {
+      const found = traces.map((trace) => use(trace, new LinkForecasts({ lstm, stretches }))).filter((result) => result !== undefined)
+      results.set(family, [...(results.get(family) ?? []), ...found])
+    }
   return results
 }
-
-const listOf = <Value>(value: Value | undefined): readonly Value[] => (value === undefined ? [] : [value])

@@ -1,4 +1,5 @@
 // Trains the networks that this package contains, and measures how well they forecast links that they were not trained on.
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -9,10 +10,12 @@ import { Lstm } from '../src/lstm.js'
 import { SHAPE } from '../src/model.js'
 import { parseTraces, type Trace } from '../src/traces.js'
 import { examplesOf } from './example.js'
-import { type KeptOut, neededStretches, pathsOf, scoresBySeed, transfersOf } from './kept-out.js'
+import { type KeptOut, neededStretches, replayFamilies, scoresBySeed } from './kept-out.js'
 import { trainNetwork } from './network.js'
+import { replayPath } from './path-errors.js'
 import { pathLines, scoreLines, transferLines } from './report.js'
 import { steadyLinks } from './steady-links.js'
+import { replayTransfers } from './transfers.js'
 
 const HELP = `pnpm --filter @dwcp/pba train --traces DIR [options]
 
@@ -90,8 +93,8 @@ async function main(): Promise<void> {
   const stretches = neededStretches(keptOut)
   const scores = scoresBySeed(keptOut, stretches)
   if (values.json) process.stdout.write(`${JSON.stringify(scores)}\n`)
-  const lines = [...scoreLines(scores), ...transferLines(transfersOf(keptOut, stretches)), ...pathLines(pathsOf(keptOut, stretches))]
-  for (const line of lines) process.stderr.write(`${line}\n`)
+  const [transfers, paths] = [replayFamilies(keptOut, stretches, replayTransfers), replayFamilies(keptOut, stretches, replayPath)]
+  for (const line of [...scoreLines(scores), ...transferLines(transfers), ...pathLines(paths)]) process.stderr.write(`${line}\n`)
   const whole = outcomes.find(({ task }) => task.part === undefined)
   if (values.write !== undefined && whole) write(values.write, settings, { weights: whole.weights, stretches })
 }

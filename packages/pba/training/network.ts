@@ -30,7 +30,7 @@ export function trainNetwork(families: readonly Family[], { epochs, seed }: Trai
   const passage = lstm.passage(SPAN)
   const back = new Float32Array(SPAN * SHAPE.outputs)
   const average = new Float32Array(weights.length)
-  const optimizer = new Adam(weights.length)
+  const optimize = adamFor(weights)
   const pick = pickerOf(families, random)
   const streams = Array.from({ length: STREAMS }, pick)
   const spans = families.flat().reduce((sum, { steps }) => sum + Math.ceil(steps / SPAN), 0)
@@ -55,7 +55,7 @@ export function trainNetwork(families: readonly Family[], { epochs, seed }: Trai
     }
     const way = turn / turns
     // The learning rate rises for a short time and then falls by half a cosine (Loshchilov and Hutter 2017).
-    optimizer.step(weights, gradient, RATE * (way < 0.05 ? way / 0.05 : 0.51 + 0.5 * Math.cos(Math.PI * way)))
+    optimize(gradient, RATE * (way < 0.05 ? way / 0.05 : 0.51 + 0.5 * Math.cos(Math.PI * way)))
     if (turn >= averaged)
       for (const [place, weight] of weights.entries())
         average[place] = (average[place] ?? 0) + (weight - (average[place] ?? 0)) / (turn - averaged + 1)
@@ -101,27 +101,20 @@ function firstWeights(random: () => number): Float32Array {
 }
 
 /** Adam with decoupled weight decay (Loshchilov and Hutter 2019). Gradients are scaled to a length of at most 1. */
-class Adam {
-  readonly #means: Float32Array
-  readonly #squares: Float32Array
-  #turns = 0
-
-  constructor(length: number) {
-    this.#means = new Float32Array(length)
-    this.#squares = new Float32Array(length)
-  }
-
-  step(weights: Float32Array, gradient: Float32Array, rate: number): void {
-    this.#turns += 1
+function adamFor(weights: Float32Array): (gradient: Float32Array, rate: number) => void {
+  const [means, squares] = [new Float32Array(weights.length), new Float32Array(weights.length)]
+  let turns = 0
+  return (gradient, rate) => {
+    turns += 1
     const length = Math.sqrt(gradient.reduce((sum, value) => sum + value * value, 0))
     const factor = 1 / Math.max(STREAMS * SPAN, length)
-    const [first, second] = [1 - 0.9 ** this.#turns, 1 - 0.999 ** this.#turns]
+    const [first, second] = [1 - 0.9 ** turns, 1 - 0.999 ** turns]
     for (let at = 0; at < weights.length; at += 1) {
       const slope = factor * (gradient[at] ?? 0)
-      const mean = 0.9 * (this.#means[at] ?? 0) + 0.1 * slope
-      const square = 0.999 * (this.#squares[at] ?? 0) + 0.001 * slope * slope
-      this.#means[at] = mean
-      this.#squares[at] = square
+      const mean = 0.9 * (means[at] ?? 0) + 0.1 * slope
+      const square = 0.999 * (squares[at] ?? 0) + 0.001 * slope * slope
+      means[at] = mean
+      squares[at] = square
       const weight = weights[at] ?? 0
       weights[at] = weight - rate * (mean / first / (Math.sqrt(square / second) + 1e-8) + DECAY * weight)
     }

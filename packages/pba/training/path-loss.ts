@@ -4,7 +4,6 @@ import {
   emptyPathDistribution,
   LOSS,
   PATH_OUTPUTS,
-  type PathDistribution,
   RTT_ABOVE,
   RTT_BELOW,
   readPathDistribution,
@@ -45,7 +44,7 @@ export function measurePath({ observations }: Trace): MeasuredPath {
 
 /** The weights in the loss, relative to the rate, which matters most. */
 const [RTT_SHARE, WINDOW_SHARE, LOSS_SHARE] = [0.2, 0.1, 2] as const
-const distribution: PathDistribution = emptyPathDistribution()
+const distribution = emptyPathDistribution()
 
 /**
  * Computes the gradient by the outputs for the path. The loss is the pinball loss of logarithms, and for lost packets the deviance of a
@@ -62,31 +61,22 @@ export function pathLossGradient(
   for (const horizon of HORIZONS.keys()) {
     const place = from + horizon * PATH_OUTPUTS
     readPathDistribution(outputs, place, known, distribution)
-    const rtt = actual.rtts[horizon]?.[step]
-    if (rtt !== undefined && distribution.rtt.median > 0) {
-      const pinball = (quantile: number, level: number): number => RTT_SHARE * (quantile > rtt ? 1 - level : -level)
-      const [low, median, high] = [
-        pinball(distribution.rtt.low, 0.1),
-        pinball(distribution.rtt.median, 0.5),
-        pinball(distribution.rtt.high, 0.9),
-      ]
-      weightsGradient(back, place, known.rtts, distribution.rtt.shares, distribution.rtt.mixed, low + median + high)
+    const { rtt, window, lossRatio, lossShares } = distribution
+    const [rttMs, cwndBytes, loss] = [actual.rtts[horizon]?.[step], actual.windows[horizon]?.[step], actual.losses[horizon]?.[step]]
+    if (rttMs !== undefined && rtt.median > 0) {
+      const pinball = (quantile: number, level: number): number => RTT_SHARE * (quantile > rttMs ? 1 - level : -level)
+      const [low, median, high] = [pinball(rtt.low, 0.1), pinball(rtt.median, 0.5), pinball(rtt.high, 0.9)]
+      weightsGradient(back, place, known.rtts, rtt.shares, rtt.mixed, low + median + high)
       back[place + known.rtts.length] = known.spread * (low + median + high)
       back[place + RTT_BELOW] = -known.spread * low * sigmoid(outputs[place + RTT_BELOW] ?? 0)
       back[place + RTT_ABOVE] = known.spread * high * sigmoid(outputs[place + RTT_ABOVE] ?? 0)
     }
-    const window = actual.windows[horizon]?.[step]
-    if (window !== undefined && distribution.window.median > 0) {
-      const slope = WINDOW_SHARE * (distribution.window.median > window ? 0.5 : -0.5)
-      weightsGradient(back, place + WINDOW, known.windows, distribution.window.shares, distribution.window.mixed, slope)
+    if (cwndBytes !== undefined && window.median > 0) {
+      const slope = WINDOW_SHARE * (window.median > cwndBytes ? 0.5 : -0.5)
+      weightsGradient(back, place + WINDOW, known.windows, window.shares, window.mixed, slope)
       back[place + WINDOW + known.windows.length] = WINDOW_SPREAD * slope
     }
-    const loss = actual.losses[horizon]?.[step]
-    if (loss !== undefined) {
-      const { lossRatio } = distribution
-      const slope = LOSS_SHARE * (lossRatio - loss)
-      weightsGradient(back, place + LOSS, known.losses, distribution.lossShares, lossRatio, slope)
-    }
+    if (loss !== undefined) weightsGradient(back, place + LOSS, known.losses, lossShares, lossRatio, LOSS_SHARE * (lossRatio - loss))
   }
 }
 

@@ -11,20 +11,12 @@ export const sumOf = (variables: readonly number[]): readonly Term[] => variable
 
 /** Maximises a sum of variables, under bounds for other sums. HiGHS solves it (Huangfu and Hall 2018). */
 export class LinearProgram {
-  readonly #worth: number[] = []
-  readonly #most: number[] = []
-  readonly #isWhole: boolean[] = []
+  readonly #variables: { readonly worth: number; readonly most: number; readonly isWhole: boolean }[] = []
   readonly #rows: { readonly terms: readonly Term[]; readonly least: number; readonly most: number }[] = []
-
-  get size(): number {
-    return this.#worth.length
-  }
 
   /** Adds a variable from 0 to `most`. @param worth - Its factor in the sum that is maximised. @returns its number */
   variable(worth: number, most: number, isWhole: boolean): number {
-    this.#most.push(most)
-    this.#isWhole.push(isWhole)
-    return this.#worth.push(worth) - 1
+    return this.#variables.push({ worth, most, isWhole }) - 1
   }
 
   atMost(most: number, terms: readonly Term[]): void {
@@ -37,29 +29,30 @@ export class LinearProgram {
 
   /** @returns the value of each variable, the sum, and whether it is proven to be the largest. */
   async solve(timeoutMs: number): Promise<{ readonly values: Float64Array; readonly worth: number; readonly isProven: boolean }> {
-    const highs = await solver()
+    loaded ??= load()
+    const highs = await loaded
     const starts = [0]
     for (const { terms } of this.#rows) starts.push((starts.at(-1) ?? 0) + terms.length)
     const entries = this.#rows.flatMap(({ terms }) => terms)
     const { continuous, integer } = highs.constants.variableType
     using model = highs.createModel({
-      numCols: this.size,
+      numCols: this.#variables.length,
       numRows: this.#rows.length,
       sense: highs.constants.objectiveSense.maximize,
-      colCost: this.#worth,
-      colLower: this.#worth.map(() => 0),
-      colUpper: this.#most,
+      colCost: this.#variables.map(({ worth }) => worth),
+      colLower: this.#variables.map(() => 0),
+      colUpper: this.#variables.map(({ most }) => most),
       rowLower: this.#rows.map(({ least }) => least),
       rowUpper: this.#rows.map(({ most }) => most),
       matrix: {
         format: 'csr',
         numRows: this.#rows.length,
-        numCols: this.size,
+        numCols: this.#variables.length,
         starts,
         indices: entries.map(({ variable }) => variable),
         values: entries.map(({ factor }) => factor),
       },
-      integrality: this.#isWhole.map((isWhole) => (isWhole ? integer : continuous)),
+      integrality: this.#variables.map(({ isWhole }) => (isWhole ? integer : continuous)),
     })
     // By default, HiGHS calls a solution optimal that is within 0.01 % of the optimum.
     model.options.set({ output_flag: false, time_limit: timeoutMs / 1000, mip_rel_gap: 0, mip_abs_gap: 0 })
@@ -70,11 +63,6 @@ export class LinearProgram {
 }
 
 let loaded: Promise<Highs> | undefined
-
-function solver(): Promise<Highs> {
-  loaded ??= load()
-  return loaded
-}
 
 async function load(): Promise<Highs> {
   const { default: highs } = await import('highs')

@@ -4,7 +4,7 @@ import type { Constraint } from '../fleet/constraint.js'
 import type { FleetState } from '../fleet/fleet-state.js'
 import { checkTask } from '../fleet/validate.js'
 import type { UtilisationPolicy } from '../scoring/utilisation.js'
-import type { Chosen, NodeChooser } from './choose-node.js'
+import type { NodeChooser } from './choose-node.js'
 import { constraintsOf } from './constraints.js'
 import type { ObjectiveTerm } from './objectives.js'
 import { cheapestPreemption, sizeOf } from './preemption.js'
@@ -116,27 +116,17 @@ export class PlacementBatch {
   #place(task: FleetTask, priority: number, undo: (() => void)[]): Placement | Unschedulable {
     this.#choice.demand.observe(task)
     const [best, ...others] = this.#choice.best(task, 1 + RUNNERS_UP)
-    if (best) return this.#commit(task, best, others, [], undo)
-    const preemption = this.#fleet.hasLowerPriority(priority) ? cheapestPreemption(task, priority, this.#fleet, this.#choice) : undefined
-    if (preemption === undefined) return { task: task.id, unplaceable: this.#choice.refusals(task) }
-    for (const placed of preemption.leaving) this.#fleet.release(placed.task.id)
-    undo.push(() => {
-      for (const placed of preemption.leaving) this.#fleet.restore(placed)
-    })
-    const there = this.#choice.score(task, this.#choice.kindOf(task), preemption.member)
-    const preempted = preemption.leaving.map((placed) => placed.task)
-    return this.#commit(task, there, [], preempted, undo)
-  }
-
-  #commit(
-    task: FleetTask,
-    { choice, member, score, terms }: Chosen,
-    others: readonly Chosen[],
-    preempted: readonly FleetTask[],
-    undo: (() => void)[],
-  ): Placement {
+    const mayPreempt = best === undefined && this.#fleet.hasLowerPriority(priority)
+    const preemption = mayPreempt ? cheapestPreemption(task, priority, this.#fleet, this.#choice) : undefined
+    for (const placed of preemption?.leaving ?? []) this.#fleet.release(placed.task.id)
+    const chosen = preemption ? this.#choice.score(task, this.#choice.kindOf(task), preemption.member) : best
+    if (chosen === undefined) return { task: task.id, unplaceable: this.#choice.refusals(task) }
+    const { choice, member, score, terms } = chosen
     const { devices } = this.#fleet.take(task, member, choice)
-    undo.push(() => this.#fleet.release(task.id))
+    undo.push(() => {
+      this.#fleet.release(task.id)
+      for (const placed of preemption?.leaving ?? []) this.#fleet.restore(placed)
+    })
     const runnersUp = others.map((other) => ({ node: other.member.node.id, score: other.score }))
     const placement: Placement = {
       task: task.id,
@@ -146,7 +136,7 @@ export class PlacementBatch {
       constraints: constraintsOf(task),
       explanation: terms,
       runnersUp,
-      preempted,
+      preempted: preemption?.leaving.map((placed) => placed.task) ?? [],
       policy: this.#policy,
     }
     fleets.set(placement, this.#fleet)

@@ -4,7 +4,7 @@ import type { FleetState } from '../fleet/fleet-state.js'
 import type { Member, PlacedTask } from '../fleet/node-state.js'
 import { checkNames, checkTasks } from '../fleet/validate.js'
 import type { NodeChooser } from './choose-node.js'
-import { canLeave, sizeOf, tasksToRemove } from './preemption.js'
+import { canLeave, type Preemption, sizeOf, tasksToRemove } from './preemption.js'
 
 /** The goals and limits of a plan. @public */
 export interface RebalanceOptions {
@@ -183,9 +183,9 @@ export class Rebalancing {
   }
 
   /** Returns the nodes on which room can be made, those with the least to move first. */
-  #preemptions(task: FleetTask): readonly { readonly member: Member; readonly leaving: readonly PlacedTask[] }[] {
+  #preemptions(task: FleetTask): readonly Preemption[] {
     const kind = this.#choice.kindOf(task)
-    const rooms: { readonly member: Member; readonly leaving: readonly PlacedTask[]; readonly cost: number }[] = []
+    const rooms: (Preemption & { readonly cost: number })[] = []
     for (const member of this.#fleet.members.values()) {
       if (!this.#isOpen(member) || kind.verdict(member.state.condition.site).refusal !== undefined) continue
       const movable = [...member.tasks.values()].filter((placed) => !this.#planned.has(placed) && canLeave(placed, task))

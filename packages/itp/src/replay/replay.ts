@@ -4,7 +4,7 @@ import type { ItpErrorCode } from '../errors.js'
 import { CONSTRAINTS, type Constraint } from '../fleet/constraint.js'
 import { checkCluster } from '../fleet/validate.js'
 import type { Placement, Unschedulable } from '../placement/place-tasks.js'
-import { createPlacer, type Fleet, type Placer, type PlacerOptions } from '../placement/placer.js'
+import { createPlacer, type PlacerOptions } from '../placement/placer.js'
 import type { RecordedTask } from './cluster-trace.js'
 import { type Amounts, arrivalsOf, capacityOf, gpuMilliOf } from './task-arrivals.js'
 
@@ -44,19 +44,49 @@ export function replayCluster(options: ClusterReplayOptions): ClusterReplay {
   const placer = createPlacer({ workload: tasks, ...options })
   const fleet = placer.fleet()
   for (const node of nodes) fleet.upsert(node)
-  const filling = new ClusterFilling(placer, fleet, onDecision)
   const capacity = capacityOf(nodes)
-  let allocated: Amounts
-  if (departures) allocated = replayTimes(tasks, filling, Math.floor(moveRatio * tasks.length))
-  else {
-    const arriving = arrivalsOf(tasks, capacity, arrivalRatio, seededRandom(seed))
-    for (const task of arriving) filling.place(task, Math.floor(moveRatio * arriving.length))
-    allocated = filling.allocated
+  const arriving = departures ? tasks : arrivalsOf(tasks, capacity, arrivalRatio, seededRandom(seed))
+  const allocated = { gpuMilli: 0, cpuMilli: 0 }
+  const latenciesMs: number[] = []
+  const unplaced: Partial<Record<Constraint, number>> = {}
+  let moved = 0
+
+  const count = (task: FleetTask, sign: 1 | -1): void => {
+    allocated.gpuMilli += sign * gpuMilliOf(task)
+    allocated.cpuMilli += sign * task.demand.cpuMilli
   }
+  const makeRoom = (task: FleetTask): boolean => {
+    const maxMoves = Math.floor(moveRatio * arriving.length) - moved
+    if (maxMoves <= 0) return false
+    const { moves, placed } = placer.rebalance(fleet, { maxMoves, waiting: [task] })
+    if (placed.length === 0) return false
+    for (const { devices, task: one, to } of [...moves, ...placed]) fleet.assign(one, to, devices)
+    moved += moves.length
+    return true
+  }
+  const place = (task: FleetTask): void => {
+    const startMs = performance.now()
+    const decision = placer.place(task, fleet)
+    latenciesMs.push(performance.now() - startMs)
+    onDecision?.(decision)
+    if (!('unplaceable' in decision) || makeRoom(task)) return count(task, 1)
+    const nodesBy = (constraint: Constraint): number => decision.unplaceable[constraint] ?? 0
+    const [reason = 'cpu'] = CONSTRAINTS.filter(nodesBy).toSorted((one, other) => nodesBy(other) - nodesBy(one))
+    unplaced[reason] = (unplaced[reason] ?? 0) + 1
+  }
+  const release = (task: FleetTask): void => {
+    if (fleet.release(task.id)) count(task, -1)
+  }
+
+  if (!departures) for (const task of arriving) place(task)
+  const { gpuMilli, cpuMilli } = departures ? replayTimes(tasks, { allocated, place, release }) : allocated
   return {
-    gpuAllocationRatio: capacity.gpuMilli > 0 ? (100 * allocated.gpuMilli) / capacity.gpuMilli : 0,
-    cpuAllocationRatio: (100 * allocated.cpuMilli) / capacity.cpuMilli,
-    ...filling.counts,
+    gpuAllocationRatio: capacity.gpuMilli > 0 ? (100 * gpuMilli) / capacity.gpuMilli : 0,
+    cpuAllocationRatio: (100 * cpuMilli) / capacity.cpuMilli,
+    arrived: latenciesMs.length,
+    moved,
+    unplaced,
+    latenciesMs: Float64Array.from(latenciesMs),
   }
 }
 
@@ -70,8 +100,15 @@ export function checkReplay(options: ClusterReplayOptions): void {
   for (const task of options.tasks) checkFields(task.id, task, {}, { createdS: checkNumber, deletedS: checkNumber })
 }
 
+/** A cluster that is being filled, and what is allocated in it now. */
+interface ClusterFilling {
+  readonly allocated: Amounts
+  place(task: FleetTask): void
+  release(task: FleetTask): void
+}
+
 /** Places and releases tasks at their recorded times. @returns the mean allocation over time */
-function replayTimes(tasks: readonly RecordedTask[], filling: ClusterFilling, mostMoves: number): Amounts {
+function replayTimes(tasks: readonly RecordedTask[], filling: ClusterFilling): Amounts {
   if (tasks.every(({ createdS, deletedS }) => createdS === undefined && deletedS === undefined))
     throw new DwcpError<ItpErrorCode>('ERR_ITP_TRACE', 'no task has a time: departures need the columns creation_time and deletion_time')
   // A task without a creation time was there from the beginning.
@@ -92,64 +129,11 @@ function replayTimes(tasks: readonly RecordedTask[], filling: ClusterFilling, mo
     gpuMilli += seconds * filling.allocated.gpuMilli
     cpuMilli += seconds * filling.allocated.cpuMilli
     beforeS = atS
-    if (isComing) filling.place(task, mostMoves)
+    if (isComing) filling.place(task)
     else filling.release(task)
   }
   const allS = beforeS - firstS
   // All tasks arrived at the same time, and none left.
   if (allS === 0) return filling.allocated
   return { gpuMilli: gpuMilli / allS, cpuMilli: cpuMilli / allS }
-}
-
-/** Places tasks in a cluster and counts what is allocated. */
-class ClusterFilling {
-  readonly #placer: Placer
-  readonly #fleet: Fleet
-  readonly #onDecision: ClusterReplayOptions['onDecision']
-  readonly #latenciesMs: number[] = []
-  readonly #unplaced: Partial<Record<Constraint, number>> = {}
-  #moved = 0
-  allocated: Amounts = { gpuMilli: 0, cpuMilli: 0 }
-
-  constructor(placer: Placer, fleet: Fleet, onDecision: ClusterReplayOptions['onDecision']) {
-    this.#placer = placer
-    this.#fleet = fleet
-    this.#onDecision = onDecision
-  }
-
-  get counts(): Pick<ClusterReplay, 'arrived' | 'latenciesMs' | 'moved' | 'unplaced'> {
-    const latenciesMs = Float64Array.from(this.#latenciesMs)
-    return { arrived: latenciesMs.length, moved: this.#moved, unplaced: this.#unplaced, latenciesMs }
-  }
-
-  /** @param mostMoves - The most moves, over the whole replay, to make room for tasks that fit nowhere. */
-  place(task: FleetTask, mostMoves: number): void {
-    const startMs = performance.now()
-    const decision = this.#placer.place(task, this.#fleet)
-    this.#latenciesMs.push(performance.now() - startMs)
-    this.#onDecision?.(decision)
-    if ('unplaceable' in decision && !this.#makeRoom(task, mostMoves - this.#moved)) {
-      const nodesBy = (constraint: Constraint): number => decision.unplaceable[constraint] ?? 0
-      const [reason = 'cpu'] = CONSTRAINTS.filter(nodesBy).toSorted((one, other) => nodesBy(other) - nodesBy(one))
-      this.#unplaced[reason] = (this.#unplaced[reason] ?? 0) + 1
-    } else this.#count(task, 1)
-  }
-
-  release(task: FleetTask): void {
-    if (this.#fleet.release(task.id)) this.#count(task, -1)
-  }
-
-  #count(task: FleetTask, sign: 1 | -1): void {
-    const { gpuMilli, cpuMilli } = this.allocated
-    this.allocated = { gpuMilli: gpuMilli + sign * gpuMilliOf(task), cpuMilli: cpuMilli + sign * task.demand.cpuMilli }
-  }
-
-  #makeRoom(task: FleetTask, maxMoves: number): boolean {
-    if (maxMoves <= 0) return false
-    const { moves, placed } = this.#placer.rebalance(this.#fleet, { maxMoves, waiting: [task] })
-    if (placed.length === 0) return false
-    for (const { devices, task: one, to } of [...moves, ...placed]) this.#fleet.assign(one, to, devices)
-    this.#moved += moves.length
-    return true
-  }
 }

@@ -24,7 +24,7 @@ export class WasteNetwork {
     this.hidden = new Float64Array(units)
   }
 
-  value(inputs: Float64Array, from = 0): number {
+  value(inputs: Float64Array): number {
     const { hidden, inputs: width, units, weights } = this
     // Four sums are computed side by side, because each addition has to wait for the one before it.
     for (let unit = 0; unit < units; unit += TOGETHER) {
@@ -35,7 +35,7 @@ export class WasteNetwork {
       let three = weights[third + width] ?? 0
       let four = weights[fourth + width] ?? 0
       for (let at = 0; at < width; at += 1) {
-        const input = inputs[from + at] ?? 0
+        const input = inputs[at] ?? 0
         one += (weights[row + at] ?? 0) * input
         two += (weights[second + at] ?? 0) * input
         three += (weights[third + at] ?? 0) * input
@@ -52,13 +52,13 @@ export class WasteNetwork {
   }
 
   /** Adds `slope` times the gradient of the output by each weight. The last call of `value` must have had the same inputs. */
-  addGradient(inputs: Float64Array, from: number, slope: number, gradient: Float64Array): void {
+  addGradient(inputs: Float64Array, slope: number, gradient: Float64Array): void {
     const { hidden, inputs: width, units, weights } = this
     for (let unit = 0; unit < units; unit += 1) {
       const row = unit * (width + 2)
       const answer = hidden[unit] ?? 0
       const back = slope * (weights[row + width + 1] ?? 0) * (answer > 0 ? 1 : LEAK)
-      for (let at = 0; at < width; at += 1) gradient[row + at] = (gradient[row + at] ?? 0) + back * (inputs[from + at] ?? 0)
+      for (let at = 0; at < width; at += 1) gradient[row + at] = (gradient[row + at] ?? 0) + back * (inputs[at] ?? 0)
       gradient[row + width] = (gradient[row + width] ?? 0) + back
       gradient[row + width + 1] = (gradient[row + width + 1] ?? 0) + slope * answer
     }

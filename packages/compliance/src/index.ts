@@ -1,7 +1,7 @@
 export { type CarriedStream, type OpenCarriedPair, testCarrier } from './carrier.js'
 export { type ProviderLab, providerCompliance } from './machine-provider.js'
-export { createMemoryNetwork, type MemoryNetwork, type MemoryNetworkOptions } from './memory-network.js'
-export type { MemoryTransport } from './memory-transport.js'
+export { createMemoryNetwork, type MemoryNetwork } from './memory-network.js'
+export type { MemoryNetworkOptions, MemoryTransport } from './memory-transport.js'
 export {
   createHostingMemoryDriver,
   createMemoryDriver,

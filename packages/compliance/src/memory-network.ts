@@ -1,16 +1,5 @@
-import { type Clock, type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
-import { MemoryTransport } from './memory-transport.js'
-
-export interface MemoryNetworkOptions {
-  /** Stamps arrivals and expires messages. @defaultValue systemClock */
-  readonly clock?: Clock
-  /** @defaultValue 1 MiB */
-  readonly maxMessageBytes?: number
-  /** Messages waiting in one direction between two nodes; one more is dropped. @defaultValue 1024 */
-  readonly queueMessages?: number
-  /** What every node says of every other. @defaultValue 'trusted' */
-  readonly domainOf?: (node: NodeId) => TrustDomain
-}
+import { type NodeId, systemClock, type TrustDomain } from '@dwcp/interface'
+import { type MemoryNetworkOptions, MemoryTransport } from './memory-transport.js'
 
 /** Nodes in one process, joined by links that can be cut: a whole MessageTransport without sockets, for tests. */
 export interface MemoryNetwork {
@@ -39,7 +28,6 @@ export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryN
   const settings = {
     clock: options.clock ?? systemClock,
     maxMessageBytes: options.maxMessageBytes ?? 1_048_576,
-    queueMessages: options.queueMessages ?? 1024,
     domainOf: options.domainOf ?? ((): TrustDomain => 'trusted'),
     reach: (from: NodeId, to: NodeId) => (cuts.has(link(from, to)) ? undefined : nodes.get(to)),
     left: (id: NodeId) => nodes.delete(id),

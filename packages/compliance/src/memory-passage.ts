@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { messageOf } from '@dwcp/base'
+import { Deferred, messageOf } from '@dwcp/base'
 import { type ByteSource, DwcpError, type IncomingObject, isDwcpError, type ObjectProgress, type ObjectReceipt } from '@dwcp/interface'
 
 /** What each end learns when an object breaks. */
@@ -17,8 +17,7 @@ export class Passage {
   readonly #lengthBytes: number | undefined
   readonly #source: AsyncIterator<Uint8Array>
   readonly #onProgress: ((progress: ObjectProgress) => void) | undefined
-  readonly #broken: Promise<Break>
-  #break: (how: Break) => void = () => undefined
+  readonly #broken = new Deferred<Break>()
   #how: Break | undefined
   #wake: () => void = () => undefined
   #ackedBytes = 0
@@ -28,15 +27,12 @@ export class Passage {
     this.#lengthBytes = source instanceof Uint8Array ? source.byteLength : source.lengthBytes
     this.#source = (source instanceof Uint8Array ? pieces(source) : source.stream)[Symbol.asyncIterator]()
     this.#onProgress = onProgress
-    this.#broken = new Promise((resolve) => {
-      this.#break = resolve
-    })
   }
 
   /** Ends both sides; only the first call counts. */
   fail(how: Break): void {
     this.#how ??= how
-    this.#break(this.#how)
+    this.#broken.resolve(this.#how)
     this.#wake()
   }
 
@@ -47,11 +43,11 @@ export class Passage {
     const handled = Promise.resolve()
       .then(() => on(object))
       .then((): unknown => (this.#state === 'ended' ? undefined : rejected(new Error('the receiver did not read it to the end'))), rejected)
-    const failure = await Promise.race([handled, this.#broken.then((how) => how.sender)])
+    const failure = await Promise.race([handled, this.#broken.promise.then((how) => how.sender)])
     if (failure === undefined) return { lengthBytes: this.#ackedBytes, digest: `sha-256:${this.#hash.digest('hex')}` }
     this.fail({ sender: failure, receiver: cancelled(failure) })
     this.#source.return?.().catch(() => undefined)
-    throw (await this.#broken).sender
+    throw (await this.#broken.promise).sender
   }
 
   async *#read(): AsyncGenerator<Uint8Array, void, undefined> {

@@ -13,12 +13,20 @@ import {
 } from '@dwcp/interface'
 import { Passage } from './memory-passage.js'
 
+export interface MemoryNetworkOptions {
+  /** Stamps arrivals and expires messages. @defaultValue systemClock */
+  readonly clock?: Clock
+  /** @defaultValue 1 MiB */
+  readonly maxMessageBytes?: number
+  /** What every node says of every other. @defaultValue 'trusted' */
+  readonly domainOf?: (node: NodeId) => TrustDomain
+}
+
+/** The most messages that wait in one direction between two nodes. One more is dropped. */
+const QUEUE_MESSAGES = 1024
+
 /** What a transport needs of the network it is on. */
-export interface MemorySettings {
-  readonly clock: Clock
-  readonly maxMessageBytes: number
-  readonly queueMessages: number
-  readonly domainOf: (node: NodeId) => TrustDomain
+interface MemorySettings extends Required<MemoryNetworkOptions> {
   /** The node `to`, where a message from `from` would get there now. */
   readonly reach: (from: NodeId, to: NodeId) => MemoryTransport | undefined
   readonly left: (id: NodeId) => void
@@ -64,7 +72,7 @@ export class MemoryTransport implements MessageTransport, AsyncDisposable {
       throw new RangeError(`a message of ${payload.byteLength} bytes is past ${this.maxMessageBytes}: send it as an object`)
     }
     const line = this.#line(to)
-    if (!line || line.queue.length >= this.#settings.queueMessages) return false
+    if (!line || line.queue.length >= QUEUE_MESSAGES) return false
     // A copy for each receiver: a payload sent to several is each one's to keep.
     line.queue.push({ channel, payload: payload.slice(), expiresAtMs: options.expiresAtMs ?? Number.POSITIVE_INFINITY })
     if (line.queue.length === 1) setImmediate(() => this.#flush(line))

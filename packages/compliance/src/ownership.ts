@@ -1,3 +1,4 @@
+import { Deferred } from '@dwcp/base'
 import { type Grant, type GrantChange, isDwcpError, type NodeId, type Ownership } from '@dwcp/interface'
 import { describe, expect, test as plain } from 'vitest'
 
@@ -135,21 +136,17 @@ export function ownershipCompliance(name: string, open: () => Promise<OwnershipL
 
     test('says that it does not know while the target cannot be asked, and knows afterwards', async ({ lab }) => {
       await lab.of('a').create('w')
-      let answer: (consents: boolean) => void = () => undefined
-      let consent = yes
-      const asked = new Promise<void>((resolve) => {
-        consent = () => {
-          resolve()
-          return new Promise((consents) => (answer = consents))
-        }
+      const [asked, answer] = [new Deferred(), new Deferred<boolean>()]
+      const { granted } = expectAt(lab, 'b', 'a', 1, () => {
+        asked.resolve()
+        return answer.promise
       })
-      const { granted } = expectAt(lab, 'b', 'a', 1, consent)
       const abort = new AbortController()
       const transfer = codeOf(lab.of('a').transfer('w', 1, 'b', { signal: abort.signal }))
       if (lab.of('a').targetConsents) {
-        await asked
+        await asked.promise
         lab.cut('a', 'b')
-        answer(true)
+        answer.resolve(true)
         expect(await granted).toMatchObject({ epoch: 2, owner: 'b' })
         abort.abort(new Error('tired of waiting'))
         expect(await transfer).toBe('ERR_OWNERSHIP_OUTCOME_UNKNOWN')

@@ -1,3 +1,4 @@
+import { Deferred } from '@dwcp/base'
 import type { IncomingObject, MessageTransport, NodeId } from '@dwcp/interface'
 import { describe, expect, test as plain } from 'vitest'
 import { bytesOf, noise, once, until } from './transport-probes.js'
@@ -137,14 +138,13 @@ export function transportCompliance(name: string, create: (ids: readonly NodeId[
     })
 
     test('of a length that is not known arrive as they are made, before the source ends', async ({ all: { a, b } }) => {
-      let goOn = (): void => undefined
-      const seen = new Promise<void>((resolve) => (goOn = resolve))
+      const seen = new Deferred()
       let announced: number | undefined = -1
       b.receiveObject('x', async (_from, object) => {
         announced = object.lengthBytes
-        for await (const piece of object.stream) if (piece.byteLength > 0) goOn()
+        for await (const piece of object.stream) if (piece.byteLength > 0) seen.resolve()
       })
-      const receipt = await a.sendObject('b', 'x', { stream: live(seen) }, bulk)
+      const receipt = await a.sendObject('b', 'x', { stream: live(seen.promise) }, bulk)
       expect(receipt.lengthBytes).toBe(7)
       expect(announced).toBeUndefined()
     })
@@ -223,13 +223,12 @@ export function transportCompliance(name: string, create: (ids: readonly NodeId[
           yield noise(1_048_576)
         }
       }
-      let release = (): void => undefined
-      const released = new Promise<void>((resolve) => (release = resolve))
+      const released = new Deferred()
       const started = once<void>((resolve) => {
         b.receiveObject('slow', async (_from, object) => {
           for await (const piece of object.stream) {
             if (piece.byteLength > 0) resolve()
-            await released
+            await released.promise
           }
         })
       })
@@ -244,7 +243,7 @@ export function transportCompliance(name: string, create: (ids: readonly NodeId[
       expect(givenBytes).toBeLessThanOrEqual(64 * 1_048_576)
       stop.abort(new Error('enough'))
       await expect(slow).rejects.toThrow('enough')
-      release()
+      released.resolve()
     })
   })
 

@@ -55,12 +55,8 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
       return lab
     })
 
-    /** Moves `workload` to a fresh target, stopping after `rounds`. */
-    const move = async (
-      lab: WorkloadLab,
-      workload: Workload,
-      rounds = 2,
-    ): Promise<{ moved: Workload; kinds: string[]; digests: readonly [Digest | undefined, Digest] }> => {
+    /** Moves `workload` to a fresh target, stopping after `rounds`, and checks that the state arrives unchanged. */
+    const move = async (lab: WorkloadLab, workload: Workload, rounds = 2): Promise<{ moved: Workload; kinds: string[] }> => {
       const manifest = await workload.describe()
       const target = lab.driver.target()
       await target.prepare(manifest)
@@ -75,11 +71,11 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
         await lab.work(workload)
         if (++round === rounds) exporting.stop.abort()
       })
-      const arrived = await target.import(chunks)
+      expect(await target.import(chunks)).toBe(sent[0])
       const grant = { workload: workload.id, epoch: 2, owner: 'target', active: true }
       const moved = await target.start(grant)
       await workload.release(grant)
-      return { moved, kinds, digests: [sent[0], arrived] }
+      return { moved, kinds }
     }
 
     test('describes itself in whole pages within their bound', async ({ lab }) => {
@@ -98,8 +94,7 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
       const workload = await lab.run('w')
       await lab.work(workload)
       const before = await lab.progress(workload)
-      const { moved, digests } = await move(lab, workload)
-      expect(digests[1]).toBe(digests[0])
+      const { moved } = await move(lab, workload)
       expect(moved.id).toBe('w')
       expect(await lab.progress(moved)).toBeGreaterThanOrEqual(before)
       const then = await lab.progress(moved)
@@ -142,8 +137,7 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
       await workload.resume()
       await lab.work(workload)
       expect(await lab.progress(workload)).toBeGreaterThan(before)
-      const { moved, digests } = await move(lab, workload)
-      expect(digests[1]).toBe(digests[0])
+      const { moved } = await move(lab, workload)
       expect(await lab.progress(moved)).toBeGreaterThan(before)
     })
 
@@ -156,8 +150,7 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
       }
       await expect(run()).rejects.toThrow('given up')
       await lab.work(workload)
-      const { moved, digests } = await move(lab, workload)
-      expect(digests[1]).toBe(digests[0])
+      const { moved } = await move(lab, workload)
       await lab.work(moved)
     })
 
@@ -188,9 +181,7 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
         const now = await lab.progress(workload)
         expect(now).toBeGreaterThan(progress)
         progress = now
-        const { moved, digests } = await move(lab, workload)
-        expect(digests[1]).toBe(digests[0])
-        workload = moved
+        workload = (await move(lab, workload)).moved
       }
     })
 
@@ -221,8 +212,6 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
       const [one, two] = [await lab.run('one'), await lab.run('two')]
       await lab.work(one)
       const [a, b] = [await move(lab, one), await move(lab, two)]
-      expect(a.digests[1]).toBe(a.digests[0])
-      expect(b.digests[1]).toBe(b.digests[0])
       await lab.work(a.moved)
       await lab.work(b.moved)
     })

@@ -970,6 +970,9 @@ importers:
       '@dwcp/interface':
         specifier: workspace:^
         version: link:../interface
+      tinyqueue:
+        specifier: 3.0.0
+        version: 3.0.0
     devDependencies:
       '@types/node':
         specifier: 'catalog:'

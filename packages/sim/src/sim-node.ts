@@ -76,15 +76,11 @@ export class SimNode<Message, Entry, Values extends object> {
     return this.#isRunning
   }
 
-  get isPaused(): boolean {
-    return this.#deferred !== undefined
-  }
-
   send(to: NodeId, message: Message): void {
     if (!this.#isRunning) return
-    const { network, nodes, timeline, trace } = this.#context
+    const { network, nodes } = this.#context
     const isUnderWay = network.carry(this.id, to, () => nodes.get(to)?.hear(this.id, message))
-    if (!isUnderWay) trace.add(timeline.nowMs, this.id, `× ${to}`, message)
+    if (!isUnderWay) this.log(`× ${to}`, message)
   }
 
   /** Calls `run` after `delayMs` of this node's clock, unless the node has crashed by then. */
@@ -111,7 +107,7 @@ export class SimNode<Message, Entry, Values extends object> {
 
   /** Starts the program with the content of the disk. If it already runs, nothing happens. */
   start(): void {
-    if (this.#isRunning || this.#context.nodes.get(this.id) !== this) return
+    if (this.#isRunning) return
     this.log('starts')
     this.#isRunning = true
     const crashCount = this.#crashCount
@@ -143,7 +139,7 @@ export class SimNode<Message, Entry, Values extends object> {
     if (program === undefined) return
     if (this.#deferred !== undefined) return void this.#deferred.push(() => this.hear(from, message))
     this.#context.acted = this
-    this.#context.trace.add(this.#context.timeline.nowMs, this.id, `← ${from}`, message)
+    this.log(`← ${from}`, message)
     program.receive(from, message)
   }
 

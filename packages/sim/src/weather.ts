@@ -40,14 +40,6 @@ export function weather(seed: number): Required<Pick<WorldOptions, 'network' | '
     },
     clocks: { skewMsMax: ratio(10_000), driftRatioMax: ratio(0.01) },
     disk: { syncMs: exponential(0.2 + random.unit() * 10, 0.1), tornRatio: ratio(1), syncFailureRatio: ratio(0.002) },
-    faults: {
-      crash: intensity(TYPICAL_FAULTS.crash),
-      blackout: intensity(TYPICAL_FAULTS.blackout),
-      pause: intensity(TYPICAL_FAULTS.pause),
-      partition: intensity(TYPICAL_FAULTS.partition),
-      deafness: intensity(TYPICAL_FAULTS.deafness),
-      slowness: intensity(TYPICAL_FAULTS.slowness),
-      clockJump: intensity(TYPICAL_FAULTS.clockJump),
-    },
+    faults: Object.fromEntries(Object.entries(TYPICAL_FAULTS).map(([kind, typical]) => [kind, intensity(typical)])),
   }
 }

@@ -111,7 +111,7 @@ test('a node that stands still loses nothing but time', () => {
   happened.length = 0
   for (const message of [1, 2]) other.send('a', message)
   world.run({ forMs: 1_000 })
-  expect([happened, node.isPaused]).toEqual([[], true])
+  expect(happened).toEqual([])
   node.resume()
   world.run({ forMs: 5 })
   expect(happened.sort()).toEqual(['late tick', 'message 1', 'message 2'])
@@ -168,18 +168,6 @@ test('ends at whichever limit comes first', () => {
   expect([empty.run({}), empty.events, empty.run({ forMs: 5 }), empty.nowMs]).toEqual([false, 0, false, 5])
 })
 
-test('a node that is taken away stays away, and its name is free', () => {
-  const world = chat({ seed: 1 })
-  expect(() => world.add('a', () => ({ receive() {} }))).toThrow(RangeError)
-  const [old, heard] = [world.add('f', () => ({ receive() {} })), [] as string[]]
-  world.remove('f')
-  world.calm()
-  old.start()
-  expect(old.isRunning).toBe(false)
-  world.add('f', (node) => {
-    node.send('f', { round: 1 })
-    return { receive: (from) => void heard.push(from) }
-  })
-  world.run({ forMs: 50 })
-  expect(heard).toContain('f')
+test('a name is given only once', () => {
+  expect(() => chat({ seed: 1 }).add('a', () => ({ receive() {} }))).toThrow(RangeError)
 })

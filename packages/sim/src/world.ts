@@ -116,11 +116,6 @@ export class World<Message, Entry, Values extends object> {
     return node
   }
 
-  remove(id: NodeId): void {
-    this.#context.nodes.get(id)?.crash()
-    this.#context.nodes.delete(id)
-  }
-
   /** Calls `run` after `delayMs` of simulated time, independent of the state of any node. */
   after(delayMs: number, run: () => void): void {
     this.#context.timeline.after(delayMs, run)

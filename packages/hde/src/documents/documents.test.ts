@@ -198,6 +198,7 @@ describe('documents as bytes', () => {
     ['integers past 2^53', 'cf7fffffffffffffff', 'cf8000000000000001'],
     ['the least integer', 'd38000000000000000', 'd38000000000000001'],
     ['floats of 32 and 64 bits', '93ca3f800000cb3ff0000000000000cb8000000000000000', '93ca3fc00000cb4000000000000000cb7ff8000000000000'],
+    ['a NaN that differs from the former one', 'cb7ff8000000000000', 'cb7ff8f70000000000'],
     ['binary and extensions', '83a162c403010203a165d6ff00000001a166c704050a0b0c0d', '83a162c403010203a165d6ff00000002a166c704050a0b0c0e'],
     ['integers in more bytes than they need', '81a161cd0001', '81a161cd0002'],
     ['keys that are no texts', '810102', '810103'],

@@ -97,7 +97,7 @@ export function isSameWithoutContent(one: Node, other: Node): boolean {
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return Object.is(one, other)
   if (one instanceof MapNode) return other instanceof MapNode && sameKeys(one.keys, other.keys)
   if (one instanceof ArrayNode) return other instanceof ArrayNode && one.items.length === other.items.length
-  if (one instanceof Float) return other instanceof Float && one.bits === other.bits && Object.is(one.value, other.value)
+  if (one instanceof Float) return other instanceof Float && one.bits === other.bits && sameBits(one.value, other.value)
   if (one instanceof Extension) return other instanceof Extension && one.type === other.type && sameBytes(one.bytes, other.bytes)
   if (one instanceof Opaque) return other instanceof Opaque && sameBytes(one.bytes, other.bytes)
   return isUint8Array(other) && sameBytes(one, other)
@@ -105,6 +105,12 @@ export function isSameWithoutContent(one: Node, other: Node): boolean {
 
 function sameKeys(one: readonly string[], other: readonly string[]): boolean {
   return one === other || (one.length === other.length && one.every((key, index) => key === other[index]))
+}
+
+/** Unlike `Object.is`, this tells one NaN from another, whose bytes must be restored too. */
+function sameBits(one: number, other: number): boolean {
+  const [first, second] = new BigUint64Array(Float64Array.of(one, other).buffer)
+  return first === second
 }
 
 function sameBytes(one: Uint8Array, other: Uint8Array): boolean {

@@ -52,8 +52,11 @@ export class FrameReader implements AsyncDisposable {
 
   /** Yields the bytes that were not read yet, as they arrive, and closes the source at the end. */
   async *rest(): AsyncGenerator<Uint8Array, void, undefined> {
-    await using _source = this
-    while (this.#length > 0 || !(await this.atEnd())) yield this.#take(this.#length)
+    try {
+      while (this.#length > 0 || !(await this.atEnd())) yield this.#take(this.#length)
+    } finally {
+      await this[Symbol.asyncDispose]()
+    }
   }
 
   async atEnd(): Promise<boolean> {

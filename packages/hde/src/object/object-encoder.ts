@@ -129,7 +129,7 @@ export function createEncoder(options: EncoderOptions = {}): ObjectEncoder {
   }
 
   return {
-    have: chunks.have,
+    have: (object, ask, wanted) => chunks.have(object, ask, wanted),
     async *encode(object, wanted = {}) {
       checkObject('object', object)
       checkEncodeOptions(wanted)

@@ -1,5 +1,4 @@
 import { isUint8Array } from 'node:util/types'
-import type { LentMemory } from '@dwcp/interface'
 import type { PageImage, PageReader } from '@dwcp/native-rdma/codec'
 import { corrupt, unlessCorrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
@@ -16,7 +15,7 @@ export interface DecodedPages {
   readonly pages: Uint32Array
   /** The content of the pages. It is empty if they were written to a memory. */
   readonly bytes: Uint8Array
-  /** The hashes of the pages, if they were written to a {@link LentMemory}. */
+  /** The hashes of the pages, if they were written to a `LentMemory`. */
   readonly placed?: Uint8Array
 }
 

@@ -1,23 +1,11 @@
 import { AsyncQueue } from '@dwcp/base'
-import type { Clock, Principal } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
-import type { AmstLimits } from '../limits.js'
 import { FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'
 import { decodeChecked, decodeEndFrame, decodeFailure, decodeLength, decodeOpenFrame } from '../protocol/frame-bodies.js'
-import type { TransportParameters } from '../protocol/handshake-messages.js'
 import type { IncomingTransfer, ObjectReceiver } from '../storage/incoming-transfer.js'
 import type { Stream } from '../streams/stream.js'
 import { IncomingObjectState } from './incoming-object.js'
-
-/** What the objects of both directions need of their session. */
-export interface ObjectsEnvironment {
-  readonly peer: Principal
-  readonly clock: Clock
-  readonly hash: Hash
-  readonly limits: AmstLimits
-  readonly allowance: TransportParameters
-}
+import type { ObjectsEnvironment } from './objects-environment.js'
 
 export class IncomingObjects {
   readonly #environment: ObjectsEnvironment

@@ -12,7 +12,7 @@ import {
   encodeOpenFrame,
 } from '../protocol/frame-bodies.js'
 import { type BlockSource, isBlockSource, type SendSource, type StreamSource, sourceOf } from '../storage/sources.js'
-import type { ObjectsEnvironment } from './incoming-objects.js'
+import type { ObjectsEnvironment } from './objects-environment.js'
 import { OutgoingBlocks } from './outgoing-blocks.js'
 import type { ObjectSender, Outgoing } from './outgoing-object.js'
 import { OutgoingStream } from './outgoing-stream.js'

@@ -1,5 +1,5 @@
 import type { Address, ClassShares, Logger } from '@dwcp/interface'
-import type { ObjectsEnvironment } from '../objects/incoming-objects.js'
+import type { ObjectsEnvironment } from '../objects/objects-environment.js'
 import type { Security } from '../protocol/credentials.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 

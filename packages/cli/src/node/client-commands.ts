@@ -134,7 +134,7 @@ function addClientFlags(command: Command): Command {
     .json()
 }
 
-export async function connect(flags: ClientFlags): Promise<WorkloadCaller> {
+async function connect(flags: ClientFlags): Promise<WorkloadCaller> {
   if (flags.api !== undefined) return (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
   const nodes = flags.nodes?.split(',') ?? (await ownAddresses(flags.dir ?? []))
   for (const node of nodes) parseAddress(node, '--nodes')

@@ -69,7 +69,7 @@ export interface ObjectDecoder {
    * @throws `ERR_HDE_BASELINE_MISSING` and `ERR_HDE_DICTIONARY_MISSING` if the object must be encoded again without the baseline or
    * dictionary; `ERR_HDE_CORRUPT`; `ERR_HDE_LIMIT`; `ERR_HDE_VERSION`; `signal.reason`.
    */
-  decode(frames: Frames, options?: BytesDecodeOptions): AsyncGenerator<Uint8Array, void, undefined>
+  decode(frames: Frames, options?: DeltaDecodeOptions & { readonly as?: never }): AsyncGenerator<Uint8Array, void, undefined>
   /**
    * Decodes a page set. It yields whole pages in ascending order, after it has verified all page numbers. Frames of anything else are
    * `ERR_HDE_CORRUPT`.

@@ -2,7 +2,7 @@ import { isUint8Array } from 'node:util/types'
 import { checkArray, checkBoolean, checkFields, checkObject, checkString, withMethods } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { checkLimits, checkOptions } from '../arguments.js'
-import { type ChunkEncoder, type ChunkHave, createChunkEncoder } from '../chunks/chunk-encoder.js'
+import { type ChunkHave, createChunkEncoder } from '../chunks/chunk-encoder.js'
 import type { ChunkMode } from '../chunks/modes.js'
 import type { DeltaBase } from '../delta/base.js'
 import { isStream } from '../delta/blocks.js'
@@ -53,7 +53,11 @@ export interface ObjectEncoder {
    * @param ask - Sends a question to `answer` of `ObjectDecoder.receiver`, and returns the answer.
    * @throws the errors of `ChunkEncoder.have`.
    */
-  have: ChunkEncoder['have']
+  have(
+    object: Uint8Array | DeltaBase,
+    ask: (question: Uint8Array) => Promise<Uint8Array>,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<ChunkHave>
   /**
    * Encodes an object into frames for `createDecoder`. docs/wire describes them (delta.md, chunks.md, dictionaries.md, objects.md). Of a
    * long object, at most a block of 128 MiB and a window of 256 MiB of its base are in memory at a time.

@@ -296,7 +296,7 @@ void ExportFabric(Napi::Env env, Napi::Object exports) {
 
 namespace dwcp {
 
-std::string FabricBuildProblem() { return "the addon was built without the headers of libfabric (libfabric-dev, on Linux)"; }
+std::string FabricBuildProblem() { return "the addon was built without the headers of libfabric (libfabric-dev, on Linux with glibc)"; }
 
 void ExportFabric(Napi::Env, Napi::Object) {}
 

@@ -1,7 +1,6 @@
 #include "addon_writer.h"
 
 #include <fcntl.h>
-#include <pthread.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +17,7 @@
 #include "arguments.h"
 #include "loop_reader.h"
 #include "../system/kernel_sync.h"
+#include "../system/thread.h"
 
 namespace dwcp {
 namespace {
@@ -43,12 +43,7 @@ class Writer final : LoopReader::Owner {
       return "the environment is closing";
     }
     env_ = env;
-    // std::thread would throw if the system has no thread left, and the addon is built without exceptions.
-    const auto run = [](void* self) -> void* {
-      static_cast<Writer*>(self)->Serve();
-      return nullptr;
-    };
-    const int error = pthread_create(&thread_, nullptr, run, this);
+    const int error = StartThread([this] { Serve(); }, &thread_);
     if (error != 0) return std::string("no thread: ") + std::strerror(error);
     is_running_ = true;
     napi_add_env_cleanup_hook(env, OnEnvironmentEnd, this);

@@ -22,7 +22,7 @@ constexpr int kResetSessionAndParameters = 3;
 constexpr unsigned long long kLastSize = 0ULL - 3;  // Larger values mean that it is unknown, or an error.
 
 struct Zstd {
-  Library library{"libzstd.so.1"};
+  Library library{"libzstd.so.1", "ZSTD_createCCtx"};
   unsigned (*isError)(size_t);
   const char* (*getErrorName)(size_t);
   size_t (*compressBound)(size_t);

@@ -64,7 +64,7 @@ struct OutBuffer {
 };
 
 struct Zstd {
-  Library library{"libzstd.so.1"};
+  Library library{"libzstd.so.1", "ZSTD_createCCtx"};
   const char* (*versionString)();
   unsigned (*isError)(size_t);
   int (*getErrorCode)(size_t);

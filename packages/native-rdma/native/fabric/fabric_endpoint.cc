@@ -3,7 +3,6 @@
 #ifdef DWCP_HAS_FABRIC
 
 #include <poll.h>
-#include <pthread.h>
 #include <sched.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -13,6 +12,8 @@
 #include <cstring>
 #include <thread>
 #include <utility>
+
+#include "../system/thread.h"
 
 namespace dwcp::fabric {
 namespace {
@@ -64,7 +65,7 @@ std::shared_ptr<Endpoint> Endpoint::Open(const std::string& provider, const std:
     User user;
     std::shared_ptr<Endpoint> endpoint = std::make_shared<Endpoint>();
   };
-  auto start = std::make_unique<Start>();
+  const auto start = std::make_shared<Start>();
   const auto self = start->endpoint;
   if ((self->domain_ = Domain::Open(provider, host, problem)) == nullptr) return nullptr;
   self->domain_->reserved = self->reserved_;
@@ -74,21 +75,16 @@ std::shared_ptr<Endpoint> Endpoint::Open(const std::string& provider, const std:
   self->name_ = self->port_->name;
   for (Operation& operation : self->receives_) self->unposted_.push_back(&operation);
   self->wake_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  const auto run = [](void* data) -> void* {
-    std::unique_ptr<Start>(static_cast<Start*>(data))->endpoint->Serve();
-    return nullptr;
+  const auto serve = [start] {
+    pthread_setname_np(pthread_self(), "dwcp-fabric");
+    start->endpoint->Serve();
   };
   const std::lock_guard lock(AllRunning().mutex);
-  pthread_t thread;
-  // std::thread would throw if the system has no thread left, and the addon is built without exceptions.
-  const int error = self->wake_ < 0 ? EMFILE : AllRunning().is_exiting ? ECANCELED : pthread_create(&thread, nullptr, run, start.get());
+  const int error = self->wake_ < 0 ? EMFILE : AllRunning().is_exiting ? ECANCELED : StartThread(serve);
   if (error != 0) {
     problem = std::string("no progress thread: ") + std::strerror(error);
     return nullptr;
   }
-  start.release();
-  pthread_setname_np(thread, "dwcp-fabric");
-  pthread_detach(thread);
   AllRunning().endpoints.push_back(self.get());
   return self;
 }

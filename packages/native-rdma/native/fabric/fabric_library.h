@@ -1,7 +1,11 @@
 #pragma once
 
-// libfabric is called through tables that only its headers describe. Without them, everything in this folder compiles to nothing.
-#if defined(__linux__) && __has_include(<rdma/fabric.h>)
+// This defines __GLIBC__.
+#include <cstdlib>
+
+// libfabric is called through tables that only its headers describe, and by versions of symbols, which musl cannot look up. Without either,
+// everything in this folder compiles to nothing.
+#if defined(__GLIBC__) && __has_include(<rdma/fabric.h>)
 #define DWCP_HAS_FABRIC 1
 
 #include <rdma/fabric.h>

@@ -2,12 +2,12 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <unistd.h>
 
 #include <utility>
 
 #include "../system/schedule.h"
+#include "../system/thread.h"
 #include "stream_link.h"
 
 namespace dwcp {
@@ -35,15 +35,7 @@ bool StreamThread::Start() {
   }
   pipe_read_ = ends[0];
   pipe_write_ = ends[1];
-  // std::thread would throw if the system has no thread left, and the addon is built without exceptions.
-  pthread_t thread;
-  const auto run = [](void* self) -> void* {
-    static_cast<StreamThread*>(self)->Run();
-    return nullptr;
-  };
-  if (pthread_create(&thread, nullptr, run, this) != 0) return false;
-  pthread_detach(thread);
-  return true;
+  return StartThread([this] { Run(); }) == 0;
 }
 
 void StreamThread::Add(std::shared_ptr<StreamLink> link) {

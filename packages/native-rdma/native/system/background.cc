@@ -1,28 +1,17 @@
 #include "background.h"
 
-#include <pthread.h>
-
 #include <condition_variable>
 #include <mutex>
 
 #include "schedule.h"
+#include "thread.h"
 
 namespace dwcp {
 namespace {
 
 class Companion {
  public:
-  bool Start() {
-    pthread_t thread;
-    const auto run = [](void* self) -> void* {
-      static_cast<Companion*>(self)->Serve();
-      return nullptr;
-    };
-    // std::thread would throw if the system has no thread left, and the addon is built without exceptions.
-    if (pthread_create(&thread, nullptr, run, this) != 0) return false;
-    pthread_detach(thread);
-    return true;
-  }
+  bool Start() { return StartThread([this] { Serve(); }) == 0; }
 
   void Run(const std::function<void()>& work) {
     std::unique_lock lock(mutex_);

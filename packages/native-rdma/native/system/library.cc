@@ -11,7 +11,9 @@
 
 namespace dwcp {
 
-Library::Library(const char* name) : name_(name != nullptr ? name : "the process") {
+Library::Library(const char* name, const char* rival) {
+  if (RTLD_DEEPBIND == 0 && rival != nullptr && dlsym(RTLD_DEFAULT, rival) != nullptr) name = nullptr;
+  name_ = name != nullptr ? name : "the process";
   handle_ = dlopen(name, RTLD_NOW | RTLD_LOCAL | RTLD_DEEPBIND);
   if (handle_ == nullptr) {
     const char* error = dlerror();

@@ -8,7 +8,9 @@ namespace dwcp {
 class Library {
  public:
   // A null name stands for what the process itself exports.
-  explicit Library(const char* name);
+  // `rival` is a symbol of the library that Node may export too. Where the library's inner calls cannot be kept from binding to Node's copy,
+  // as with musl, only that copy is used, because two versions must not work on the same structures.
+  explicit Library(const char* name, const char* rival = nullptr);
 
   // Binds `symbol`; the first one that is missing makes the library unusable and is named in problem().
   template <class Function>

@@ -1,17 +1,9 @@
-#include "addon_fabric.h"
-
-#include "../fabric/fabric_endpoint.h"
+#include "../carrier/fabric_carrier.h"
+#include "exports.h"
 
 #ifdef DWCP_HAS_FABRIC
 
 #include <sched.h>
-
-#include <cstring>
-#include <utility>
-
-#include "../carrier/fabric_carrier.h"
-#include "addon_carrier.h"
-#include "arguments.h"
 
 namespace dwcp {
 namespace {
@@ -89,29 +81,26 @@ class Opening : public Napi::AsyncWorker {
   Result result_;
 };
 
-std::string TextOf(const Napi::Value& value) { return value.As<Napi::String>().Utf8Value(); }
-
 // Copies a structure out of the bytes in which JavaScript keeps it. Missing bytes are zeros.
 template <class Plain>
-Plain PlainOf(const Napi::Value& value) {
-  const auto bytes = value.As<Napi::Uint8Array>();
+Plain PlainOf(Bytes bytes) {
   Plain plain{};
-  std::copy_n(bytes.Data(), std::min(sizeof(plain), bytes.ByteLength()), reinterpret_cast<uint8_t*>(&plain));
+  std::copy_n(bytes.data, std::min(sizeof(plain), bytes.length), reinterpret_cast<uint8_t*>(&plain));
   return plain;
 }
 
-Napi::Value Probe(const Napi::CallbackInfo& info) {
+Napi::Value Probe(Napi::Env env, const std::string& provider) {
   PrepareEnvironment();
-  if (!LibraryProblem().empty()) return Napi::String::New(info.Env(), LibraryProblem());
-  auto found = Napi::Object::New(info.Env());
+  if (!LibraryProblem().empty()) return Napi::String::New(env, LibraryProblem());
+  auto found = Napi::Object::New(env);
   found.Set("version", LibraryVersion());
   found.Set("memlockBytes", MemlockBytes());
-  found.Set("hasDevice", FindProvider(TextOf(info[0]), "") != nullptr);
+  found.Set("hasDevice", FindProvider(provider, "") != nullptr);
   return found;
 }
 
-Napi::Value Open(const Napi::CallbackInfo& info) {
-  return Opening::Start(info.Env(), [provider = TextOf(info[0]), host = TextOf(info[1])]() -> Opening::Result {
+Napi::Value Open(Napi::Env env, const std::string& provider, const std::string& host) {
+  return Opening::Start(env, [=]() -> Opening::Result {
     std::string problem;
     auto endpoint = Endpoint::Open(provider, host, problem);
     if (endpoint == nullptr) return [problem](Napi::Env env) { return Napi::String::New(env, problem); };
@@ -120,9 +109,8 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
   });
 }
 
-Napi::Value PrepareCarrier(const Napi::CallbackInfo& info) {
-  const bool takes_any_device = info[2].As<Napi::Boolean>().Value();
-  return Opening::Start(info.Env(), [provider = TextOf(info[0]), host = TextOf(info[1]), takes_any_device]() -> Opening::Result {
+Napi::Value PrepareCarrier(Napi::Env env, const std::string& provider, const std::string& host, bool takes_any_device) {
+  return Opening::Start(env, [=]() -> Opening::Result {
     std::string problem;
     const auto carrier = std::make_shared<HeldCarrier>(PrepareFabricCarrier(provider, host, takes_any_device, problem));
     if (*carrier == nullptr) return [problem](Napi::Env env) { return Napi::String::New(env, problem); };
@@ -130,8 +118,8 @@ Napi::Value PrepareCarrier(const Napi::CallbackInfo& info) {
   });
 }
 
-Napi::Value Start(const Napi::CallbackInfo& info) {
-  const auto& [endpoint, mailbox] = *HeldBy<HeldEndpoint>(info[0]);
+Napi::Value Start(Napi::Env env, HeldEndpoint* held, Bytes token, Napi::Value announce) {
+  const auto& [endpoint, mailbox] = *held;
   // Node calls this before it frees the function, also when a worker is terminated.
   const auto forget = [](napi_env, void* data, void*) {
     const std::unique_ptr<std::shared_ptr<Mailbox>> held(static_cast<std::shared_ptr<Mailbox>*>(data));
@@ -142,21 +130,19 @@ Napi::Value Start(const Napi::CallbackInfo& info) {
     napi_value undefined;
     if (env != nullptr && napi_get_undefined(env, &undefined) == napi_ok) napi_call_function(env, undefined, function, 0, nullptr, nullptr);
   };
-  napi_create_threadsafe_function(info.Env(), info[2], nullptr, Napi::String::New(info.Env(), "dwcp.fabric"), 0, 1,
+  napi_create_threadsafe_function(env, announce, nullptr, Napi::String::New(env, "dwcp.fabric"), 0, 1,
                                   new std::shared_ptr(mailbox), forget, nullptr, call, &mailbox->announce);
-  endpoint->Listen(PlainOf<uint64_t>(info[1]), {[mailbox = mailbox](const Note& note) { mailbox->Notify(note.value); }, nullptr});
-  return ArrayOf<Napi::Uint8Array>(info.Env(), endpoint->name());
+  endpoint->Listen(PlainOf<uint64_t>(token), {[mailbox = mailbox](const Note& note) { mailbox->Notify(note.value); }, nullptr});
+  return ArrayOf<Napi::Uint8Array>(env, endpoint->name());
 }
 
-Napi::Value Allocate(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  const auto is_set = [&info](size_t at) { return info[at].As<Napi::Boolean>().Value(); };
-  const uint64_t access = (is_set(2) ? FI_REMOTE_READ : 0) | (is_set(3) ? FI_REMOTE_WRITE : 0);
-  Domain& domain = HeldBy<HeldEndpoint>(info[0])->endpoint->domain();
+Napi::Value Allocate(Napi::Env env, HeldEndpoint* held, size_t length, bool is_readable, bool is_writable, bool pins) {
+  const uint64_t access = (is_readable ? FI_REMOTE_READ : 0) | (is_writable ? FI_REMOTE_WRITE : 0);
+  Domain& domain = held->endpoint->domain();
   // rxm registers each region as the destination of reads, and iWARP lets peers write into those.
   if (domain.is_iwarp && access == FI_REMOTE_READ) return env.Undefined();
   std::string problem;
-  HeldRegion region = domain.Allocate(CountOf(info[1]), access, is_set(4), problem);
+  HeldRegion region = domain.Allocate(length, access, pins, problem);
   if (region == nullptr) return Napi::String::New(env, problem);
   // The buffer holds the pages by itself, so they outlive the region for as long as JavaScript can reach them.
   const auto release = [](Napi::Env, void*, std::shared_ptr<Memory>* memory) { delete memory; };
@@ -168,62 +154,54 @@ Napi::Value Allocate(const Napi::CallbackInfo& info) {
   return made;
 }
 
-void Revoke(const Napi::CallbackInfo& info) {
-  if (const HeldRegion region = std::move(*HeldBy<HeldRegion>(info[0]))) region->Revoke();
+void Revoke(HeldRegion* held) {
+  if (const HeldRegion region = std::move(*held)) region->Revoke();
 }
 
-Napi::Value Connect(const Napi::CallbackInfo& info) {
-  const auto name = info[1].As<Napi::Uint8Array>();
+Napi::Value Connect(Napi::Env env, HeldEndpoint* held, const Name& name) {
   std::string problem;
-  HeldLink link = HeldBy<HeldEndpoint>(info[0])->endpoint->Connect({name.Data(), name.Data() + name.ByteLength()}, problem);
-  return link != nullptr ? Hold(info.Env(), new HeldLink(std::move(link))) : Napi::String::New(info.Env(), problem);
+  HeldLink link = held->endpoint->Connect(name, problem);
+  return link != nullptr ? Hold(env, new HeldLink(std::move(link))) : Napi::String::New(env, problem);
 }
 
-void Disconnect(const Napi::CallbackInfo& info) {
-  HeldLink& link = *HeldBy<HeldLink>(info[1]);
-  if (link != nullptr) HeldBy<HeldEndpoint>(info[0])->endpoint->Disconnect(std::exchange(link, nullptr));
+void Disconnect(HeldEndpoint* held, HeldLink* link) {
+  if (*link != nullptr) held->endpoint->Disconnect(std::exchange(*link, nullptr));
 }
 
-// The first three arguments are the endpoint, the link and the job's number.
-Napi::Value Submit(const Napi::CallbackInfo& info, Job job) {
-  const auto& [endpoint, mailbox] = *HeldBy<HeldEndpoint>(info[0]);
-  const HeldLink& link = *HeldBy<HeldLink>(info[1]);
-  job.done = [mailbox = mailbox, number = info[2].As<Napi::Number>().DoubleValue()](int error) { mailbox->Finish(number, error); };
-  return Napi::Boolean::New(info.Env(), link != nullptr && endpoint->Submit(link, std::move(job)));
+bool Submit(HeldEndpoint* held, const HeldLink& link, double number, Job job) {
+  job.done = [mailbox = held->mailbox, number](int error) { mailbox->Finish(number, error); };
+  return link != nullptr && held->endpoint->Submit(link, std::move(job));
 }
 
-Napi::Value Transfer(const Napi::CallbackInfo& info) {
+bool Transfer(HeldEndpoint* held, HeldLink* link, double job_number, HeldRegion* region, Bytes remote, std::span<double> all, bool reads) {
   Job job;
-  job.region = *HeldBy<HeldRegion>(info[3]);
-  job.remote = PlainOf<Remote>(info[4]);
-  job.reads = info[6].As<Napi::Boolean>().Value();
-  const auto numbers = info[5].As<Napi::Float64Array>();
+  job.region = *region;
+  job.remote = PlainOf<Remote>(remote);
+  job.reads = reads;
   const auto is_count = [](double number) { return number >= 0 && number < 0x1p53 && number == static_cast<double>(uint64_t(number)); };
-  const std::span all(numbers.Data(), numbers.ElementLength());
-  if (job.region == nullptr || all.size() % 3 != 0 || !std::ranges::all_of(all, is_count)) return Napi::Boolean::New(info.Env(), false);
+  if (job.region == nullptr || all.size() % 3 != 0 || !std::ranges::all_of(all, is_count)) return false;
   job.pieces.reserve(all.size() / 3);
   for (size_t at = 0; at < all.size(); at += 3) job.pieces.push_back({uint64_t(all[at]), uint64_t(all[at + 1]), uint64_t(all[at + 2])});
-  return Submit(info, std::move(job));
+  return Submit(held, *link, job_number, std::move(job));
 }
 
-Napi::Value Notify(const Napi::CallbackInfo& info) {
+bool Notify(HeldEndpoint* held, HeldLink* link, double job_number, Bytes token, uint64_t value) {
   Job job;
-  job.note = {PlainOf<uint64_t>(info[3]), 0, CountOf(info[4])};
-  return Submit(info, std::move(job));
+  job.note = {PlainOf<uint64_t>(token), 0, value};
+  return Submit(held, *link, job_number, std::move(job));
 }
 
-void Poll(const std::atomic<bool>& has_arrived, std::chrono::microseconds patience) {
-  for (const auto until = Clock::now() + patience; !has_arrived && Clock::now() < until;) sched_yield();
+void Poll(const std::atomic<bool>& has_arrived, uint64_t patience_us) {
+  for (const auto until = Clock::now() + std::chrono::microseconds(patience_us); !has_arrived && Clock::now() < until;) sched_yield();
 }
 
-Napi::Value TakeFinished(const Napi::CallbackInfo& info) {
-  Mailbox& mailbox = *HeldBy<HeldEndpoint>(info[0])->mailbox;
+Napi::Value TakeFinished(Napi::Env env, HeldEndpoint* held, uint64_t patience_us) {
+  Mailbox& mailbox = *held->mailbox;
   std::unique_lock lock(mailbox.mutex);
-  const std::chrono::microseconds patience(CountOf(info[1]));
-  if (patience.count() > 0) {
+  if (patience_us > 0) {
     mailbox.is_polled = true;
     lock.unlock();
-    Poll(mailbox.has_finished, patience);
+    Poll(mailbox.has_finished, patience_us);
     lock.lock();
     mailbox.is_polled = false;
     if (mailbox.wants_notifications && !mailbox.notifications.empty()) mailbox.Announce();
@@ -234,72 +212,56 @@ Napi::Value TakeFinished(const Napi::CallbackInfo& info) {
   const std::vector<double> finished = std::exchange(mailbox.finished, {});
   lock.unlock();
   // A short array of numbers is made several times faster than a typed array.
-  auto array = Napi::Array::New(info.Env(), finished.size());
+  auto array = Napi::Array::New(env, finished.size());
   for (uint32_t index = 0; index < finished.size() && !array.IsEmpty(); ++index) array.Set(index, finished[index]);
   return array;
 }
 
-Napi::Value TakeNotifications(const Napi::CallbackInfo& info) {
-  Mailbox& mailbox = *HeldBy<HeldEndpoint>(info[0])->mailbox;
-  Poll(mailbox.has_notifications, std::chrono::microseconds(CountOf(info[1])));
+Napi::Value TakeNotifications(Napi::Env env, HeldEndpoint* held, uint64_t patience_us) {
+  Mailbox& mailbox = *held->mailbox;
+  Poll(mailbox.has_notifications, patience_us);
   std::unique_lock lock(mailbox.mutex);
   mailbox.has_notifications = false;
   mailbox.wants_notifications = mailbox.notifications.empty() && mailbox.dropped == 0;
-  if (mailbox.wants_notifications) return info.Env().Undefined();
-  if (mailbox.notifications.empty()) return Napi::Number::New(info.Env(), std::exchange(mailbox.dropped, 0));
+  if (mailbox.wants_notifications) return env.Undefined();
+  if (mailbox.notifications.empty()) return Napi::Number::New(env, std::exchange(mailbox.dropped, 0));
   const std::vector<double> values = std::exchange(mailbox.notifications, {});
   lock.unlock();
-  return ArrayOf<Napi::Float64Array>(info.Env(), values);
+  return ArrayOf<Napi::Float64Array>(env, values);
 }
 
-Napi::Value Describe(const Napi::CallbackInfo& info) {
-  return Napi::String::New(info.Env(), ErrorText(info[0].As<Napi::Number>().Int32Value()));
-}
-
-void Close(const Napi::CallbackInfo& info) {
-  const auto& [endpoint, mailbox] = *HeldBy<HeldEndpoint>(info[0]);
-  endpoint->Close([mailbox = mailbox] { mailbox->Finish(kClosing, 0); });
-}
-
-void Release(const Napi::CallbackInfo& info) {
-  Mailbox& mailbox = *HeldBy<HeldEndpoint>(info[0])->mailbox;
+void Release(HeldEndpoint* held) {
+  Mailbox& mailbox = *held->mailbox;
   const std::lock_guard lock(mailbox.mutex);
   if (mailbox.announce != nullptr) napi_release_threadsafe_function(std::exchange(mailbox.announce, nullptr), napi_tsfn_abort);
 }
 
 }  // namespace
 
-std::string FabricBuildProblem() { return ""; }
-
-void ExportFabric(Napi::Env env, Napi::Object exports) {
-  const auto add = [&](const char* name, auto function) { exports.Set(name, Napi::Function::New(env, function, name)); };
-  add("fabricProbe", Probe);
-  add("fabricOpen", Open);
-  add("fabricPrepareCarrier", PrepareCarrier);
-  add("fabricStart", Start);
-  add("fabricAllocate", Allocate);
-  add("fabricRevoke", Revoke);
-  add("fabricConnect", Connect);
-  add("fabricDisconnect", Disconnect);
-  add("fabricTransfer", Transfer);
-  add("fabricNotify", Notify);
-  add("fabricTakeFinished", TakeFinished);
-  add("fabricTakeNotifications", TakeNotifications);
-  add("fabricDescribe", Describe);
-  add("fabricClose", Close);
-  add("fabricRelease", Release);
+void ExportFabric(Exports& exports) {
+  exports.Call("fabricProbe", Probe);
+  exports.Call("fabricOpen", Open);
+  exports.Call("fabricPrepareCarrier", PrepareCarrier);
+  exports.Call("fabricStart", Start);
+  exports.Call("fabricAllocate", Allocate);
+  exports.Call("fabricRevoke", Revoke);
+  exports.Call("fabricConnect", Connect);
+  exports.Call("fabricDisconnect", Disconnect);
+  exports.Call("fabricTransfer", Transfer);
+  exports.Call("fabricNotify", Notify);
+  exports.Call("fabricTakeFinished", TakeFinished);
+  exports.Call("fabricTakeNotifications", TakeNotifications);
+  exports.Call("fabricDescribe", ErrorText);
+  exports.Call("fabricClose", [](HeldEndpoint* held) {
+    held->endpoint->Close([mailbox = held->mailbox] { mailbox->Finish(kClosing, 0); });
+  });
+  exports.Call("fabricRelease", Release);
 }
 
 }  // namespace dwcp
 
 #else
 
-namespace dwcp {
-
-std::string FabricBuildProblem() { return "the addon was built without the headers of libfabric (libfabric-dev, on Linux with glibc)"; }
-
-void ExportFabric(Napi::Env, Napi::Object) {}
-
-}  // namespace dwcp
+void dwcp::ExportFabric(Exports&) {}
 
 #endif

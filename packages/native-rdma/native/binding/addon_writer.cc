@@ -1,23 +1,16 @@
-#include "addon_writer.h"
-
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <cstring>
-#include <memory>
 #include <mutex>
-#include <string>
-#include <utility>
-#include <vector>
 
-#include "arguments.h"
+#include "exports.h"
 #include "loop_reader.h"
 #include "../system/kernel_sync.h"
-#include "../system/thread.h"
+#include "../system/threads.h"
 
 namespace dwcp {
 namespace {
@@ -54,12 +47,12 @@ class Writer final : LoopReader::Owner {
     return "";
   }
 
-  void Write(int file, const uint8_t* data, size_t length, uint64_t at) {
-    if (WriteHere(file, data, length, at)) return;
+  void Write(int file, Bytes bytes, uint64_t at) {
+    if (WriteHere(file, bytes.data, bytes.length, at)) return;
     {
       const std::lock_guard lock(mutex_);
       // The bytes are copied, because a terminated environment may free its memory before the write is over.
-      bytes_.assign(data, data + length);
+      bytes_.assign(bytes.data, bytes.data + bytes.length);
       // The caller may close the file before the write, and its number may then belong to another file. The duplicate stays valid.
       file_ = fcntl(file, F_DUPFD_CLOEXEC, 3);
       at_ = at;
@@ -174,26 +167,16 @@ class Writer final : LoopReader::Owner {
   std::vector<uint8_t> bytes_;
 };
 
-Napi::Value Open(const Napi::CallbackInfo& info) {
-  auto writer = std::make_unique<Writer>();
-  const std::string problem = writer->Start(info.Env(), info[0]);
-  if (!problem.empty()) return Napi::String::New(info.Env(), problem);
-  return Hold(info.Env(), writer.release());
-}
-
-void Write(const Napi::CallbackInfo& info) {
-  const auto bytes = info[2].As<Napi::Uint8Array>();
-  HeldBy<Writer>(info[0])->Write(info[1].As<Napi::Number>().Int32Value(), bytes.Data(), bytes.ByteLength(), CountOf(info[3]));
-}
-
-void Close(const Napi::CallbackInfo& info) { HeldBy<Writer>(info[0])->Release(); }
-
 }  // namespace
 
-void ExportWriter(Napi::Env env, Napi::Object exports) {
-  exports.Set("writerOpen", Napi::Function::New(env, Open, "writerOpen"));
-  exports.Set("writerWrite", Napi::Function::New(env, Write, "writerWrite"));
-  exports.Set("writerClose", Napi::Function::New(env, Close, "writerClose"));
+void ExportWriter(Exports& exports) {
+  exports.Call("writerOpen", [](Napi::Env env, Napi::Value done) {
+    auto writer = std::make_unique<Writer>();
+    const std::string problem = writer->Start(env, done);
+    return problem.empty() ? Hold(env, writer.release()) : Napi::String::New(env, problem);
+  });
+  exports.Call("writerWrite", [](Writer* writer, int file, Bytes bytes, uint64_t at) { writer->Write(file, bytes, at); });
+  exports.Call("writerClose", [](Writer* writer) { writer->Release(); });
 }
 
 }  // namespace dwcp

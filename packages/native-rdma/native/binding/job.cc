@@ -1,16 +1,16 @@
 #include "job.h"
 
-#include <algorithm>
-#include <memory>
-
-#include "../system/background.h"
+#include "../system/threads.h"
 #include "../system/stop.h"
+#include "exports.h"
 
 namespace dwcp {
 namespace {
 
-// Below this a copy is cheaper than the finalizer of an external buffer.
-constexpr size_t kMinExternalBytes = 64 << 10;
+struct Borrowed {
+  napi_ref array = nullptr;
+  Bytes bytes;
+};
 
 // This uses plain Node-API, because every call may fail while the environment is torn down, and node-addon-api would then abort.
 struct Job {
@@ -18,18 +18,14 @@ struct Job {
   JobLedger* ledger = nullptr;
   napi_async_work work = nullptr;
   napi_deferred deferred = nullptr;
-  napi_ref held_source = nullptr;
-  napi_ref held_prefix = nullptr;
+  std::vector<Borrowed> borrowed;
   napi_ref held_stop_word = nullptr;
   int32_t* stop_word = nullptr;
-  Bytes source;
-  Bytes prefix;
-  CodecWork run;
+  std::function<Outcome()> run;
   Outcome outcome;
 
   ~Job() {
-    napi_delete_reference(env, held_source);
-    napi_delete_reference(env, held_prefix);
+    for (const Borrowed& one : borrowed) napi_delete_reference(env, one.array);
     napi_delete_reference(env, held_stop_word);
     napi_delete_async_work(env, work);
     ledger->End();
@@ -64,12 +60,12 @@ bool ToTakenAway(napi_env env, napi_value* error) {
 
 void Settle(napi_env env, Job& job) {
   napi_value value = nullptr;
-  const bool is_held = IsHeld(env, job.held_source, job.source) && IsHeld(env, job.held_prefix, job.prefix);
+  const bool is_held = std::ranges::all_of(job.borrowed, [env](const Borrowed& one) { return IsHeld(env, one.array, one.bytes); });
   if (!is_held && ToTakenAway(env, &value)) {
     napi_reject_deferred(env, job.deferred, value);
-  } else if (job.outcome.fault == Fault::kNone && ToUint8Array(env, job.outcome.bytes, &value)) {
+  } else if (!job.outcome.failed() && ToUint8Array(env, job.outcome.bytes, &value)) {
     napi_resolve_deferred(env, job.deferred, value);
-  } else if (job.outcome.fault != Fault::kNone && ToError(env, job.outcome, &value)) {
+  } else if (job.outcome.failed() && ToError(env, job.outcome, &value)) {
     napi_reject_deferred(env, job.deferred, value);
   } else if (napi_get_and_clear_last_exception(env, &value) == napi_ok) {
     napi_reject_deferred(env, job.deferred, value);
@@ -80,18 +76,13 @@ void Execute(napi_env, void* data) {
   auto* job = static_cast<Job*>(data);
   RunInBackground([job] {
     const StopScope scope(job->stop_word);
-    job->outcome = IsStopped() ? Stopped() : job->run(job->source, job->prefix);
+    job->outcome = IsStopped() ? Stopped() : job->run();
   });
 }
 
 void Complete(napi_env env, napi_status status, void* data) {
   const std::unique_ptr<Job> job(static_cast<Job*>(data));
   if (status == napi_ok) Settle(env, *job);
-}
-
-Bytes BytesOf(const Napi::Value& value) {
-  const auto array = value.As<Napi::Uint8Array>();
-  return {array.Data(), array.ByteLength()};
 }
 
 bool HoldStopWord(napi_env env, const Napi::Value& value, Job& job) {
@@ -104,19 +95,8 @@ bool HoldStopWord(napi_env env, const Napi::Value& value, Job& job) {
 
 bool ToUint8Array(napi_env env, Buffer& bytes, napi_value* array) {
   const size_t length = bytes.length();
-  napi_value buffer = nullptr;
-  if (length >= kMinExternalBytes) {
-    const auto release = [](napi_env, void* data, void*) { std::free(data); };
-    if (napi_create_external_arraybuffer(env, bytes.data(), length, release, nullptr, &buffer) == napi_ok) {
-      bytes.Release();
-      return napi_create_typedarray(env, napi_uint8_array, length, buffer, 0, array) == napi_ok;
-    }
-    // Runtimes with a memory cage allow no external buffers, so the bytes are copied there.
-  }
-  void* data = nullptr;
-  if (napi_create_arraybuffer(env, length, &data, &buffer) != napi_ok) return false;
-  if (length > 0) std::copy_n(bytes.data(), length, static_cast<uint8_t*>(data));
-  return napi_create_typedarray(env, napi_uint8_array, length, buffer, 0, array) == napi_ok;
+  const napi_value buffer = ToArrayBuffer(env, std::move(bytes));
+  return buffer != nullptr && napi_create_typedarray(env, napi_uint8_array, length, buffer, 0, array) == napi_ok;
 }
 
 void JobLedger::Open(Napi::Env env) {
@@ -136,19 +116,20 @@ void JobLedger::OnCleanup(napi_async_cleanup_hook_handle hook, void* data) {
   if (ledger->running_ == 0) napi_remove_async_cleanup_hook(hook);
 }
 
-Napi::Value RunJob(const Napi::CallbackInfo& info, CodecWork run) {
+Napi::Value RunJob(const Napi::CallbackInfo& info, size_t borrowed, std::function<Outcome()> run) {
   const Napi::Env env = info.Env();
   auto job = std::make_unique<Job>();
   job->env = env;
   job->ledger = env.GetInstanceData<JobLedger>();
   job->ledger->Begin();
-  job->source = BytesOf(info[0]);
-  job->prefix = BytesOf(info[1]);
+  job->borrowed.resize(borrowed);
+  for (size_t at = 0; at < borrowed; ++at) {
+    job->borrowed[at].bytes = From<Bytes>(info[at]);
+    if (napi_create_reference(env, info[at], 1, &job->borrowed[at].array) != napi_ok) return env.Undefined();
+  }
   job->run = std::move(run);
   napi_value promise = nullptr;
-  const bool is_queued = napi_create_reference(env, info[0], 1, &job->held_source) == napi_ok &&
-                         napi_create_reference(env, info[1], 1, &job->held_prefix) == napi_ok &&
-                         HoldStopWord(env, info[info.Length() - 1], *job) &&
+  const bool is_queued = HoldStopWord(env, info[info.Length() - 1], *job) &&
                          napi_create_promise(env, &job->deferred, &promise) == napi_ok &&
                          napi_create_async_work(env, nullptr, Napi::String::New(env, "dwcp.codec"), Execute, Complete, job.get(),
                                                 &job->work) == napi_ok &&

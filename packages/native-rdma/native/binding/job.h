@@ -25,15 +25,34 @@ class JobLedger {
   bool is_closing_ = false;
 };
 
-using CodecWork = std::function<Outcome(Bytes source, Bytes prefix)>;
+// Hands the memory of a Buffer or a PooledBody to JavaScript. Returns null if an exception is pending.
+template <class Owner>
+napi_value ToArrayBuffer(napi_env env, Owner bytes) {
+  // Below this a copy is cheaper than the finalizer of an external buffer.
+  constexpr size_t kMinExternalBytes = 64 << 10;
+  napi_value buffer = nullptr;
+  if (bytes.length() >= kMinExternalBytes) {
+    auto held = std::make_unique<Owner>(std::move(bytes));
+    const auto release = [](napi_env, void*, void* hint) { delete static_cast<Owner*>(hint); };
+    if (napi_create_external_arraybuffer(env, held->data(), held->length(), release, held.get(), &buffer) == napi_ok) {
+      held.release();
+      return buffer;
+    }
+    // Runtimes with a memory cage allow no external buffers, so the bytes are copied there.
+    bytes = std::move(*held);
+  }
+  void* data = nullptr;
+  if (napi_create_arraybuffer(env, bytes.length(), &data, &buffer) != napi_ok) return nullptr;
+  std::copy_n(bytes.data(), bytes.length(), static_cast<uint8_t*>(data));
+  return buffer;
+}
 
-// Hands the memory to JavaScript. Short ones are copied, and so are all where the runtime allows no external buffers. Returns false if an
-// exception is pending.
+// Does the same for a whole array. Returns false if an exception is pending.
 bool ToUint8Array(napi_env env, Buffer& bytes, napi_value* array);
 
-// Runs `work` on the thread pool over the arguments 0 and 1, which are referenced until it is done. If the last argument is an Int32Array,
-// the job stops once its first number is not 0: before it begins, or where its code asks IsStopped(). The promise resolves to a Uint8Array
-// or rejects with an error whose `fault` is the Fault's number.
-Napi::Value RunJob(const Napi::CallbackInfo& info, CodecWork work);
+// Runs `work` on the thread pool. The first `borrowed` arguments are arrays of bytes, which are referenced until it is done. If the last
+// argument is an Int32Array, the job stops once its first number is not 0: before it begins, or where its code asks IsStopped(). The
+// promise resolves to a Uint8Array or rejects with an error whose `fault` is the Fault's number.
+Napi::Value RunJob(const Napi::CallbackInfo& info, size_t borrowed, std::function<Outcome()> work);
 
 }  // namespace dwcp

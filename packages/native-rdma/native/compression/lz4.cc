@@ -15,32 +15,17 @@ constexpr int kDefaultAcceleration = 1;
 
 struct Lz4 {
   Library library{"liblz4.so.1"};
-  const char* (*versionString)();
-  int (*compressBound)(int);
-  LZ4_stream_t* (*createStream)();
-  int (*freeStream)(LZ4_stream_t*);
-  void (*resetStream)(LZ4_stream_t*);
-  int (*loadDict)(LZ4_stream_t*, const char*, int);
-  int (*compress)(LZ4_stream_t*, const char*, char*, int, int, int);
-  int (*decompress)(const char*, char*, int, int, const char*, int);
-
-  Lz4() {
-    library.Bind(versionString, "LZ4_versionString");
-    library.Bind(compressBound, "LZ4_compressBound");
-    library.Bind(createStream, "LZ4_createStream");
-    library.Bind(freeStream, "LZ4_freeStream");
-    library.Bind(resetStream, "LZ4_resetStream_fast");
-    library.Bind(loadDict, "LZ4_loadDict");
-    library.Bind(compress, "LZ4_compress_fast_continue");
-    library.Bind(decompress, "LZ4_decompress_safe_usingDict");
-  }
+  const char* (*versionString)() = library.Find("LZ4_versionString");
+  int (*compressBound)(int) = library.Find("LZ4_compressBound");
+  LZ4_stream_t* (*createStream)() = library.Find("LZ4_createStream");
+  int (*freeStream)(LZ4_stream_t*) = library.Find("LZ4_freeStream");
+  void (*resetStream)(LZ4_stream_t*) = library.Find("LZ4_resetStream_fast");
+  int (*loadDict)(LZ4_stream_t*, const char*, int) = library.Find("LZ4_loadDict");
+  int (*compress)(LZ4_stream_t*, const char*, char*, int, int, int) = library.Find("LZ4_compress_fast_continue");
+  int (*decompress)(const char*, char*, int, int, const char*, int) = library.Find("LZ4_decompress_safe_usingDict");
 };
 
-const Lz4& Api() {
-  // This is never destroyed, because threads may still compress while the process runs its exit handlers.
-  static const Lz4& api = *new Lz4();
-  return api;
-}
+const Lz4& Api() { return Lasting<Lz4>(); }
 
 struct FreeStream {
   void operator()(LZ4_stream_t* stream) const { Api().freeStream(stream); }
@@ -58,14 +43,10 @@ const char* Chars(const uint8_t* data) {
   return data != nullptr ? reinterpret_cast<const char*>(data) : "";
 }
 
-Outcome OutOfMemory(size_t bytes) {
-  return Outcome::Failed(Fault::kOutOfMemory, "no memory for " + std::to_string(bytes) + " bytes");
-}
-
 // Every byte of a block adds at most 255 bytes, so a longer result is refused before it is allocated.
 Outcome RefuseLength(Bytes block, uint64_t length) {
   if (block.length <= kLz4MaxBytes + kLz4MaxBytes / 255 + 16 && length <= kLz4MaxBytes && length / 255 <= block.length) return {};
-  return Outcome::Failed(Fault::kCorrupt, std::to_string(block.length) + " bytes cannot hold " + std::to_string(length));
+  return Corrupt(std::to_string(block.length) + " bytes cannot hold " + std::to_string(length));
 }
 
 }  // namespace
@@ -79,7 +60,7 @@ Outcome Lz4Compress(Bytes source, Bytes prefix) {
   if (!compressor) compressor.reset(lz4.createStream());
   const int bound = lz4.compressBound(static_cast<int>(source.length));
   Outcome outcome;
-  if (!compressor || !outcome.bytes.Allocate(bound)) return OutOfMemory(bound);
+  if (!compressor || !outcome.bytes.Allocate(bound)) return NoMemoryFor(bound);
   const Bytes tail = Tail(prefix);
   // loadDict begins with a full reset; without a prefix the cheap one is enough, since every job here ends well.
   if (tail.length > 0) {
@@ -91,31 +72,29 @@ Outcome Lz4Compress(Bytes source, Bytes prefix) {
                                    static_cast<int>(source.length), bound, kDefaultAcceleration);
   if (written <= 0) {
     compressor.reset();
-    return OutOfMemory(bound);
+    return NoMemoryFor(bound);
   }
   outcome.bytes.Shrink(written);
   return outcome;
 }
 
 Outcome Lz4Decompress(Bytes block, Bytes prefix, uint64_t length) {
-  Outcome refused = RefuseLength(block, length);
-  if (refused.fault != Fault::kNone) return refused;
+  if (Outcome refused = RefuseLength(block, length); refused.failed()) return refused;
   Buffer bytes;
-  if (!bytes.Allocate(length)) return OutOfMemory(length);
+  if (!bytes.Allocate(length)) return NoMemoryFor(length);
   Outcome outcome = Lz4DecompressTo(block, prefix, bytes.data(), length);
-  if (outcome.fault == Fault::kNone) outcome.bytes = std::move(bytes);
+  if (!outcome.failed()) outcome.bytes = std::move(bytes);
   return outcome;
 }
 
 Outcome Lz4DecompressTo(Bytes block, Bytes prefix, uint8_t* target, size_t length) {
-  Outcome refused = RefuseLength(block, length);
-  if (refused.fault != Fault::kNone) return refused;
+  if (Outcome refused = RefuseLength(block, length); refused.failed()) return refused;
   const Bytes tail = Tail(prefix);
   const int written = Api().decompress(Chars(block.data), reinterpret_cast<char*>(target), static_cast<int>(block.length),
                                        static_cast<int>(length), Chars(tail.data), static_cast<int>(tail.length));
-  if (written < 0) return Outcome::Failed(Fault::kCorrupt, "a sequence leads out of the block, its output or its prefix");
+  if (written < 0) return Corrupt("a sequence leads out of the block, its output or its prefix");
   if (static_cast<uint64_t>(written) != length) {
-    return Outcome::Failed(Fault::kCorrupt, "the block holds " + std::to_string(written) + " bytes instead of " + std::to_string(length));
+    return Corrupt("the block holds " + std::to_string(written) + " bytes instead of " + std::to_string(length));
   }
   return {};
 }

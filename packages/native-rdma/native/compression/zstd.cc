@@ -4,25 +4,20 @@
 #include <bit>
 #include <optional>
 
-#include "../system/library.h"
-#include "../system/schedule.h"
+#include "../system/threads.h"
 #include "../system/stop.h"
-
-// These declarations are from the stable part of zstd.h (1.4 and newer), so that the build needs no development package.
-extern "C" {
-typedef struct ZSTD_CCtx_s ZSTD_CCtx;
-typedef struct ZSTD_DCtx_s ZSTD_DCtx;
-}
+#include "zstd_library.h"
 
 namespace dwcp {
 namespace {
+
+using namespace zstd_library;
 
 constexpr int kCompressionLevel = 100;       // ZSTD_c_compressionLevel
 constexpr int kWindowLog = 101;              // ZSTD_c_windowLog
 constexpr int kHashLog = 102;                // ZSTD_c_hashLog
 constexpr int kChainLog = 103;               // ZSTD_c_chainLog
 constexpr int kLongDistanceMatching = 160;   // ZSTD_c_enableLongDistanceMatching
-constexpr int kResetSessionAndParameters = 3;
 constexpr int kMinWindowLog = 10;
 constexpr int kMaxWindowLog = sizeof(size_t) == 8 ? 31 : 30;
 // The tables of a level are made for its own window, and forget all but the end of a longer prefix. Whole pages of sqlite guests took 47-64
@@ -38,8 +33,6 @@ constexpr int kFirstLevelOfFarMatches = 3;
 constexpr int kMaxPortableWindowLog = 27;
 constexpr int kErrorMemoryAllocation = 64;
 constexpr int kErrorDestinationTooSmall = 70;
-constexpr unsigned long long kSizeUnknown = 0ULL - 1;
-constexpr unsigned long long kSizeError = 0ULL - 2;
 constexpr size_t kMaxBlockBytes = 128 << 10;
 constexpr int kContinue = 0;                 // ZSTD_e_continue
 constexpr int kEnd = 2;                      // ZSTD_e_end
@@ -52,85 +45,8 @@ constexpr size_t kSlowStepBytes = kMaxBlockBytes;
 // A context that one large job at a high level has blown up is not kept for the small jobs after it.
 constexpr size_t kMaxKeptContextBytes = 64 << 20;
 
-struct InBuffer {
-  const void* source;
-  size_t length;
-  size_t at;
-};
-struct OutBuffer {
-  void* target;
-  size_t length;
-  size_t at;
-};
-
-struct Zstd {
-  Library library{"libzstd.so.1", "ZSTD_createCCtx"};
-  const char* (*versionString)();
-  unsigned (*isError)(size_t);
-  int (*getErrorCode)(size_t);
-  const char* (*getErrorName)(size_t);
-  size_t (*compressBound)(size_t);
-  ZSTD_CCtx* (*createCCtx)();
-  size_t (*freeCCtx)(ZSTD_CCtx*);
-  size_t (*sizeofCCtx)(const ZSTD_CCtx*);
-  size_t (*resetCCtx)(ZSTD_CCtx*, int);
-  size_t (*setParameter)(ZSTD_CCtx*, int, int);
-  size_t (*refPrefixC)(ZSTD_CCtx*, const void*, size_t);
-  size_t (*compress2)(ZSTD_CCtx*, void*, size_t, const void*, size_t);
-  size_t (*setPledgedSrcSize)(ZSTD_CCtx*, unsigned long long);
-  size_t (*compressStream2)(ZSTD_CCtx*, OutBuffer*, InBuffer*, int);
-  ZSTD_DCtx* (*createDCtx)();
-  size_t (*freeDCtx)(ZSTD_DCtx*);
-  size_t (*resetDCtx)(ZSTD_DCtx*, int);
-  size_t (*refPrefixD)(ZSTD_DCtx*, const void*, size_t);
-  size_t (*decompress)(ZSTD_DCtx*, void*, size_t, const void*, size_t);
-  unsigned long long (*getFrameContentSize)(const void*, size_t);
-  size_t (*findFrameCompressedSize)(const void*, size_t);
-
-  Zstd() {
-    library.Bind(versionString, "ZSTD_versionString");
-    library.Bind(isError, "ZSTD_isError");
-    library.Bind(getErrorCode, "ZSTD_getErrorCode");
-    library.Bind(getErrorName, "ZSTD_getErrorName");
-    library.Bind(compressBound, "ZSTD_compressBound");
-    library.Bind(createCCtx, "ZSTD_createCCtx");
-    library.Bind(freeCCtx, "ZSTD_freeCCtx");
-    library.Bind(sizeofCCtx, "ZSTD_sizeof_CCtx");
-    library.Bind(resetCCtx, "ZSTD_CCtx_reset");
-    library.Bind(setParameter, "ZSTD_CCtx_setParameter");
-    library.Bind(refPrefixC, "ZSTD_CCtx_refPrefix");
-    library.Bind(compress2, "ZSTD_compress2");
-    library.Bind(setPledgedSrcSize, "ZSTD_CCtx_setPledgedSrcSize");
-    library.Bind(compressStream2, "ZSTD_compressStream2");
-    library.Bind(createDCtx, "ZSTD_createDCtx");
-    library.Bind(freeDCtx, "ZSTD_freeDCtx");
-    library.Bind(resetDCtx, "ZSTD_DCtx_reset");
-    library.Bind(refPrefixD, "ZSTD_DCtx_refPrefix");
-    library.Bind(decompress, "ZSTD_decompressDCtx");
-    library.Bind(getFrameContentSize, "ZSTD_getFrameContentSize");
-    library.Bind(findFrameCompressedSize, "ZSTD_findFrameCompressedSize");
-  }
-};
-
-const Zstd& Api() {
-  // This is never destroyed, because threads may still compress while the process runs its exit handlers.
-  static const Zstd& api = *new Zstd();
-  return api;
-}
-
-struct FreeCompressor {
-  void operator()(ZSTD_CCtx* context) const { Api().freeCCtx(context); }
-};
-struct FreeDecompressor {
-  void operator()(ZSTD_DCtx* context) const { Api().freeDCtx(context); }
-};
-
-thread_local std::unique_ptr<ZSTD_CCtx, FreeCompressor> compressor;
-thread_local std::unique_ptr<ZSTD_DCtx, FreeDecompressor> decompressor;
-
-Outcome OutOfMemory(size_t bytes) {
-  return Outcome::Failed(Fault::kOutOfMemory, "no memory for " + std::to_string(bytes) + " bytes");
-}
+thread_local std::unique_ptr<ZSTD_CCtx, FreeContext> compressor;
+thread_local std::unique_ptr<ZSTD_DCtx, FreeContext> decompressor;
 
 bool StartsAsZstdFrame(Bytes frame) {
   return frame.length >= 4 && frame.data[0] == 0x28 && frame.data[1] == 0xb5 && frame.data[2] == 0x2f && frame.data[3] == 0xfd;
@@ -183,7 +99,7 @@ Outcome ZstdCompress(Bytes source, Bytes prefix, int level, LongDistance matchin
   const size_t bound = zstd.compressBound(source.length);
   if (zstd.isError(bound)) return Outcome::Failed(Fault::kTooLarge, zstd.getErrorName(bound));
   Outcome outcome;
-  if (!compressor || !outcome.bytes.Allocate(bound)) return OutOfMemory(bound);
+  if (!compressor || !outcome.bytes.Allocate(bound)) return NoMemoryFor(bound);
 
   ZSTD_CCtx* context = compressor.get();
   zstd.resetCCtx(context, kResetSessionAndParameters);
@@ -223,24 +139,17 @@ namespace {
 
 // Refuses anything but one whole frame of at most `max_bytes`. `declared` becomes the size that its header states, or kSizeUnknown.
 Outcome CheckFrame(Bytes frame, uint64_t max_bytes, uint64_t& declared) {
-  const Zstd& zstd = Api();
-  if (!StartsAsZstdFrame(frame)) return Outcome::Failed(Fault::kCorrupt, "does not start with the magic number of zstd");
-  declared = zstd.getFrameContentSize(frame.data, frame.length);
-  if (declared == kSizeError) return Outcome::Failed(Fault::kCorrupt, "the frame header is malformed or cut off");
-  if (declared != kSizeUnknown && declared > max_bytes) {
-    return Outcome::Failed(Fault::kTooLarge, "the frame declares " + std::to_string(declared) + " bytes");
-  }
-  const size_t extent = zstd.findFrameCompressedSize(frame.data, frame.length);
-  if (zstd.isError(extent)) return Outcome::Failed(Fault::kCorrupt, zstd.getErrorName(extent));
-  if (extent != frame.length) return Outcome::Failed(Fault::kCorrupt, std::to_string(frame.length - extent) + " bytes follow the frame");
-  return {};
+  if (!StartsAsZstdFrame(frame)) return Corrupt("does not start with the magic number of zstd");
+  declared = Api().getFrameContentSize(frame.data, frame.length);
+  if (declared == kSizeError) return Corrupt("the frame header is malformed or cut off");
+  return CheckExtent(frame, declared, max_bytes);
 }
 
 // `written` is how many bytes of the room were needed.
 Outcome Decompress(Bytes frame, Bytes prefix, uint8_t* target, size_t room, bool is_declared, size_t& written) {
   const Zstd& zstd = Api();
   if (!decompressor) decompressor.reset(zstd.createDCtx());
-  if (!decompressor) return OutOfMemory(room);
+  if (!decompressor) return NoMemoryFor(room);
   ZSTD_DCtx* context = decompressor.get();
   written = 0;
   if (prefix.length > 0) written = zstd.refPrefixD(context, prefix.data, prefix.length);
@@ -248,7 +157,7 @@ Outcome Decompress(Bytes frame, Bytes prefix, uint8_t* target, size_t room, bool
   zstd.resetDCtx(context, kResetSessionAndParameters);
   if (!zstd.isError(written)) return {};
   const int code = zstd.getErrorCode(written);
-  if (code == kErrorMemoryAllocation) return OutOfMemory(room);
+  if (code == kErrorMemoryAllocation) return NoMemoryFor(room);
   const bool past_limit = code == kErrorDestinationTooSmall && !is_declared;
   return Outcome::Failed(past_limit ? Fault::kTooLarge : Fault::kCorrupt, zstd.getErrorName(written));
 }
@@ -258,13 +167,13 @@ Outcome Decompress(Bytes frame, Bytes prefix, uint8_t* target, size_t room, bool
 Outcome ZstdDecompress(Bytes frame, Bytes prefix, uint64_t max_bytes) {
   uint64_t declared = 0;
   Outcome outcome = CheckFrame(frame, max_bytes, declared);
-  if (outcome.fault != Fault::kNone) return outcome;
+  if (outcome.failed()) return outcome;
   const uint64_t capacity = declared == kSizeUnknown ? std::min(ContentBound(frame), max_bytes) : declared;
   Buffer bytes;
-  if (capacity > SIZE_MAX || !bytes.Allocate(capacity)) return OutOfMemory(capacity);
+  if (capacity > SIZE_MAX || !bytes.Allocate(capacity)) return NoMemoryFor(capacity);
   size_t written = 0;
   outcome = Decompress(frame, prefix, bytes.data(), capacity, declared != kSizeUnknown, written);
-  if (outcome.fault != Fault::kNone) return outcome;
+  if (outcome.failed()) return outcome;
   if (written < capacity) bytes.Shrink(written);
   outcome.bytes = std::move(bytes);
   return outcome;
@@ -274,9 +183,9 @@ Outcome ZstdDecompressTo(Bytes frame, Bytes prefix, uint8_t* target, size_t leng
   uint64_t declared = 0;
   Outcome outcome = CheckFrame(frame, length, declared);
   size_t written = 0;
-  if (outcome.fault == Fault::kNone) outcome = Decompress(frame, prefix, target, length, declared != kSizeUnknown, written);
-  if (outcome.fault == Fault::kTooLarge || (outcome.fault == Fault::kNone && written != length)) {
-    return Outcome::Failed(Fault::kCorrupt, "the frame is not of " + std::to_string(length) + " bytes");
+  if (!outcome.failed()) outcome = Decompress(frame, prefix, target, length, declared != kSizeUnknown, written);
+  if (outcome.fault == Fault::kTooLarge || (!outcome.failed() && written != length)) {
+    return Corrupt("the frame is not of " + std::to_string(length) + " bytes");
   }
   return outcome;
 }

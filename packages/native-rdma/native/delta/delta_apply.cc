@@ -24,8 +24,6 @@ struct Patch {
   }
 };
 
-Outcome Corrupt(const char* what) { return Outcome::Failed(Fault::kCorrupt, what); }
-
 }  // namespace
 
 Outcome Apply(Bytes script, Bytes base, int64_t position, uint64_t length) {
@@ -35,9 +33,7 @@ Outcome Apply(Bytes script, Bytes base, int64_t position, uint64_t length) {
   VarintReader gaps(parts[kPatchGaps]), values(parts[kPatchValues]), literals(parts[kLiterals]);
 
   Outcome outcome;
-  if (length > SIZE_MAX || !outcome.bytes.Allocate(length)) {
-    return Outcome::Failed(Fault::kOutOfMemory, "no memory for " + std::to_string(length) + " bytes");
-  }
+  if (length > SIZE_MAX || !outcome.bytes.Allocate(length)) return NoMemoryFor(length);
   uint8_t* target = outcome.bytes.data();
   Patch patch;
   if (!patch.Next(gaps, 0)) return Corrupt("a patch is cut off");

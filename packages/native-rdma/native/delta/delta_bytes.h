@@ -1,32 +1,8 @@
 #pragma once
 
-#include <bit>
-#include <cstdint>
-#include <cstring>
+#include "../system/words.h"
 
 namespace dwcp {
-
-inline uint64_t Load64(const uint8_t* at) {
-  uint64_t value;
-  std::memcpy(&value, at, 8);
-  if constexpr (std::endian::native == std::endian::big) value = __builtin_bswap64(value);
-  return value;
-}
-
-inline uint32_t Load32(const uint8_t* at) {
-  uint32_t value;
-  std::memcpy(&value, at, 4);
-  if constexpr (std::endian::native == std::endian::big) value = __builtin_bswap32(value);
-  return value;
-}
-
-inline void Store32(uint8_t* at, uint32_t value) {
-  for (int i = 0; i < 4; ++i) at[i] = value >> (8 * i);
-}
-
-inline void Store64(uint8_t* at, uint64_t value) {
-  for (int i = 0; i < 8; ++i) at[i] = value >> (8 * i);
-}
 
 // Returns how many bytes from here on are equal, at most `most`.
 inline size_t EqualBytes(const uint8_t* one, const uint8_t* other, size_t most) {

@@ -108,8 +108,7 @@ class Matcher {
     if (!pieces.Reserve(base_.length)) return false;
     for (const DeltaCopy& copy : copies_) pieces.Mark(copy.source, copy.length);
     const Grown<DeltaStretch> stretches = pieces.StretchesLeft();
-    size_t left = 0;
-    for (const DeltaStretch& stretch : stretches) left += stretch.length;
+    const size_t left = LengthOf(stretches);
     const size_t thinnest = std::bit_ceil(left / kEntriesPerLiteral / literal_bytes + 1);
     if (stretches.failed() || !index_.Reserve(base_, left, std::max(search_.fine.stride, thinnest), search_.fine.ways)) return false;
     for (const DeltaStretch& stretch : stretches) index_.Add(stretch.at, stretch.at + stretch.length);
@@ -278,10 +277,7 @@ class Matcher {
     if (failed || !outcome.bytes.Allocate(total)) return OutOfMemory();
     uint8_t* lengths = outcome.bytes.data();
     uint8_t* at = lengths + kScriptHeaderBytes;
-    const auto put = [&at](const uint8_t* bytes, size_t length) {
-      if (length > 0) std::memcpy(at, bytes, length);
-      at += length;
-    };
+    const auto put = [&at](const uint8_t* bytes, size_t length) { at = std::copy_n(bytes, length, at); };
     for (size_t i = 0; i < streams.size(); ++i) {
       Store64(lengths + 8 * i, streams[i]->count());
       put(streams[i]->data(), streams[i]->count());

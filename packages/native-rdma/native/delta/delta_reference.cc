@@ -13,12 +13,6 @@ constexpr size_t kLongBytes = 1 << 20;
 constexpr uint64_t kBytesPerLiteral = 16;
 constexpr uint64_t kSpareBytes = 64 << 10;
 
-uint64_t LengthOf(const Grown<DeltaStretch>& stretches) {
-  uint64_t length = 0;
-  for (const DeltaStretch& stretch : stretches) length += stretch.length;
-  return length;
-}
-
 Grown<DeltaStretch> EndsOf(const Grown<DeltaStretch>& stretches) {
   Grown<DeltaStretch> ends;
   for (const DeltaStretch& stretch : stretches) {
@@ -38,14 +32,9 @@ Outcome Gathered(const Grown<DeltaStretch>& stretches, Bytes base) {
     return Outcome::Failed(Fault::kOutOfMemory, "no memory for the reference");
   }
   uint8_t* at = outcome.bytes.data();
-  for (const DeltaStretch& stretch : stretches) {
-    std::memcpy(at, base.data + stretch.at, stretch.length);
-    at += stretch.length;
-  }
+  for (const DeltaStretch& stretch : stretches) at = std::copy_n(base.data + stretch.at, stretch.length, at);
   return outcome;
 }
-
-Outcome Corrupt(const char* what) { return Outcome::Failed(Fault::kCorrupt, what); }
 
 }  // namespace
 

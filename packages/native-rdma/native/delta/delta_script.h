@@ -11,8 +11,6 @@ namespace dwcp {
 enum ScriptStream { kLiteralLengths, kCopyLengths, kShifts, kPatchGaps, kPatchValues, kLiterals, kScriptStreams };
 constexpr size_t kScriptHeaderBytes = kScriptStreams * 8;
 constexpr size_t kPatchBytes = 4;
-// JavaScript counts exactly up to this number. Its twin of this code must refuse the same scripts.
-constexpr int64_t kMaxNumber = (int64_t{1} << 53) - 1;
 
 // Returns false if the lengths don't add up.
 inline bool SplitScript(Bytes script, std::array<Bytes, kScriptStreams>& streams) {
@@ -47,41 +45,6 @@ class VarintWriter {
 
  private:
   Grown<uint8_t> bytes_;
-};
-
-// Reads what a peer wrote. The functions return false or null if the bytes end early or a number is too large.
-class VarintReader {
- public:
-  explicit VarintReader(Bytes bytes) : bytes_(bytes) {}
-
-  bool Varint(uint64_t& value) {
-    value = 0;
-    for (int shift = 0; shift < 56 && at_ < bytes_.length; shift += 7) {
-      const uint8_t byte = bytes_.data[at_++];
-      value |= static_cast<uint64_t>(byte & 127) << shift;
-      if (byte < 128) return value <= static_cast<uint64_t>(kMaxNumber);
-    }
-    return false;
-  }
-
-  bool Zigzag(int64_t& value) {
-    uint64_t raw;
-    if (!Varint(raw)) return false;
-    value = static_cast<int64_t>(raw >> 1 ^ (0 - (raw & 1)));
-    return true;
-  }
-
-  const uint8_t* Take(uint64_t length) {
-    if (length > bytes_.length - at_) return nullptr;
-    at_ += length;
-    return bytes_.data + at_ - length;
-  }
-
-  bool AtEnd() const { return at_ == bytes_.length; }
-
- private:
-  Bytes bytes_;
-  size_t at_ = 0;
 };
 
 }  // namespace dwcp

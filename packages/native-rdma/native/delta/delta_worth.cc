@@ -22,9 +22,7 @@ constexpr size_t kSamplePieceBytes = 64 << 10;
 
 // Takes pieces of the literals at even distances, or all literals if there are few. Returns false if there is no memory.
 bool Sample(const Grown<DeltaStretch>& literals, Bytes target, Grown<uint8_t>& sample) {
-  size_t total = 0;
-  for (const DeltaStretch& stretch : literals) total += stretch.length;
-  const size_t period = (total / kSampleBytes + 1) * kSamplePieceBytes;
+  const size_t period = (LengthOf(literals) / kSampleBytes + 1) * kSamplePieceBytes;
   size_t at = 0;
   for (const DeltaStretch& stretch : literals) {
     // The loop ends, because each turn goes over some of the literals.
@@ -45,7 +43,7 @@ double Price(const Grown<DeltaStretch>& literals, Bytes target) {
   Grown<uint8_t> sample;
   if (!ZstdProblem().empty() || !Sample(literals, target, sample) || sample.count() == 0) return kUnknownPrice;
   const Outcome packed = ZstdCompress({sample.data(), sample.count()}, {}, 1);
-  return packed.fault == Fault::kNone ? static_cast<double>(packed.bytes.length()) / sample.count() : kUnknownPrice;
+  return !packed.failed() ? static_cast<double>(packed.bytes.length()) / sample.count() : kUnknownPrice;
 }
 
 }  // namespace

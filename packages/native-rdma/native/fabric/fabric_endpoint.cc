@@ -13,7 +13,7 @@
 #include <thread>
 #include <utility>
 
-#include "../system/thread.h"
+#include "../system/threads.h"
 
 namespace dwcp::fabric {
 namespace {

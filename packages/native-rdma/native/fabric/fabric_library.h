@@ -68,4 +68,7 @@ class SignalGuard {
 
 }  // namespace dwcp::fabric
 
+constexpr char kFabricBuildProblem[] = "";
+#else
+constexpr char kFabricBuildProblem[] = "the addon was built without the headers of libfabric (libfabric-dev, on Linux with glibc)";
 #endif

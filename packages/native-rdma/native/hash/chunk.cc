@@ -12,6 +12,7 @@
 #include "blake3.h"
 #include "hash.h"
 #include "../system/stop.h"
+#include "../system/words.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -119,9 +120,7 @@ const ChunkScan& Choose() { return kPlain; }
 uint32_t Decide(const uint8_t* place) {
   uint32_t mixed = 0;
   for (size_t at = 0; at < kDecidingBytes; at += sizeof(uint32_t)) {
-    uint32_t word;
-    std::memcpy(&word, place - kDecidingBytes + at, sizeof(word));
-    mixed = (mixed ^ word) * 2654435761u;
+    mixed = (mixed ^ Load32(place - kDecidingBytes + at)) * 2654435761u;
     mixed ^= mixed >> 15;
   }
   return mixed;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "../system/library.h"
+#include "../system/words.h"
 
 namespace dwcp {
 namespace {
@@ -15,39 +16,22 @@ struct Digest128 {
 
 struct XxHash {
   Library library{"libxxhash.so.0"};
-  unsigned (*versionNumber)();
-  Digest128 (*hash)(const void*, size_t);
-  void* (*createState)();
-  int (*freeState)(void*);
-  int (*reset)(void*);
-  int (*update)(void*, const void*, size_t);
-  Digest128 (*digest)(const void*);
-
-  XxHash() {
-    library.Bind(versionNumber, "XXH_versionNumber");
-    // The functions with `_dispatch` choose the widest vectors of this processor, and hashed pages at 25 GB/s. The others are built for the
-    // oldest processor, and reached 7 GB/s.
-    library.Bind(hash, "XXH3_128bits_dispatch", "XXH3_128bits");
-    library.Bind(createState, "XXH3_createState");
-    library.Bind(freeState, "XXH3_freeState");
-    library.Bind(reset, "XXH3_128bits_reset");
-    library.Bind(update, "XXH3_128bits_update_dispatch", "XXH3_128bits_update");
-    library.Bind(digest, "XXH3_128bits_digest");
-  }
+  unsigned (*versionNumber)() = library.Find("XXH_versionNumber");
+  // The functions with `_dispatch` choose the widest vectors of this processor, and hashed pages at 25 GB/s. The others are built for the
+  // oldest processor, and reached 7 GB/s.
+  Digest128 (*hash)(const void*, size_t) = library.Find("XXH3_128bits_dispatch", "XXH3_128bits");
+  void* (*createState)() = library.Find("XXH3_createState");
+  int (*freeState)(void*) = library.Find("XXH3_freeState");
+  int (*reset)(void*) = library.Find("XXH3_128bits_reset");
+  int (*update)(void*, const void*, size_t) = library.Find("XXH3_128bits_update_dispatch", "XXH3_128bits_update");
+  Digest128 (*digest)(const void*) = library.Find("XXH3_128bits_digest");
 };
 
-const XxHash& Api() {
-  static const XxHash& api = *new XxHash();
-  return api;
-}
-
-void WriteBigEndian(uint64_t value, uint8_t* to) {
-  for (int i = 0; i < 8; ++i) to[i] = static_cast<uint8_t>(value >> (56 - 8 * i));
-}
+const XxHash& Api() { return Lasting<XxHash>(); }
 
 void WriteCanonical(Digest128 digest, uint8_t* to) {
-  WriteBigEndian(digest.high, to);
-  WriteBigEndian(digest.low, to + 8);
+  Store64(to, __builtin_bswap64(digest.high));
+  Store64(to + 8, __builtin_bswap64(digest.low));
 }
 
 }  // namespace

@@ -1,11 +1,7 @@
 #pragma once
 
 #include <atomic>
-#include <cstddef>
-#include <cstdint>
-#include <memory>
 #include <shared_mutex>
-#include <utility>
 
 #include "../system/outcome.h"
 
@@ -15,6 +11,14 @@ namespace dwcp {
 // which waits for the jobs that are using it. Any thread may call these functions.
 class LentMemory {
  public:
+  struct Loan {
+    // Jobs share this lock. The owner locks it alone to take the memory back, after removing the number. No new job can find the memory
+    // then, so the owner waits only for those that are running.
+    std::shared_mutex mutex;
+    uint8_t* data = nullptr;
+    std::atomic<size_t> length = 0;
+  };
+
   // Returns null if the memory could move when it grows to `reach` bytes, because less address space is reserved for it.
   static std::unique_ptr<LentMemory> Lend(uint8_t* data, size_t length, size_t reach);
   ~LentMemory() { TakeBack(); }
@@ -26,21 +30,6 @@ class LentMemory {
   void TakeBack();
   uint32_t number() const { return number_; }
 
- private:
-  struct Loan {
-    // Jobs share this lock. The owner locks it alone to take the memory back, after removing the number. No new job can find the memory
-    // then, so the owner waits only for those that are running.
-    std::shared_mutex mutex;
-    uint8_t* data = nullptr;
-    std::atomic<size_t> length = 0;
-  };
-
-  LentMemory(std::shared_ptr<Loan> loan, uint32_t number) : loan_(std::move(loan)), number_(number) {}
-
-  const std::shared_ptr<Loan> loan_;
-  const uint32_t number_;
-
- public:
   // The memory isn't taken back while this is in scope. data() is null if no memory has this number.
   class Use {
    public:
@@ -49,14 +38,29 @@ class LentMemory {
     size_t length() const { return loan_ == nullptr ? 0 : loan_->length.load(); }
 
    private:
-    const std::shared_ptr<Loan> loan_;
+    std::shared_ptr<Loan> loan_;
     std::shared_lock<std::shared_mutex> lock_;
   };
+
+ private:
+  LentMemory(std::shared_ptr<Loan> loan, uint32_t number) : loan_(std::move(loan)), number_(number) {}
+
+  const std::shared_ptr<Loan> loan_;
+  const uint32_t number_;
 };
 
 // Lets the kernel provide a range of memory at once before it is filled, because a fault for each page costs half as much again. Before
 // Linux 5.14 this does nothing.
 void Populate(uint8_t* data, size_t length);
+
+// Copies the pages with these numbers to `to`, one after the other, but leaves out those that are all zeros. `to` must have room for all
+// pages. Their owner may be writing to them, so the copies are hashed and not the originals. The outcome is a 32-bit number of copied
+// pages, then the hash of each page, then one byte for each page: 1 if it was copied, else 0.
+Outcome CopyPages(const uint8_t* memory, size_t length, Bytes numbers, size_t page_bytes, uint8_t* to);
+
+// Compares the hashes of `count` pages from `first` on with `known`, which has them in the order of the page numbers. The outcome is the
+// 32-bit numbers of the pages whose hash differs or isn't in `known`.
+Outcome ChangedPages(const uint8_t* memory, size_t length, size_t first, size_t count, size_t page_bytes, Bytes known);
 
 // Returns the outcome of a job whose memory was taken back.
 Outcome TakenBack();

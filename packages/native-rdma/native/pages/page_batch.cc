@@ -15,14 +15,6 @@ namespace {
 
 // Each source takes up to this many bytes in the head of a frame: two varints of 5 bytes.
 constexpr size_t kSourceBytes = 10;
-// A job asks after this many pages whether it has been told to stop.
-constexpr size_t kStopPages = 1024;
-
-PageHash HashPage(const uint8_t* page, size_t page_bytes) {
-  PageHash hash;
-  Hash({page, page_bytes}, hash.data());
-  return hash;
-}
 
 size_t TagPage(const uint8_t* page, size_t page_bytes, uint32_t* tags) {
   TagPages(page, 1, page_bytes, tags);
@@ -66,17 +58,14 @@ PageOutcome PageBatch::TakePage(const uint8_t* page, uint64_t number, const Take
   // The owner may be writing to the page, so only the copy is used from here on.
   std::memcpy(now, page, page_bytes);
   hash = HashPage(now, page_bytes);
-  if (options.duplicates && image_ != nullptr) {
-    const uint32_t candidate = image_->Indexes().FindPage(hash);
-    const uint8_t* content = candidate == PageIndex::kNone ? nullptr : image_->ContentOf(candidate, page_bytes);
-    // XXH3 is not collision-resistant, and entries may be stale, so the bytes are compared.
-    if (content != nullptr && std::memcmp(now, content, page_bytes) == 0) {
-      pool.Drop(now);
-      pool.Share(const_cast<uint8_t*>(content));
-      known_.push_back({number, const_cast<uint8_t*>(content), hash});
-      references.push_back(candidate);
-      return PageOutcome::kDuplicate;
-    }
+  uint32_t equal;
+  const bool seeks_equal = options.duplicates && image_ != nullptr;
+  if (uint8_t* content = seeks_equal ? image_->FindEqual(image_->Indexes(), now, page_bytes, hash, equal) : nullptr) {
+    pool.Drop(now);
+    pool.Share(content);
+    known_.push_back({number, content, hash});
+    references.push_back(equal);
+    return PageOutcome::kDuplicate;
   }
   const bool is_delta = options.delta && old != nullptr;
   changed_.push_back({number, now, is_delta ? old : nullptr, hash});
@@ -92,13 +81,8 @@ Outcome PageBatch::Take(Bytes pages, Bytes numbers, const TakeOptions& options) 
   // This builds the indexes before pages are compared one by one.
   if (image_ != nullptr && (options.duplicates || options.delta)) image_->Indexes();
   const size_t count = numbers.length / sizeof(uint32_t);
-  const auto number_at = [&](size_t index) {
-    uint32_t number;
-    std::memcpy(&number, numbers.data + index * sizeof(number), sizeof(number));
-    return number;
-  };
-  std::vector<uint8_t> zeros(page_bytes_);
-  const PageHash zero_hash = HashPage(zeros.data(), page_bytes_);
+  const auto number_at = [&](size_t index) { return Load32(numbers.data + index * sizeof(uint32_t)); };
+  const PageHash zero_hash = HashZeros(page_bytes_);
   std::vector<PageHash> hashes(count);
   std::vector<uint8_t> outcomes(count);
   std::vector<uint32_t> references;
@@ -119,19 +103,8 @@ Outcome PageBatch::Take(Bytes pages, Bytes numbers, const TakeOptions& options) 
   FindSources(changed_before);
   const uint32_t head[] = {static_cast<uint32_t>(taken), static_cast<uint32_t>(changed_.size() - changed_before),
                            static_cast<uint32_t>(sources_.size()), static_cast<uint32_t>(references.size())};
-  Outcome outcome;
-  const size_t length = sizeof(head) + references.size() * sizeof(uint32_t) + taken * (kDigestBytes + 1);
-  if (!outcome.bytes.Allocate(length)) return NoMemoryFor(length);
-  uint8_t* to = outcome.bytes.data();
-  const auto append = [&to](const void* from, size_t bytes) {
-    if (bytes > 0) std::memcpy(to, from, bytes);
-    to += bytes;
-  };
-  append(head, sizeof(head));
-  append(references.data(), references.size() * sizeof(uint32_t));
-  append(hashes.data(), taken * kDigestBytes);
-  append(outcomes.data(), taken);
-  return outcome;
+  hashes.resize(taken);
+  return Joined({BytesOf(head), BytesOf(references), BytesOf(hashes), {outcomes.data(), taken}});
 }
 
 size_t PageBatch::Sample(size_t most, uint8_t* now, uint8_t* old) const {
@@ -188,7 +161,7 @@ Outcome PageBatch::PackPages(PackMethod& method, int level) {
     }
     for (const uint32_t source : sources_) old.push_back(image_->ContentOf(source, page_bytes_));
     Outcome packed = EncodePageDelta(now, old, page_bytes_, level);
-    if (packed.fault != Fault::kNone || packed.bytes.length() < length) return packed;
+    if (packed.failed() || packed.bytes.length() < length) return packed;
     method = PackMethod::kRaw;
     sources_.clear();
   }
@@ -198,14 +171,14 @@ Outcome PageBatch::PackPages(PackMethod& method, int level) {
   if (method == PackMethod::kRaw) return plain;
   const Bytes source = {plain.bytes.data(), length};
   Outcome packed = method == PackMethod::kLz4 ? Lz4Compress(source, {}) : ZstdCompress(source, {}, level);
-  if (packed.fault != Fault::kNone || packed.bytes.length() < length) return packed;
+  if (packed.failed() || packed.bytes.length() < length) return packed;
   method = PackMethod::kRaw;
   return plain;
 }
 
 Outcome PageBatch::Pack(PackMethod method, int level, size_t spare, size_t tail) {
   Outcome packed = PackPages(method, level);
-  if (packed.fault != Fault::kNone) return packed;
+  if (packed.failed()) return packed;
   const uint32_t head[] = {static_cast<uint32_t>(method), static_cast<uint32_t>(packed.bytes.length()), static_cast<uint32_t>(sources_.size())};
   const size_t sources_bytes = sources_.size() * sizeof(uint32_t);
   const size_t start = sizeof(head) + sources_bytes + spare + sources_.size() * kSourceBytes;

@@ -50,7 +50,6 @@ class PageBatch {
   // Copies up to `most` of the changed pages, at even distances, to `now`, and what the image has of each to `old`, which is zeros if it
   // has nothing. Returns how many there are.
   size_t Sample(size_t most, uint8_t* now, uint8_t* old) const;
-  size_t changed_pages() const { return changed_.size(); }
 
  private:
   struct Changed {

@@ -29,12 +29,12 @@ class PageDeltaReader {
   PageKind Kind(size_t page) const { return static_cast<PageKind>(kinds_[page / 4] >> (page % 4 * 2) & 3); }
 
  private:
-  Outcome ReadNamed(Bytes& rest);
-  Outcome ReadStream(Bytes& rest, size_t length, const uint8_t*& stream);
-  Outcome ReadStreamTo(Bytes& rest, size_t length, Bytes prefix, uint8_t* target);
-  Outcome ReadWords(Bytes& rest);
+  Outcome ReadNamed(VarintReader& rest);
+  Outcome ReadStream(VarintReader& rest, size_t length, const uint8_t*& stream);
+  Outcome ReadStreamTo(VarintReader& rest, size_t length, Bytes prefix, uint8_t* target);
+  Outcome ReadWords(VarintReader& rest);
   size_t CountMarks() const;
-  Outcome ReadContent(Bytes& rest);
+  Outcome ReadContent(VarintReader& rest);
   void WriteWords(uint8_t* page);
 
   Scratch& scratch_;

@@ -1,46 +1,21 @@
-#include <bit>
-#include <cstring>
-#include <vector>
-
 #include "../compression/lz4.h"
 #include "page_delta.h"
-#include "page_format.h"
-#include "page_scan.h"
-#include "word_classes.h"
 #include "../compression/zstd.h"
 
 namespace dwcp {
 namespace {
 
-Outcome Corrupt(const char* what) { return Outcome::Failed(Fault::kCorrupt, what); }
-
-bool ReadVarint(Bytes& rest, uint64_t& value) {
-  value = 0;
-  for (unsigned shift = 0; shift < 7 * kMaxVarintBytes; shift += 7) {
-    if (rest.length == 0) return false;
-    const uint8_t byte = *rest.data;
-    rest = {rest.data + 1, rest.length - 1};
-    value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-    if (byte < 0x80) return true;
-  }
-  return false;
-}
-
 size_t CountBits(const uint8_t* bytes, size_t length) {
   size_t bits = 0;
   size_t at = 0;
-  for (; at + sizeof(uint64_t) <= length; at += sizeof(uint64_t)) {
-    uint64_t word;
-    std::memcpy(&word, bytes + at, sizeof(word));
-    bits += static_cast<size_t>(std::popcount(word));
-  }
+  for (; at + sizeof(uint64_t) <= length; at += sizeof(uint64_t)) bits += static_cast<size_t>(std::popcount(Load64(bytes + at)));
   for (; at < length; ++at) bits += static_cast<size_t>(std::popcount(bytes[at]));
   return bits;
 }
 
 }  // namespace
 
-Outcome PageDeltaReader::ReadStream(Bytes& rest, size_t length, const uint8_t*& stream) {
+Outcome PageDeltaReader::ReadStream(VarintReader& rest, size_t length, const uint8_t*& stream) {
   uint8_t* target = scratch_.Take(length);
   if (target == nullptr) return NoMemoryFor(length);
   stream = target;
@@ -49,11 +24,10 @@ Outcome PageDeltaReader::ReadStream(Bytes& rest, size_t length, const uint8_t*& 
 
 // Reads the next stream, which must decode to exactly `length` bytes. A raw one is copied too, because its owner might change it after it
 // was checked.
-Outcome PageDeltaReader::ReadStreamTo(Bytes& rest, size_t length, Bytes prefix, uint8_t* target) {
+Outcome PageDeltaReader::ReadStreamTo(VarintReader& rest, size_t length, Bytes prefix, uint8_t* target) {
   uint64_t head = 0;
-  if (!ReadVarint(rest, head) || head / 4 > rest.length) return Corrupt("a stream is cut off");
-  const Bytes packed = {rest.data, static_cast<size_t>(head / 4)};
-  rest = {rest.data + packed.length, rest.length - packed.length};
+  if (!rest.Varint(head) || head / 4 > rest.left()) return Corrupt("a stream is cut off");
+  const Bytes packed = {rest.Take(head / 4), static_cast<size_t>(head / 4)};
   const auto codec = static_cast<StreamCodec>(head % 4);
   if (codec == StreamCodec::kRaw && packed.length != length) return Corrupt("a raw stream is of another length");
   if (codec == StreamCodec::kLz4) return Lz4DecompressTo(packed, prefix, target, length);
@@ -65,10 +39,10 @@ Outcome PageDeltaReader::ReadStreamTo(Bytes& rest, size_t length, Bytes prefix, 
 }
 
 // Reads which old pages the encoding names. It stores the gaps between them, so each can be named only once, which limits their number.
-Outcome PageDeltaReader::ReadNamed(Bytes& rest) {
+Outcome PageDeltaReader::ReadNamed(VarintReader& rest) {
   const size_t total = old_.size();
   uint64_t listed = 0;
-  if (!ReadVarint(rest, listed) || listed > total || listed > rest.length) return Corrupt("more pages are named than there are");
+  if (!rest.Varint(listed) || listed > total || listed > rest.left()) return Corrupt("more pages are named than there are");
   uint8_t* named = scratch_.Take(total / 8 + 1);
   if (named == nullptr) return NoMemoryFor(total / 8);
   std::memset(named, 0, total / 8 + 1);
@@ -77,7 +51,7 @@ Outcome PageDeltaReader::ReadNamed(Bytes& rest) {
   uint64_t next = 0;
   for (; listed > 0; --listed) {
     uint64_t gap = 0;
-    if (!ReadVarint(rest, gap) || gap >= total - next) return Corrupt("a page is named that is not there");
+    if (!rest.Varint(gap) || gap >= total - next) return Corrupt("a page is named that is not there");
     next += gap;
     named[next / 8] |= static_cast<uint8_t>(1u << (next % 8));
     next += 1;
@@ -97,7 +71,7 @@ size_t PageDeltaReader::CountMarks() const {
 
 // Decodes the content to right behind the pages that it is compressed with. Decoders then treat both as one range, and copy from either in
 // the same quick way.
-Outcome PageDeltaReader::ReadContent(Bytes& rest) {
+Outcome PageDeltaReader::ReadContent(VarintReader& rest) {
   const size_t most_bytes = (named_count_ + 2 * whole_) * page_bytes_;
   uint8_t* to = scratch_.Take(most_bytes);
   if (to == nullptr) return NoMemoryFor(most_bytes);
@@ -118,9 +92,9 @@ Outcome PageDeltaReader::ReadContent(Bytes& rest) {
 }
 
 // Each class has 8 spare bytes at its end, because reading its last word loads 8 bytes.
-Outcome PageDeltaReader::ReadWords(Bytes& rest) {
+Outcome PageDeltaReader::ReadWords(VarintReader& rest) {
   Outcome step = ReadStream(rest, words_, class_);
-  if (step.fault != Fault::kNone) return step;
+  if (step.failed()) return step;
   std::array<size_t, 256> counts{};
   for (size_t word = 0; word < words_; ++word) ++counts[class_[word]];
   size_t known = 0;
@@ -135,9 +109,9 @@ Outcome PageDeltaReader::ReadWords(Bytes& rest) {
     for (size_t stream = 0; stream < streams; ++stream) {
       const uint8_t* column = nullptr;
       step = ReadStream(rest, counts[each] * bytes / streams, column);
-      if (step.fault != Fault::kNone) return step;
+      if (step.failed()) return step;
       if (streams == 1) {
-        if (counts[each] > 0) std::memcpy(rows, column, counts[each] * bytes);
+        std::copy_n(column, counts[each] * bytes, rows);
       } else {
         for (size_t row = 0; row < counts[each]; ++row) rows[row * bytes + stream] = column[row];
       }
@@ -150,27 +124,27 @@ Outcome PageDeltaReader::Open(Bytes encoding, Pages old_pages, size_t count, siz
   old_ = old_pages;
   count_ = count;
   page_bytes_ = page_bytes;
-  Bytes rest = encoding;
+  VarintReader rest(encoding);
   Outcome step = ReadNamed(rest);
-  if (step.fault == Fault::kNone) step = ReadStream(rest, KindBytes(count), kinds_);
-  if (step.fault != Fault::kNone) return step;
+  if (!step.failed()) step = ReadStream(rest, KindBytes(count), kinds_);
+  if (step.failed()) return step;
   for (size_t page = 0; page < count; ++page) {
     few_ += Kind(page) == PageKind::kWords;
     whole_ += Kind(page) == PageKind::kWhole;
   }
 
   step = ReadStream(rest, few_ * SummaryBytes(page_bytes), summary_);
-  if (step.fault != Fault::kNone) return step;
+  if (step.failed()) return step;
   const size_t marked = CountMarks();
   if (marked > few_ * MaskBytes(page_bytes)) return Corrupt("a mask is longer than its page");
   step = ReadStream(rest, marked, mark_);
-  if (step.fault != Fault::kNone) return step;
+  if (step.failed()) return step;
   words_ = CountBits(mark_, marked);
 
   step = ReadContent(rest);
-  if (step.fault == Fault::kNone) step = ReadWords(rest);
-  if (step.fault != Fault::kNone) return step;
-  return rest.length == 0 ? Outcome{} : Corrupt("bytes follow the last stream");
+  if (!step.failed()) step = ReadWords(rest);
+  if (step.failed()) return step;
+  return rest.AtEnd() ? Outcome{} : Corrupt("bytes follow the last stream");
 }
 
 void PageDeltaReader::WriteWords(uint8_t* page) {
@@ -207,12 +181,11 @@ void PageDeltaReader::Next(uint8_t* to) {
 }
 
 Outcome ApplyPageDelta(Bytes encoding, uint8_t* pages, size_t length, size_t count, size_t page_bytes) {
-  std::vector<const uint8_t*> old(length / page_bytes);
-  for (size_t page = 0; page < old.size(); ++page) old[page] = pages + page * page_bytes;
+  const auto old = PagesOf({pages, length}, page_bytes);
   Scratch scratch;
   PageDeltaReader reader(scratch);
   Outcome outcome = reader.Open(encoding, old, count, page_bytes);
-  if (outcome.fault != Fault::kNone) return outcome;
+  if (outcome.failed()) return outcome;
   if (!outcome.bytes.Allocate(count)) return NoMemoryFor(count);
   for (size_t page = 0; page < count; ++page) {
     outcome.bytes.data()[page] = static_cast<uint8_t>(reader.Kind(page));

@@ -1,14 +1,6 @@
-#include <array>
-#include <bit>
-#include <cstring>
-#include <vector>
-
 #include "../compression/lz4.h"
 #include "page_delta.h"
-#include "page_format.h"
 #include "page_references.h"
-#include "page_scan.h"
-#include "word_classes.h"
 #include "../compression/zstd.h"
 
 namespace dwcp {
@@ -46,7 +38,7 @@ Packed Pack(Bytes source, Bytes prefix, int level) {
   if (source.length == 0 || level == 0) return packed;
   const bool is_far = prefix.length > 0 && level >= kFirstLevelOfLongDistance;
   packed.outcome = ZstdCompress(source, prefix, level, is_far ? LongDistance::kYes : LongDistance::kNo);
-  if (packed.outcome.fault != Fault::kNone || packed.outcome.bytes.length() >= source.length) return packed;
+  if (packed.outcome.failed() || packed.outcome.bytes.length() >= source.length) return packed;
   packed.codec = prefix.length > 0 ? StreamCodec::kZstdPrefix : StreamCodec::kZstd;
   packed.bytes = {packed.outcome.bytes.data(), packed.outcome.bytes.length()};
   return packed;
@@ -83,11 +75,7 @@ struct Encoder {
   // Level 0 doesn't compress, and so needs no prefix. It is meant for links that are faster than every codec.
   bool Packs() const { return level != 0; }
   size_t WholeCount() const { return whole.length / sizeof(uint64_t); }
-  size_t WholePage(size_t index) const {
-    uint64_t page;
-    std::memcpy(&page, whole.bytes.data() + index * sizeof(page), sizeof(page));
-    return page;
-  }
+  size_t WholePage(size_t index) const { return Load64(whole.bytes.data() + index * sizeof(uint64_t)); }
 
   // Memory is touched only as it is filled, so these generous bounds cost address space and no memory.
   bool Allocate() {
@@ -150,8 +138,7 @@ struct Encoder {
 
   // Returns whether the word belongs to the widest class.
   bool AppendWord(const uint8_t* from) {
-    uint64_t word;
-    std::memcpy(&word, from, sizeof(word));
+    const uint64_t word = Load64(from);
     const uint8_t word_class = kClassOf[SignificantBytes(word)];
     classes.bytes.data()[classes.length++] = word_class;
     Stream& stream = words[word_class];
@@ -246,7 +233,7 @@ Outcome EncodePageDelta(Pages new_pages, Pages old_pages, size_t page_bytes, int
   std::vector<Packed> packed = encoder.PackAll();
   size_t bound = encoder.listed.length;
   for (Packed& part : packed) {
-    if (part.outcome.fault != Fault::kNone) return std::move(part.outcome);
+    if (part.outcome.failed()) return std::move(part.outcome);
     bound += kMaxVarintBytes + part.bytes.length;
   }
   Stream encoding;
@@ -263,12 +250,7 @@ Outcome EncodePageDelta(Pages new_pages, Pages old_pages, size_t page_bytes, int
 }
 
 Outcome EncodePageDelta(Bytes new_pages, Bytes old_pages, size_t page_bytes, int level) {
-  const auto pages_of = [page_bytes](Bytes bytes) {
-    std::vector<const uint8_t*> pages(bytes.length / page_bytes);
-    for (size_t page = 0; page < pages.size(); ++page) pages[page] = bytes.data + page * page_bytes;
-    return pages;
-  };
-  return EncodePageDelta(pages_of(new_pages), pages_of(old_pages), page_bytes, level);
+  return EncodePageDelta(PagesOf(new_pages, page_bytes), PagesOf(old_pages, page_bytes), page_bytes, level);
 }
 
 }  // namespace dwcp

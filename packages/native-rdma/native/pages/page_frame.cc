@@ -13,10 +13,6 @@
 namespace dwcp {
 namespace {
 
-constexpr size_t kStopPages = 1024;
-
-Outcome Corrupt(const char* what) { return Outcome::Failed(Fault::kCorrupt, what); }
-
 bool IsChanged(uint8_t outcome) { return outcome == static_cast<uint8_t>(PageOutcome::kDelta) || outcome == static_cast<uint8_t>(PageOutcome::kFull); }
 
 }  // namespace
@@ -34,16 +30,14 @@ Outcome FrameReader::Read(const PageFrame& frame, Bytes payload, uint8_t* memory
   Clear();
   pool_ = &PagePool::For(frame.page_bytes);
   Outcome outcome = CheckReferences(frame);
-  if (outcome.fault == Fault::kNone) outcome = OpenPayload(frame, payload);
-  if (outcome.fault != Fault::kNone) return outcome;
+  if (!outcome.failed()) outcome = OpenPayload(frame, payload);
+  if (outcome.failed()) return outcome;
   const size_t length = frame.pages.size() * (memory == nullptr ? frame.page_bytes : kDigestBytes);
   Buffer out;
   if (!out.Allocate(length)) return NoMemoryFor(length);
   outcome = MakePages(frame, memory == nullptr ? out.data() : nullptr);
-  if (outcome.fault != Fault::kNone) return outcome;
-  PageHash check;
-  Hash({checked_.data(), checked_.size()}, check.data());
-  if (frame.check && check != *frame.check) return Corrupt("the check does not hold");
+  if (outcome.failed()) return outcome;
+  if (frame.check && HashPage(checked_.data(), checked_.size()) != *frame.check) return Corrupt("the check does not hold");
   for (size_t index = 0; memory != nullptr && index < contents_.size(); ++index) {
     uint8_t* to = memory + frame.pages[index] * frame.page_bytes;
     if (contents_[index] != nullptr) {
@@ -107,9 +101,7 @@ Outcome FrameReader::OpenPayload(const PageFrame& frame, Bytes payload) {
 // Each page is decoded, hashed and copied before the next one, while it is in the cache.
 Outcome FrameReader::MakePages(const PageFrame& frame, uint8_t* out) {
   const size_t page_bytes = frame.page_bytes;
-  const std::vector<uint8_t> zeros(page_bytes);
-  PageHash zero_hash;
-  Hash({zeros.data(), page_bytes}, zero_hash.data());
+  const PageHash zero_hash = HashZeros(page_bytes);
   checked_.resize(frame.head.size() + frame.pages.size() * kDigestBytes);
   std::copy(frame.head.begin(), frame.head.end(), checked_.begin());
   uint8_t* next_hash = checked_.data() + frame.head.size();

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <iterator>
 
+#include "../system/words.h"
 #include "page_scan.h"
 
 namespace dwcp {
@@ -24,13 +25,9 @@ bool IsSole(const std::shared_ptr<Held>& shared) {
   return true;
 }
 
-uint32_t TagOf(const PageHash& hash) {
-  return static_cast<uint32_t>(hash[0]) << 24 | static_cast<uint32_t>(hash[1]) << 16 | static_cast<uint32_t>(hash[2]) << 8 | hash[3];
-}
+uint32_t TagOf(const PageHash& hash) { return __builtin_bswap32(Load32(hash.data())); }
 
 }  // namespace
-
-uint32_t PageIndexes::FindPage(const PageHash& hash) const { return pages.Find(TagOf(hash)); }
 
 PageImage::Leaf::Leaf(const Leaf& origin) : pool(origin.pool), pages(origin.pages), hashes(origin.hashes) {
   for (uint8_t* page : pages) {
@@ -197,16 +194,21 @@ void PageImage::ForgetIndexes() {
   if (indexes_->is_built || !IsSole(indexes_)) indexes_ = std::make_shared<PageIndexes>();
 }
 
+uint8_t* PageImage::FindEqual(const PageIndexes& indexes, const uint8_t* page, size_t page_bytes, const PageHash& hash,
+                              uint32_t& number) const {
+  number = indexes.pages.Find(TagOf(hash));
+  const uint8_t* content = number == PageIndex::kNone ? nullptr : ContentOf(number, page_bytes);
+  // XXH3 is not collision-resistant, and entries may be stale, so the bytes are compared.
+  return content != nullptr && std::memcmp(page, content, page_bytes) == 0 ? const_cast<uint8_t*>(content) : nullptr;
+}
+
 size_t PageImage::CountKnown(Bytes pages, size_t page_bytes) {
   const PageIndexes& indexes = Indexes();
   size_t known = 0;
   for (size_t at = 0; at + page_bytes <= pages.length; at += page_bytes) {
-    if (Scan().is_zero(pages.data + at, page_bytes)) continue;
-    PageHash hash;
-    Hash({pages.data + at, page_bytes}, hash.data());
-    const uint32_t candidate = indexes.FindPage(hash);
-    const uint8_t* content = candidate == PageIndex::kNone ? nullptr : ContentOf(candidate, page_bytes);
-    known += content != nullptr && std::memcmp(pages.data + at, content, page_bytes) == 0;
+    const uint8_t* page = pages.data + at;
+    uint32_t number;
+    known += !Scan().is_zero(page, page_bytes) && FindEqual(indexes, page, page_bytes, HashPage(page, page_bytes), number) != nullptr;
   }
   return known;
 }
@@ -231,27 +233,17 @@ uint64_t PageImage::LengthBytes() const {
 
 uint64_t PageImage::Keep() {
   ForgetOthers();
-  uint64_t bytes = OverheadBytes();
-  for (const Region& region : regions_) {
-    for (const auto& leaf : region.leaves) {
-      if (leaf == nullptr || leaf->keeps++ > 0) continue;
-      bytes += sizeof(Leaf);
-      for (uint8_t* page : leaf->pages) {
-        if (page != nullptr && leaf->pool.Keep(page)) bytes += region.shape.page_bytes;
-      }
-    }
-  }
-  return bytes;
+  return CountKeeps(true);
 }
 
-uint64_t PageImage::Unkeep() {
+uint64_t PageImage::CountKeeps(bool keeps) {
   uint64_t bytes = OverheadBytes();
   for (const Region& region : regions_) {
     for (const auto& leaf : region.leaves) {
-      if (leaf == nullptr || --leaf->keeps > 0) continue;
+      if (leaf == nullptr || (keeps ? leaf->keeps++ : --leaf->keeps) > 0) continue;
       bytes += sizeof(Leaf);
       for (uint8_t* page : leaf->pages) {
-        if (page != nullptr && leaf->pool.Unkeep(page)) bytes += region.shape.page_bytes;
+        if (page != nullptr && (keeps ? leaf->pool.Keep(page) : leaf->pool.Unkeep(page))) bytes += region.shape.page_bytes;
       }
     }
   }

@@ -13,8 +13,6 @@
 
 namespace dwcp {
 
-using PageHash = std::array<uint8_t, kDigestBytes>;
-
 struct RegionShape {
   size_t page_bytes;
   uint64_t max_pages;
@@ -28,9 +26,6 @@ struct PageIndexes {
   std::atomic<bool> is_built = false;
   PageIndex pages;
   PageIndex pieces;
-
-  // Returns a candidate, or PageIndex::kNone.
-  uint32_t FindPage(const PageHash& hash) const;
 };
 
 // The pages of a workload that the other side has. Copies share pages until one of them writes, so a baseline never changes while transfers
@@ -42,7 +37,6 @@ class PageImage {
   // do the numbers of their pages. They are only read.
   PageImage(const PageImage& origin, const std::vector<RegionShape>& shapes, const std::vector<std::shared_ptr<PageImage>>& others = {});
 
-  size_t region_count() const { return own_regions_; }
   const RegionShape& shape(size_t region) const { return regions_[region].shape; }
   // Returns whether the page was ever written.
   bool Holds(size_t region, uint64_t page) const;
@@ -66,13 +60,15 @@ class PageImage {
   void ForgetIndexes();
   void AddToIndexes(PageIndexes& indexes, uint64_t number, const uint8_t* content, size_t page_bytes, const PageHash& hash) const;
 
+  // Returns the content of a page that equals this one and sets its `number`, or returns null.
+  uint8_t* FindEqual(const PageIndexes& indexes, const uint8_t* page, size_t page_bytes, const PageHash& hash, uint32_t& number) const;
   // Returns how many of these pages the image has at any address. Zero pages aren't counted.
   size_t CountKnown(Bytes pages, size_t page_bytes);
 
   // Keep counts this image as a baseline, and Unkeep ends that. They return by how many bytes the memory of all baselines grows or shrinks,
   // where shared pages count once. Keep also drops the regions of `others`.
   uint64_t Keep();
-  uint64_t Unkeep();
+  uint64_t Unkeep() { return CountKeeps(false); }
   uint64_t LengthBytes() const;
 
  private:
@@ -105,6 +101,7 @@ class PageImage {
   bool Locate(uint64_t number, size_t page_bytes, Place& place) const;
   void BuildIndexes(PageIndexes& indexes) const;
   uint64_t OverheadBytes() const;
+  uint64_t CountKeeps(bool keeps);
 
   std::span<const Region> OwnRegions() const { return {regions_.data(), own_regions_}; }
   void ForgetOthers();

@@ -27,7 +27,6 @@ class PagePool {
   bool Keep(uint8_t* page) { return KeepsOf(page).fetch_add(1, std::memory_order_relaxed) == 0; }
   bool Unkeep(uint8_t* page) { return KeepsOf(page).fetch_sub(1, std::memory_order_relaxed) == 1; }
 
-  size_t page_bytes() const { return page_bytes_; }
   // Returns how many slabs there are, including those without a page in use.
   size_t slab_count();
 

@@ -18,9 +18,7 @@ constexpr size_t kMaxIndexedWords = UINT32_MAX - 1;
 uint64_t HashOf(const uint8_t* place) {
   uint64_t hash = 0;
   for (size_t word = 0; word < kSeedWords; ++word) {
-    uint64_t value;
-    std::memcpy(&value, place + word * kWordBytes, kWordBytes);
-    hash = (hash ^ value) * 0x9e3779b97f4a7c15u;
+    hash = (hash ^ Load64(place + word * kWordBytes)) * 0x9e3779b97f4a7c15u;
     hash ^= hash >> 29;
   }
   return hash * 0x9e3779b97f4a7c15u;

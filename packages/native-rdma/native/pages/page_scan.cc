@@ -1,8 +1,6 @@
 #include "page_scan.h"
 
-#include <algorithm>
-#include <bit>
-#include <cstring>
+#include "../system/words.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -19,19 +17,13 @@ constexpr uint32_t kAnchorSign = 1;
 constexpr size_t kPrefetchBytes = 2048;
 constexpr size_t kWordsPerStep = kPageStepBytes / kWordBytes;
 
-uint64_t WordAt(const uint8_t* page) {
-  uint64_t word;
-  std::memcpy(&word, page, kWordBytes);
-  return word;
-}
-
 size_t ComparePlain(const uint8_t* old_page, const uint8_t* new_page, size_t bytes, uint8_t* mask) {
   size_t changed = 0;
   for (size_t at = 0; at < bytes; at += kPageStepBytes) {
     unsigned bits = 0;
     for (size_t word = 0; word < kWordsPerStep; ++word) {
       const size_t here = at + word * kWordBytes;
-      bits |= static_cast<unsigned>(WordAt(old_page + here) != WordAt(new_page + here)) << word;
+      bits |= static_cast<unsigned>(Load64(old_page + here) != Load64(new_page + here)) << word;
     }
     mask[at / kPageStepBytes] = static_cast<uint8_t>(bits);
     changed += std::popcount(bits);
@@ -42,7 +34,7 @@ size_t ComparePlain(const uint8_t* old_page, const uint8_t* new_page, size_t byt
 bool IsZeroPlain(const uint8_t* page, size_t bytes) {
   for (size_t at = 0; at < bytes; at += kPageStepBytes) {
     uint64_t any = 0;
-    for (size_t word = 0; word < kWordsPerStep; ++word) any |= WordAt(page + at + word * kWordBytes);
+    for (size_t word = 0; word < kWordsPerStep; ++word) any |= Load64(page + at + word * kWordBytes);
     if (any != 0) return false;
   }
   return true;
@@ -51,7 +43,7 @@ bool IsZeroPlain(const uint8_t* page, size_t bytes) {
 size_t AnchorsPlain(const uint8_t* page, size_t bytes, uint16_t* places) {
   size_t count = 0;
   for (size_t at = 0; at < bytes; at += kWordBytes) {
-    const uint64_t word = WordAt(page + at);
+    const uint64_t word = Load64(page + at);
     const uint32_t folded = static_cast<uint32_t>(word) ^ static_cast<uint32_t>(word >> 32);
     if (folded * kAnchorFactor >> kAnchorShift == kAnchorSign) places[count++] = static_cast<uint16_t>(at / kWordBytes);
   }
@@ -160,9 +152,7 @@ const PageScan& Choose() { return kPlain; }
 uint32_t TagOf(const uint8_t* place) {
   uint32_t hash = 0;
   for (size_t at = 0; at < kSeedBytes; at += sizeof(uint32_t)) {
-    uint32_t value;
-    std::memcpy(&value, place + at, sizeof(value));
-    hash = (hash ^ value) * kAnchorFactor;
+    hash = (hash ^ Load32(place + at)) * kAnchorFactor;
     hash ^= hash >> 15;
   }
   return hash == 0 ? 1 : hash;

@@ -1,10 +1,8 @@
 #pragma once
 
 #include <array>
-#include <bit>
-#include <cstring>
 
-#include "../system/outcome.h"
+#include "../system/words.h"
 
 // Changed words are sorted into classes by how many bytes they need. Small numbers, pointers and text are unlike each other, and each
 // compresses best among its own kind. docs/wire/hde.md § page delta has the format.
@@ -23,8 +21,7 @@ inline size_t SignificantBytes(uint64_t word) { return (71 - static_cast<size_t>
 
 // Returns the low `bytes` bytes of the word at `from`. All 8 bytes there must be readable.
 inline uint64_t LowBytes(const uint8_t* from, size_t bytes) {
-  uint64_t word;
-  std::memcpy(&word, from, sizeof(word));
+  const uint64_t word = Load64(from);
   return bytes == 8 ? word : word & ((uint64_t{1} << (bytes * 8)) - 1);
 }
 

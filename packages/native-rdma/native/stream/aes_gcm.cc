@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "../system/library.h"
+#include "../system/outcome.h"
 
 namespace dwcp {
 namespace {
@@ -15,36 +16,22 @@ constexpr size_t kUpdateBytesMax = 1 << 30;
 
 struct OpenSsl {
   Library library;
-  unsigned (*versionMajor)();
-  const char* (*versionText)(int);
-  void* (*newContext)();
-  void (*freeContext)(void*);
-  const void* (*aes256Gcm)();
-  int (*init)(void*, const void*, void*, const uint8_t*, const uint8_t*, int);
-  int (*update)(void*, uint8_t*, int*, const uint8_t*, int);
-  int (*finish)(void*, uint8_t*, int*);
-  int (*control)(void*, int, int, void*);
-  const void* (*sha256)();
-  uint8_t* (*hmac)(const void*, const void*, int, const uint8_t*, size_t, uint8_t*, unsigned*);
-  void (*cleanse)(void*, size_t);
-  int (*differs)(const void*, const void*, size_t);
-  std::string problem;
+  unsigned (*versionMajor)() = library.Find("OPENSSL_version_major");
+  const char* (*versionText)(int) = library.Find("OpenSSL_version");
+  void* (*newContext)() = library.Find("EVP_CIPHER_CTX_new");
+  void (*freeContext)(void*) = library.Find("EVP_CIPHER_CTX_free");
+  const void* (*aes256Gcm)() = library.Find("EVP_aes_256_gcm");
+  int (*init)(void*, const void*, void*, const uint8_t*, const uint8_t*, int) = library.Find("EVP_CipherInit_ex");
+  int (*update)(void*, uint8_t*, int*, const uint8_t*, int) = library.Find("EVP_CipherUpdate");
+  int (*finish)(void*, uint8_t*, int*) = library.Find("EVP_CipherFinal_ex");
+  int (*control)(void*, int, int, void*) = library.Find("EVP_CIPHER_CTX_ctrl");
+  const void* (*sha256)() = library.Find("EVP_sha256");
+  uint8_t* (*hmac)(const void*, const void*, int, const uint8_t*, size_t, uint8_t*, unsigned*) = library.Find("HMAC");
+  void (*cleanse)(void*, size_t) = library.Find("OPENSSL_cleanse");
+  int (*differs)(const void*, const void*, size_t) = library.Find("CRYPTO_memcmp");
+  std::string problem = library.problem();
 
   explicit OpenSsl(const char* name) : library(name) {
-    library.Bind(versionMajor, "OPENSSL_version_major");
-    library.Bind(versionText, "OpenSSL_version");
-    library.Bind(newContext, "EVP_CIPHER_CTX_new");
-    library.Bind(freeContext, "EVP_CIPHER_CTX_free");
-    library.Bind(aes256Gcm, "EVP_aes_256_gcm");
-    library.Bind(init, "EVP_CipherInit_ex");
-    library.Bind(update, "EVP_CipherUpdate");
-    library.Bind(finish, "EVP_CipherFinal_ex");
-    library.Bind(control, "EVP_CIPHER_CTX_ctrl");
-    library.Bind(sha256, "EVP_sha256");
-    library.Bind(hmac, "HMAC");
-    library.Bind(cleanse, "OPENSSL_cleanse");
-    library.Bind(differs, "CRYPTO_memcmp");
-    problem = library.problem();
     if (problem.empty() && versionMajor() != 3) problem = std::string(versionText(0)) + " is not OpenSSL 3";
   }
 };
@@ -107,28 +94,19 @@ struct alignas(64) RecordState {
 
 // Intel's Multi-Buffer Crypto for IPsec encrypts four blocks in each instruction (VAES, VPCLMULQDQ). OpenSSL does so only from 3.1 on.
 struct MultiBuffer {
-  Library library;
-  unsigned (*version)();
-  const char* (*versionText)();
-  void (*expandKey)(const uint8_t* key, KeyTable*);
-  void (*begin)(const KeyTable*, RecordState*, const uint8_t* nonce, const uint8_t*, uint64_t);
-  void (*seal)(const KeyTable*, RecordState*, uint8_t* to, const uint8_t* from, uint64_t);
-  void (*open)(const KeyTable*, RecordState*, uint8_t* to, const uint8_t* from, uint64_t);
-  void (*finishSealed)(const KeyTable*, RecordState*, uint8_t* tag, uint64_t);
-  void (*finishOpened)(const KeyTable*, RecordState*, uint8_t* tag, uint64_t);
-  bool is_usable = false;
-
-  MultiBuffer() : library("libIPSec_MB.so.1") {
-    library.Bind(version, "imb_get_version");
-    library.Bind(versionText, "imb_get_version_str");
-    library.Bind(expandKey, "aes_gcm_pre_256_vaes_avx512");
-    library.Bind(begin, "aes_gcm_init_256_vaes_avx512");
-    library.Bind(seal, "aes_gcm_enc_256_update_vaes_avx512");
-    library.Bind(open, "aes_gcm_dec_256_update_vaes_avx512");
-    library.Bind(finishSealed, "aes_gcm_enc_256_finalize_vaes_avx512");
-    library.Bind(finishOpened, "aes_gcm_dec_256_finalize_vaes_avx512");
-    is_usable = library.problem().empty() && version() >> 16 == 1 && HasInstructions();
-  }
+  Library library{"libIPSec_MB.so.1"};
+  unsigned (*version)() = library.Find("imb_get_version");
+  const char* (*versionText)() = library.Find("imb_get_version_str");
+  void (*expandKey)(const uint8_t* key, KeyTable*) = library.Find("aes_gcm_pre_256_vaes_avx512");
+  void (*begin)(const KeyTable*, RecordState*, const uint8_t* nonce, const uint8_t*, uint64_t) =
+      library.Find("aes_gcm_init_256_vaes_avx512");
+  void (*seal)(const KeyTable*, RecordState*, uint8_t* to, const uint8_t* from, uint64_t) =
+      library.Find("aes_gcm_enc_256_update_vaes_avx512");
+  void (*open)(const KeyTable*, RecordState*, uint8_t* to, const uint8_t* from, uint64_t) =
+      library.Find("aes_gcm_dec_256_update_vaes_avx512");
+  void (*finishSealed)(const KeyTable*, RecordState*, uint8_t* tag, uint64_t) = library.Find("aes_gcm_enc_256_finalize_vaes_avx512");
+  void (*finishOpened)(const KeyTable*, RecordState*, uint8_t* tag, uint64_t) = library.Find("aes_gcm_dec_256_finalize_vaes_avx512");
+  bool is_usable = library.problem().empty() && version() >> 16 == 1 && HasInstructions();
 
   static bool HasInstructions() {
 #if defined(__x86_64__)
@@ -140,10 +118,7 @@ struct MultiBuffer {
   }
 };
 
-const MultiBuffer& Fast() {
-  static const MultiBuffer& fast = *new MultiBuffer();
-  return fast;
-}
+const MultiBuffer& Fast() { return Lasting<MultiBuffer>(); }
 
 class MultiBufferGcm final : public AesGcm {
  public:

@@ -8,10 +8,6 @@
 
 #include <limits>
 
-#ifndef SO_MAX_PACING_RATE
-#define SO_MAX_PACING_RATE 47
-#endif
-
 namespace dwcp {
 
 // These are the kernel's numbers of TCP states. No header that can be included beside linux/tcp.h defines them. From TIME_WAIT on the

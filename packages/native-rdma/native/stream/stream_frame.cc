@@ -1,7 +1,6 @@
 #include "stream_frame.h"
 
-#include <algorithm>
-#include <cstring>
+#include "../system/words.h"
 
 namespace dwcp {
 namespace {
@@ -9,13 +8,8 @@ namespace {
 constexpr size_t kCheckedBytes = kHeadBytes + kDigestBytes;
 constexpr size_t kCheckBytes = kOpenHeadBytes - kCheckedBytes;
 
-void Write32(uint32_t value, uint8_t* to) {
-  for (int at = 0; at < 4; ++at) to[at] = static_cast<uint8_t>(value >> (24 - 8 * at));
-}
-
-uint32_t Read32(const uint8_t* from) {
-  return static_cast<uint32_t>(from[0]) << 24 | static_cast<uint32_t>(from[1]) << 16 | static_cast<uint32_t>(from[2]) << 8 | from[3];
-}
+void Write32(uint32_t value, uint8_t* to) { Store32(to, __builtin_bswap32(value)); }
+uint32_t Read32(const uint8_t* from) { return __builtin_bswap32(Load32(from)); }
 
 }  // namespace
 

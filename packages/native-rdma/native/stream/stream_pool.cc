@@ -1,10 +1,10 @@
 #include "stream_pool.h"
 
-#include <cstdlib>
 #include <map>
 #include <mutex>
-#include <utility>
 #include <vector>
+
+#include "../system/outcome.h"
 
 namespace dwcp {
 namespace {
@@ -17,12 +17,6 @@ struct Kept {
   std::map<size_t, std::vector<uint8_t*>> by_size;
   size_t bytes = 0;
 };
-
-// This is never destroyed, because bodies may be released while the process ends.
-Kept& All() {
-  static Kept& kept = *new Kept();
-  return kept;
-}
 
 size_t RoomFor(size_t length) { return (length + PooledBody::kSpareBytes + kStepBytes - 1) / kStepBytes * kStepBytes; }
 // Small bodies are left to malloc, which is quick enough for them.
@@ -42,7 +36,7 @@ bool PooledBody::Take(size_t length) {
   Reset();
   length_ = length;
   if (IsPooled(length)) {
-    Kept& kept = All();
+    Kept& kept = Lasting<Kept>();
     const size_t room = RoomFor(length);
     const std::lock_guard lock(kept.mutex);
     const auto found = kept.by_size.find(room);
@@ -61,7 +55,7 @@ void PooledBody::Reset() {
   uint8_t* data = std::exchange(data_, nullptr);
   if (data == nullptr) return;
   if (IsPooled(length_)) {
-    Kept& kept = All();
+    Kept& kept = Lasting<Kept>();
     const size_t room = RoomFor(length_);
     const std::lock_guard lock(kept.mutex);
     if (kept.bytes + room <= kKeptBytesMax) {

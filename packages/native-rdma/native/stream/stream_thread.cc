@@ -6,8 +6,7 @@
 
 #include <utility>
 
-#include "../system/schedule.h"
-#include "../system/thread.h"
+#include "../system/threads.h"
 #include "stream_link.h"
 
 namespace dwcp {

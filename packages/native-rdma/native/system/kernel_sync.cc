@@ -9,6 +9,8 @@
 #include <cerrno>
 #include <mutex>
 #include <vector>
+
+#include "outcome.h"
 #endif
 
 namespace dwcp {
@@ -23,17 +25,13 @@ struct SpareContexts {
   std::vector<aio_context_t> contexts;
 };
 
-SpareContexts& Spare() {
-  static auto* spare = new SpareContexts;
-  return *spare;
-}
-
 aio_context_t TakeContext() {
-  const std::lock_guard lock(Spare().mutex);
+  auto& [mutex, contexts] = Lasting<SpareContexts>();
+  const std::lock_guard lock(mutex);
   aio_context_t context = 0;
-  if (Spare().contexts.empty()) return syscall(SYS_io_setup, 1, &context) == 0 ? context : 0;
-  context = Spare().contexts.back();
-  Spare().contexts.pop_back();
+  if (contexts.empty()) return syscall(SYS_io_setup, 1, &context) == 0 ? context : 0;
+  context = contexts.back();
+  contexts.pop_back();
   return context;
 }
 
@@ -50,8 +48,9 @@ std::unique_ptr<KernelSync> KernelSync::Open() {
 KernelSync::~KernelSync() {
   Finish(true);
   close(event_);
-  const std::lock_guard lock(Spare().mutex);
-  Spare().contexts.push_back(context_);
+  auto& [mutex, contexts] = Lasting<SpareContexts>();
+  const std::lock_guard lock(mutex);
+  contexts.push_back(context_);
 }
 
 bool KernelSync::Begin(int file) {

@@ -21,13 +21,14 @@ Library::Library(const char* name, const char* rival) {
   }
 }
 
-bool Library::Has(const char* symbol) const { return handle_ != nullptr && dlsym(handle_, symbol) != nullptr; }
-
-void* Library::Find(const char* symbol) {
-  if (handle_ == nullptr) return nullptr;
-  void* found = dlsym(handle_, symbol);
+Library::Symbol Library::Find(const char* symbol) {
+  void* found = handle_ != nullptr ? dlsym(handle_, symbol) : nullptr;
   if (found == nullptr && problem_.empty()) problem_ = name_ + " has no " + symbol;
-  return found;
+  return {found};
+}
+
+Library::Symbol Library::Find(const char* preferred, const char* symbol) {
+  return Find(handle_ != nullptr && dlsym(handle_, preferred) != nullptr ? preferred : symbol);
 }
 
 }  // namespace dwcp

@@ -12,25 +12,24 @@ class Library {
   // as with musl, only that copy is used, because two versions must not work on the same structures.
   explicit Library(const char* name, const char* rival = nullptr);
 
-  // Binds `symbol`; the first one that is missing makes the library unusable and is named in problem().
-  template <class Function>
-  void Bind(Function*& function, const char* symbol) {
-    function = reinterpret_cast<Function*>(Find(symbol));
-  }
+  // Converts to a pointer to any function.
+  struct Symbol {
+    void* address;
+    template <class Function>
+    operator Function*() const {
+      return reinterpret_cast<Function*>(address);
+    }
+  };
 
-  // Binds `preferred` where there is one, else `symbol`.
-  template <class Function>
-  void Bind(Function*& function, const char* preferred, const char* symbol) {
-    function = reinterpret_cast<Function*>(Has(preferred) ? Find(preferred) : Find(symbol));
-  }
+  // The first symbol that is missing makes the library unusable and is named in problem().
+  Symbol Find(const char* symbol);
+  // Finds `preferred` where there is one, else `symbol`.
+  Symbol Find(const char* preferred, const char* symbol);
 
   // Returns what is missing, or an empty string if the library and every symbol were found.
   const std::string& problem() const { return problem_; }
 
  private:
-  bool Has(const char* symbol) const;
-  void* Find(const char* symbol);
-
   std::string name_;
   std::string problem_;
   void* handle_ = nullptr;

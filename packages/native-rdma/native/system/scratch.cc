@@ -17,21 +17,15 @@ struct Spare {
   Buffer block;
 };
 
-Spare& TheSpare() {
-  // This is never destroyed, because jobs may outlive the environment that began them.
-  static Spare& spare = *new Spare();
-  return spare;
-}
-
 // Returns the spare block, or one of length 0 if there is none.
 Buffer TakeSpare() {
-  Spare& spare = TheSpare();
+  Spare& spare = Lasting<Spare>();
   const std::lock_guard lock(spare.mutex);
   return std::exchange(spare.block, Buffer());
 }
 
 void GiveSpare(Buffer block) {
-  Spare& spare = TheSpare();
+  Spare& spare = Lasting<Spare>();
   const std::lock_guard lock(spare.mutex);
   if (block.length() > spare.block.length() && block.length() <= kMostKeptBytes) std::swap(block, spare.block);
 }

@@ -29,7 +29,6 @@
 #include "../compression/lz4.h"
 #include "../pages/memory.h"
 #include "../pages/page_batch.h"
-#include "../pages/page_copy.h"
 #include "../pages/page_delta.h"
 #include "../pages/page_frame.h"
 #include "../pages/page_image.h"
@@ -89,13 +88,12 @@ void Attack(const Outcome& good, size_t limit, int rounds, Decode decode) {
 
 void TestLibrary() {
   dwcp::Library missing("libdwcp-not-there.so.9");
-  int (*function)() = nullptr;
-  missing.Bind(function, "anything");
+  int (*function)() = missing.Find("anything");
   CHECK(function == nullptr && missing.problem().find("libdwcp-not-there") != std::string::npos);
   dwcp::Library c("libc.so.6");
-  c.Bind(function, "getpid");
+  function = c.Find("getpid");
   CHECK(c.problem().empty() && function() == getpid());
-  c.Bind(function, "dwcp_has_no_such_symbol");
+  function = c.Find("dwcp_has_no_such_symbol");
   CHECK(c.problem().find("dwcp_has_no_such_symbol") != std::string::npos);
   std::puts("library: tested");
 }

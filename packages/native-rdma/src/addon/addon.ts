@@ -1,8 +1,6 @@
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf, packageFolder } from '@dwcp/base'
-import type { FabricAddon } from './fabric-addon.js'
-import type { NativeHandle } from './native-handle.js'
 
 /** Which implementation a capability uses, and why. @public */
 export interface Backend {
@@ -26,7 +24,14 @@ export type Capability =
   | 'shared'
   | 'fabric'
 
-/** The exports of native/binding/addon.cc. They do not check their arguments: callers must. For `stop` see native-job.ts. */
+declare const held: unique symbol
+
+/** An opaque handle of a native object. The object is freed when the handle is collected or its environment ends. */
+export interface NativeHandle<Kind extends string> {
+  readonly [held]: Kind
+}
+
+/** The exports of native/binding/. They do not check their arguments: callers must. For `stop` see native-job.ts. */
 export interface Addon extends FabricAddon {
   readonly version: number
   library(name: Capability): {
@@ -55,7 +60,7 @@ export interface Addon extends FabricAddon {
   imageKeep(image: NativeHandle<'image'>): number
   imageUnkeep(image: NativeHandle<'image'>): number
   imageLength(image: NativeHandle<'image'>): number
-  imageCountKnown(pages: Uint8Array, nothing: Uint8Array, image: NativeHandle<'image'>, pageBytes: number): Promise<Uint8Array>
+  imageCountKnown(pages: Uint8Array, image: NativeHandle<'image'>, pageBytes: number): Promise<Uint8Array>
   readerCreate(image: NativeHandle<'image'> | undefined): NativeHandle<'reader'>
   readerClose(reader: NativeHandle<'reader'>): void
   /**
@@ -92,18 +97,10 @@ export interface Addon extends FabricAddon {
     changedPages: number,
     stop?: Int32Array,
   ): Promise<Uint8Array>
-  batchPack(
-    nothing: Uint8Array,
-    none: Uint8Array,
-    batch: NativeHandle<'batch'>,
-    method: number,
-    level: number,
-    spareBytes: number,
-    stop?: Int32Array,
-  ): Promise<Uint8Array>
+  batchPack(batch: NativeHandle<'batch'>, method: number, level: number, spareBytes: number, stop?: Int32Array): Promise<Uint8Array>
   batchSample(batch: NativeHandle<'batch'>, now: Uint8Array, old: Uint8Array, pageBytes: number): number
   hash(bytes: Uint8Array, digest: Uint8Array): void
-  hashAsync(bytes: Uint8Array, nothing: Uint8Array): Promise<Uint8Array>
+  hashAsync(bytes: Uint8Array): Promise<Uint8Array>
   hashPages(bytes: Uint8Array, pageBytes: number, digests: Uint8Array): void
   hashStreamCreate(): NativeHandle<'hash'> | undefined
   hashStreamUpdate(stream: NativeHandle<'hash'>, bytes: Uint8Array): void
@@ -114,7 +111,6 @@ export interface Addon extends FabricAddon {
   blake3Digest(state: Uint8Array, digest: Uint8Array): void
   chunk(
     bytes: Uint8Array,
-    nothing: Uint8Array,
     leastBytes: number,
     averageBytes: number,
     mostBytes: number,
@@ -153,15 +149,7 @@ export interface Addon extends FabricAddon {
     stop?: Int32Array,
   ): Promise<Uint8Array>
   /** @returns the numbers of the changed pages, 32 bits each. */
-  memoryChanged(
-    known: Uint8Array,
-    nothing: Uint8Array,
-    lent: number,
-    pageBytes: number,
-    first: number,
-    count: number,
-    stop?: Int32Array,
-  ): Promise<Uint8Array>
+  memoryChanged(known: Uint8Array, lent: number, pageBytes: number, first: number, count: number, stop?: Int32Array): Promise<Uint8Array>
   /** A returned string is the reason why there is no carrier. */
   carrierPrepareShared(isCaller: boolean): NativeHandle<'carrier'> | string
   carrierInvitation(carrier: NativeHandle<'carrier'>): Uint8Array
@@ -213,8 +201,51 @@ export interface Addon extends FabricAddon {
   writerClose(writer: NativeHandle<'writer'>): void
 }
 
+type Endpoint = NativeHandle<'endpoint'>
+type Link = NativeHandle<'link'>
+type Region = NativeHandle<'region'>
+
+/** The exports of native/binding/addon_fabric.cc. A returned string is the reason for a failure. An empty host means the first device. */
+interface FabricAddon {
+  fabricProbe(provider: string): { readonly version: string; readonly memlockBytes: number; readonly hasDevice: boolean } | string
+  fabricOpen(provider: string, host: string): Promise<Endpoint | string>
+  fabricPrepareCarrier(provider: string, host: string, takesAnyDevice: boolean): Promise<NativeHandle<'carrier'> | string>
+  /** Accepts notifications with this token, and calls `announce` when there is something to take. @returns the endpoint's name. */
+  fabricStart(endpoint: Endpoint, token: Uint8Array, announce: () => void): Uint8Array
+  /** @returns undefined if the device cannot keep peers from writing into a region that they may only read. */
+  fabricAllocate(
+    endpoint: Endpoint,
+    lengthBytes: number,
+    isReadable: boolean,
+    isWritable: boolean,
+    pins: boolean,
+  ): { readonly handle: Region; readonly buffer: ArrayBuffer; readonly remote: Uint8Array } | string | undefined
+  fabricRevoke(region: Region): void
+  fabricConnect(endpoint: Endpoint, name: Uint8Array): Link | string
+  fabricDisconnect(endpoint: Endpoint, link: Link): void
+  /** `pieces` has an offset, a remote offset and a length for each. @returns false if one is out of bounds. */
+  fabricTransfer(
+    endpoint: Endpoint,
+    link: Link,
+    job: number,
+    region: Region,
+    remote: Uint8Array,
+    pieces: Float64Array,
+    reads: boolean,
+  ): boolean
+  fabricNotify(endpoint: Endpoint, link: Link, job: number, token: Uint8Array, value: number): boolean
+  /** Polls for up to `patienceUs`. @returns the number and the error of each finished job. Job 0 is the closing of the endpoint. */
+  fabricTakeFinished(endpoint: Endpoint, patienceUs: number): readonly number[]
+  /** Polls likewise. @returns the values, or else how many were dropped. If there is neither, the next one is announced. */
+  fabricTakeNotifications(endpoint: Endpoint, patienceUs: number): Float64Array | number | undefined
+  fabricDescribe(error: number): string
+  fabricClose(endpoint: Endpoint): void
+  /** Ends the announcements, which keep the event loop alive. */
+  fabricRelease(endpoint: Endpoint): void
+}
+
 /** The version in native/binding/addon.cc. An addon with another value was built from other sources. */
-const BINDING_VERSION = 19
+const BINDING_VERSION = 20
 const PACKAGE_NAME = '@dwcp/native-rdma'
 
 type Loaded = { readonly addon: Addon } | { readonly problem: string }

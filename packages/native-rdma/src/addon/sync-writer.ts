@@ -1,8 +1,7 @@
 import { getSystemErrorName } from 'node:util'
-import { loadAddon } from './addon.js'
+import { loadAddon, type NativeHandle } from './addon.js'
 import { checkBorrowable, checkInteger } from './check-arguments.js'
 import { closed } from './errors.js'
-import type { NativeHandle } from './native-handle.js'
 
 /** Writes to files, and syncs them while the event loop goes on. @public */
 export interface SyncWriter {

@@ -1,7 +1,6 @@
 import { checkBoolean, checkBytes } from '@dwcp/base'
-import { type Addon, addonWith, type Backend } from '../addon/addon.js'
+import { type Addon, addonWith, type Backend, type NativeHandle } from '../addon/addon.js'
 import { unavailable } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 import { type FrameStream, type FrameStreamOptions, streamSettings } from '../stream/stream-contract.js'
 import { NativeFrameStream } from '../stream/stream-native.js'
 

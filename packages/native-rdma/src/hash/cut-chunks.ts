@@ -57,7 +57,7 @@ export async function cutChunks(bytes: Uint8Array, options: CutChunksOptions): P
   if (addon === undefined) return cutChunksJs(bytes, sizes, isLast, digest)
   const { leastBytes, averageBytes, mostBytes } = sizes
   const records = await runJob('a list of chunks', bytes.length, signal, (stop) =>
-    addon.chunk(bytes, new Uint8Array(), leastBytes, averageBytes, mostBytes, isLast, DIGEST_CODES[kind], stop),
+    addon.chunk(bytes, leastBytes, averageBytes, mostBytes, isLast, DIGEST_CODES[kind], stop),
   )
   return split(records, DIGEST_BYTES[kind])
 }

@@ -4,8 +4,6 @@ import { outOfMemory } from '../addon/errors.js'
 import { withAddonError } from '../addon/native-job.js'
 import { DIGEST_BYTES, digestsOf, type Hash } from './hash-contract.js'
 
-const NO_BYTES = new Uint8Array()
-
 export function nativeHash(addon: Addon, backend: Backend): Hash {
   return {
     backend,
@@ -17,7 +15,7 @@ export function nativeHash(addon: Addon, backend: Backend): Hash {
     },
     xxh3_128Async(bytes) {
       checkBytes('bytes', bytes)
-      return withAddonError('XXH3-128', bytes.length, addon.hashAsync(bytes, NO_BYTES))
+      return withAddonError('XXH3-128', bytes.length, addon.hashAsync(bytes))
     },
     hashPages(bytes, pageBytes) {
       checkBytes('bytes', bytes)

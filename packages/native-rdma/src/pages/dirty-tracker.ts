@@ -1,9 +1,8 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import { checkFunction, wrongType } from '@dwcp/base'
-import { type Addon, loadAddon } from '../addon/addon.js'
+import { type Addon, loadAddon, type NativeHandle } from '../addon/addon.js'
 import { checkOptions } from '../addon/check-arguments.js'
 import { closed, unavailable } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 
 /** Options of {@link trackDirtyPages}. @public */
 export interface TrackDirtyPagesOptions {

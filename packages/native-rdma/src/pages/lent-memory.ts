@@ -1,8 +1,7 @@
 import { isArrayBuffer } from 'node:util/types'
-import { type Addon, addonWith, loadAddon } from '../addon/addon.js'
+import { type Addon, addonWith, loadAddon, type NativeHandle } from '../addon/addon.js'
 import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { unavailable } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 import { runJob } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
 import { checkPageBytes, checkPageNumbers } from './page-arguments.js'
@@ -116,7 +115,7 @@ export async function changedPages(
   checkInteger('count', count, 0, Number.MAX_SAFE_INTEGER)
   checkBorrowable({ known })
   const found = await runJob('a lent memory', memory.lengthBytes, signal, (stop) =>
-    requireAddon().memoryChanged(known, new Uint8Array(0), memory.lent, pageBytes, first, count, stop),
+    requireAddon().memoryChanged(known, memory.lent, pageBytes, first, count, stop),
   )
   return new Uint32Array(found.buffer, found.byteOffset, found.length / 4)
 }

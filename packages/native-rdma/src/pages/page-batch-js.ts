@@ -1,13 +1,12 @@
 import { setImmediate } from 'node:timers/promises'
 import { closed } from '../addon/errors.js'
 import { chosenCodecs } from '../compression/codec-choice.js'
-import type { PageHash } from '../hash/hash-contract.js'
+import { DIGEST_BYTES, type PageHash } from '../hash/hash-contract.js'
 import { encodePageDelta } from './page-delta.js'
 import { PACK_METHODS, PAGE_OUTCOMES } from './page-frame.js'
 import type { JsPageImage } from './page-image-js.js'
 import type { OwnedPages, PackedPages, PackOptions, PageBatch, SampledPages, TakenPages, TakeOptions } from './page-image-types.js'
 
-const HASH_BYTES = 16
 const NO_BYTES = new Uint8Array()
 /** How much is compared before the event loop gets a turn. */
 const TURN_BYTES = 1 << 20
@@ -53,7 +52,7 @@ export class JsPageBatch implements PageBatch {
     this.#region = region
     this.#pageBytes = pageBytes
     const [outcomes, references] = [new Uint8Array(pages.length), new Array<number>()]
-    const hashes = Buffer.alloc(pages.length * HASH_BYTES)
+    const hashes = Buffer.alloc(pages.length * DIGEST_BYTES)
     const zeros = Buffer.alloc(pageBytes)
     const zeroHash = this.#hash.xxh3_128(zeros)
     const before = this.#changed.length
@@ -65,14 +64,14 @@ export class JsPageBatch implements PageBatch {
       }
       // The owner may still write to the page, so only this copy is used from here on.
       const now = Buffer.from(new Uint8Array(bytes.subarray(taken * pageBytes, (taken + 1) * pageBytes)).buffer)
-      const hash = hashes.subarray(taken * HASH_BYTES, (taken + 1) * HASH_BYTES)
+      const hash = hashes.subarray(taken * DIGEST_BYTES, (taken + 1) * DIGEST_BYTES)
       const isZero = now.equals(zeros)
       hash.set(isZero ? zeroHash : this.#hash.xxh3_128(now))
       const page = { page: pages[taken] ?? 0, now, hash }
       outcomes[taken] = isZero && options.zeros ? this.#takeZero(page) : this.#takePage(page, options, references)
     }
     const changed = this.#changed.length - before
-    const described = { hashes: hashes.subarray(0, taken * HASH_BYTES), outcomes: outcomes.subarray(0, taken) }
+    const described = { hashes: hashes.subarray(0, taken * DIGEST_BYTES), outcomes: outcomes.subarray(0, taken) }
     return { taken, changed, sources: 0, references: Uint32Array.from(references), ...described }
   }
 
@@ -93,7 +92,7 @@ export class JsPageBatch implements PageBatch {
     this.#refuseClosed()
     const saves = packed.length < source.length
     const payload = saves ? packed : source
-    const bytes = new Uint8Array(spareBytes + payload.length + HASH_BYTES)
+    const bytes = new Uint8Array(spareBytes + payload.length + DIGEST_BYTES)
     bytes.set(payload, spareBytes)
     this.#commit()
     const used = { method: saves ? method : PACK_METHODS.raw, sources: new Uint32Array() }

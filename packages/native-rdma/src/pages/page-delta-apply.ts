@@ -14,7 +14,7 @@ import {
   WORD_BYTES,
   wordsOf,
 } from './page-format.js'
-import { joinWords } from './word-classes.js'
+import { countOf, joinWords } from './word-classes.js'
 
 const corruptPages = (reason: string): Error => corrupt('a page delta', reason)
 const NO_BYTES = new Uint8Array()
@@ -32,48 +32,38 @@ export async function applyPageDeltaJs(
 ): Promise<Uint8Array> {
   const reader = new ByteReader(delta, corruptPages)
   const named = readNamedPages(reader, pages.length / pageBytes)
-  const streams = new StreamReader(codecs, reader)
-  const kinds = spreadKinds(await streams.next(kindBytes(count), NO_BYTES), count)
+  const next = (lengthBytes: number, prefix: Uint8Array = NO_BYTES): Promise<Uint8Array> => readStream(codecs, reader, lengthBytes, prefix)
+  const kinds = spreadKinds(await next(kindBytes(count)), count)
   const [few, whole] = [countOf(kinds, PAGE_KINDS.words), countOf(kinds, PAGE_KINDS.whole)]
-  const summaries = await streams.next(few * summaryBytes(pageBytes), NO_BYTES)
-  const marks = await streams.next(countMarks(summaries, pageBytes), NO_BYTES)
+  const summaries = await next(few * summaryBytes(pageBytes))
+  const marks = await next(countMarks(summaries, pageBytes))
   const changed = marks.reduce((sum, bits) => sum + bitCount(bits), 0)
   const prefix = gatherPrefix(pages, kinds, named, pageBytes)
-  const content = await streams.next(whole * pageBytes, prefix)
-  const words = await joinWords(changed, (lengthBytes) => streams.next(lengthBytes, NO_BYTES))
+  const content = await next(whole * pageBytes, prefix)
+  const words = await joinWords(changed, next)
   reader.end()
   write(pages, pageBytes, kinds, summaries, marks, content, words)
   return kinds
 }
 
-class StreamReader {
-  readonly #codecs: Codecs
-  readonly #reader: ByteReader
+/** Reads the next stream, which must decode to exactly `lengthBytes`. */
+async function readStream(codecs: Codecs, reader: ByteReader, lengthBytes: number, prefix: Uint8Array): Promise<Uint8Array> {
+  const head = reader.varint()
+  const bytes = await unpack(codecs, head % 4, reader.take(Math.floor(head / 4)), lengthBytes, prefix)
+  if (bytes.length !== lengthBytes) throw corruptPages(`a stream of ${bytes.length} bytes stands where ${lengthBytes} belong`)
+  return bytes
+}
 
-  constructor(codecs: Codecs, reader: ByteReader) {
-    this.#codecs = codecs
-    this.#reader = reader
+async function unpack(codecs: Codecs, codec: number, packed: Uint8Array, lengthBytes: number, prefix: Uint8Array): Promise<Uint8Array> {
+  if (codec === STREAM_CODECS.raw) return packed
+  const used = codec === STREAM_CODECS.zstd ? NO_BYTES : prefix
+  try {
+    if (codec !== STREAM_CODECS.lz4) return await codecs.zstd.decompress(packed, lengthBytes, used)
+  } catch (error) {
+    throw isDwcpError(error, 'ERR_NATIVE_TOO_LARGE') ? corruptPages(error.message) : error
   }
-
-  /** Reads the next stream, which must decode to exactly `lengthBytes`. */
-  async next(lengthBytes: number, prefix: Uint8Array): Promise<Uint8Array> {
-    const head = this.#reader.varint()
-    const bytes = await this.#unpack(head % 4, this.#reader.take(Math.floor(head / 4)), lengthBytes, prefix)
-    if (bytes.length !== lengthBytes) throw corruptPages(`a stream of ${bytes.length} bytes stands where ${lengthBytes} belong`)
-    return bytes
-  }
-
-  async #unpack(codec: number, packed: Uint8Array, lengthBytes: number, prefix: Uint8Array): Promise<Uint8Array> {
-    const { zstd, lz4 } = this.#codecs
-    if (codec === STREAM_CODECS.raw) return packed
-    try {
-      if (codec !== STREAM_CODECS.lz4) return await zstd.decompress(packed, lengthBytes, codec === STREAM_CODECS.zstd ? NO_BYTES : prefix)
-    } catch (error) {
-      throw isDwcpError(error, 'ERR_NATIVE_TOO_LARGE') ? corruptPages(error.message) : error
-    }
-    if (lengthBytes / 255 > packed.length) throw corruptPages(`${packed.length} bytes of LZ4 cannot hold ${lengthBytes}`)
-    return lz4.decompress(packed, lengthBytes, prefix.subarray(-LZ4_PREFIX_BYTES))
-  }
+  if (lengthBytes / 255 > packed.length) throw corruptPages(`${packed.length} bytes of LZ4 cannot hold ${lengthBytes}`)
+  return codecs.lz4.decompress(packed, lengthBytes, prefix.subarray(-LZ4_PREFIX_BYTES))
 }
 
 /**
@@ -97,8 +87,6 @@ function readNamedPages(reader: ByteReader, total: number): ReadonlySet<number> 
 function spreadKinds(packed: Uint8Array, count: number): Uint8Array {
   return Uint8Array.from({ length: count }, (_, page) => ((packed[page >>> 2] ?? 0) >>> ((page & 3) * 2)) & 3)
 }
-
-const countOf = (kinds: Uint8Array, wanted: number): number => kinds.reduce((sum, kind) => sum + (kind === wanted ? 1 : 0), 0)
 
 function countMarks(summaries: Uint8Array, pageBytes: number): number {
   const perPage = summaryBytes(pageBytes)

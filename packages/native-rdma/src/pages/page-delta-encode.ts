@@ -31,14 +31,7 @@ export async function encodePageDeltaJs(
   return delta.finish()
 }
 
-interface PageDescription {
-  readonly kinds: Uint8Array
-  readonly summaries: Uint8Array
-  readonly marks: Uint8Array
-  readonly words: Uint8Array
-  readonly content: Uint8Array
-  readonly prefix: Uint8Array
-}
+type PageDescription = Readonly<Record<'kinds' | 'summaries' | 'marks' | 'words' | 'content' | 'prefix', Uint8Array>>
 
 function describe(newPages: Uint8Array, oldPages: Uint8Array, pageBytes: number, packs: boolean): PageDescription {
   const count = newPages.length / pageBytes

@@ -2,8 +2,16 @@ import { isDwcpError } from '@dwcp/interface'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { lz4Codecs, pageDeltas, seeded, stateLike, zstdCodecs } from '../../test/implementations.ts'
-import type { NativeErrorCode } from '../index.ts'
-import { applyPageDelta, encodePageDelta, PAGE_KIND_CODES, pageDeltaBackend, scanPages, TAGS_PER_PAGE, tagPages } from '../index.ts'
+import {
+  applyPageDelta,
+  encodePageDelta,
+  type NativeErrorCode,
+  PAGE_KIND_CODES,
+  pageDeltaBackend,
+  scanPages,
+  TAGS_PER_PAGE,
+  tagPages,
+} from '../index.ts'
 import { tagPagesJs } from './page-tags.ts'
 
 const PAGE_BYTES = 512

@@ -3,14 +3,13 @@ import { isUint8Array } from 'node:util/types'
 import { isDwcpError } from '@dwcp/interface'
 import { closed, corrupt } from '../addon/errors.js'
 import { chosenCodecs } from '../compression/codec-choice.js'
-import type { PageHash } from '../hash/hash-contract.js'
+import { DIGEST_BYTES, type PageHash } from '../hash/hash-contract.js'
 import { applyPageDelta } from './page-delta.js'
 import { PACK_METHODS, PAGE_OUTCOMES, requireRoom } from './page-frame.js'
 import type { JsPageImage } from './page-image-js.js'
 import type { LentMemory, PageFrame, PageReader } from './page-image-types.js'
 
 const WHAT = 'a frame of pages'
-const HASH_BYTES = 16
 const NO_BYTES = new Uint8Array()
 /** How much is hashed before the event loop gets a turn. */
 const TURN_BYTES = 1 << 20
@@ -130,12 +129,12 @@ function fillPages(frame: PageFrame, image: JsPageImage | undefined, changed: Bu
 
 /** Hashes each page. All zero pages, often half of a memory, share one hash. */
 async function hashPages({ outcomes, pageBytes }: PageFrame, bytes: Buffer, hash: PageHash): Promise<Buffer> {
-  const hashes = Buffer.alloc(outcomes.length * HASH_BYTES)
+  const hashes = Buffer.alloc(outcomes.length * DIGEST_BYTES)
   const zero = hash.xxh3_128(new Uint8Array(pageBytes))
   for (const [index, outcome] of outcomes.entries()) {
     const at = index * pageBytes
     if (index > 0 && at % TURN_BYTES === 0) await setImmediate()
-    hashes.set(outcome === PAGE_OUTCOMES.zero ? zero : hash.xxh3_128(bytes.subarray(at, at + pageBytes)), index * HASH_BYTES)
+    hashes.set(outcome === PAGE_OUTCOMES.zero ? zero : hash.xxh3_128(bytes.subarray(at, at + pageBytes)), index * DIGEST_BYTES)
   }
   return hashes
 }
@@ -144,6 +143,6 @@ function write({ region, pageBytes, pages, outcomes }: PageFrame, image: JsPageI
   for (const [index, page] of pages.entries()) {
     if (outcomes[index] === PAGE_OUTCOMES.unchanged) continue
     if (outcomes[index] === PAGE_OUTCOMES.zero) image.memories[region]?.writeZeros(page)
-    else image.write(region, page, bytes, index * pageBytes, hashes, index * HASH_BYTES)
+    else image.write(region, page, bytes, index * pageBytes, hashes, index * DIGEST_BYTES)
   }
 }

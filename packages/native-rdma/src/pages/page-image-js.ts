@@ -1,10 +1,8 @@
-import type { PageHash } from '../hash/hash-contract.js'
+import { DIGEST_BYTES, type PageHash } from '../hash/hash-contract.js'
 import type { PageImage, PageRegion } from './page-image-types.js'
 import { PageIndex } from './page-index.js'
 import { countOf, endNumberOf, lastBefore } from './page-numbers.js'
 import { RegionImage } from './region-image.js'
-
-const HASH_BYTES = 16
 
 /** The number of kept images that share each segment. */
 export type SegmentKeeps = Map<Uint8Array, number>
@@ -78,7 +76,7 @@ export class JsPageImage implements PageImage {
     const zeros = Buffer.alloc(pageBytes)
     const hashes = bufferOf(this.#hash.hashPages(pages, pageBytes))
     let known = 0
-    for (let at = 0, hashAt = 0; at < pages.length; at += pageBytes, hashAt += HASH_BYTES) {
+    for (let at = 0, hashAt = 0; at < pages.length; at += pageBytes, hashAt += DIGEST_BYTES) {
       if (bytes.compare(zeros, 0, pageBytes, at, at + pageBytes) === 0) continue
       if (this.findEqual(hashes, hashAt, bytes, at, pageBytes) !== undefined) known += 1
     }

@@ -1,8 +1,7 @@
 import { isUint8Array } from 'node:util/types'
-import type { Addon, Backend } from '../addon/addon.js'
+import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
 import { checkBorrowable, checkInteger } from '../addon/check-arguments.js'
 import { closed } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
 import { DIGEST_BYTES } from '../hash/hash-contract.js'
 import { checkPageBytes, checkPageNumbers, checkPages, checkRegions } from './page-arguments.js'
@@ -82,7 +81,7 @@ class NativePageImage implements PageImage {
   async countKnown(pages: Uint8Array, pageBytes: number): Promise<number> {
     checkBorrowable({ pages })
     checkPageBytes(pageBytes)
-    const known = await withAddonError('a count of pages', pages.length, this.#addon.imageCountKnown(pages, NO_BYTES, this.held, pageBytes))
+    const known = await withAddonError('a count of pages', pages.length, this.#addon.imageCountKnown(pages, this.held, pageBytes))
     return new DataView(known.buffer, known.byteOffset).getUint32(0, true)
   }
 
@@ -152,7 +151,7 @@ class NativePageBatch implements PageBatch {
     checkInteger('method', method, 0, PACK_METHODS.pageDelta)
     checkInteger('spareBytes', spareBytes, 0, 2 ** 31)
     const bytes = await runJob('changed pages', Number.POSITIVE_INFINITY, this.#closing.signal, (stop) =>
-      this.#addon.batchPack(NO_BYTES, NO_BYTES, this.#held, method, level, spareBytes, stop),
+      this.#addon.batchPack(this.#held, method, level, spareBytes, stop),
     )
     const [used = 0, payloadBytes = 0, count = 0] = new Uint32Array(bytes.buffer, bytes.byteOffset, PACKED_WORDS)
     const sources = new Uint32Array(bytes.buffer, bytes.byteOffset + PACKED_WORDS * WORD_BYTES, count)

@@ -32,13 +32,8 @@ import type { PageImages } from './page-image-types.js'
  */
 export function loadPageImages(hash: PageHash, backend?: 'js'): PageImages {
   if (backend === 'js') return createJsImages(hash, { kind: 'js', reason: 'asked for' })
-  const needed = (['pages', 'hash', 'lz4'] as const).map((name) => addonWith(name))
-  const unavailable = needed.find(({ addon }) => addon === undefined)
-  if (unavailable !== undefined) return createJsImages(hash, unavailable.backend)
-  const [pages] = needed
-  return pages?.addon === undefined
-    ? createJsImages(hash, { kind: 'js', reason: 'no addon' })
-    : createNativeImages(pages.addon, pages.backend)
+  const { addon, backend: found } = [addonWith('pages'), addonWith('hash')].find((one) => one.addon === undefined) ?? addonWith('pages')
+  return addon === undefined ? createJsImages(hash, found) : createNativeImages(addon, found)
 }
 
 function createJsImages(hash: PageHash, backend: Backend): PageImages {

@@ -72,7 +72,7 @@ function scatterWords(row: Uint8Array, words: Uint8Array, classes: Uint8Array, w
   }
 }
 
-function countOf(classes: Uint8Array, wanted: number): number {
+export function countOf(classes: Uint8Array, wanted: number): number {
   let count = 0
   for (let at = 0; at < classes.length; at += 1) if (classes[at] === wanted) count += 1
   return count

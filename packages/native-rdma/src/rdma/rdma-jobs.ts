@@ -1,7 +1,6 @@
-import type { Addon } from '../addon/addon.js'
+import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { rdmaError } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 
 /** What ends a wait early. @public */
 export interface RdmaWaitOptions {

@@ -1,8 +1,7 @@
 import { checkArray } from '@dwcp/base'
-import type { Addon } from '../addon/addon.js'
+import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
 import { closed, rdmaError } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 import { checkWait, type Jobs, type RdmaWaitOptions, TIMEOUT_MS, watch } from './rdma-jobs.js'
 import { parseRemote, type RdmaRegion, type Regions } from './rdma-region.js'
 
@@ -71,29 +70,8 @@ export class Peer implements RdmaPeer {
     context.peers.add(this)
   }
 
-  write(
-    region: RdmaRegion,
-    offset: number,
-    remote: string,
-    remoteOffset: number,
-    length: number,
-    options: RdmaWaitOptions = {},
-  ): Promise<void> {
-    onePiece.set([numberOf(offset), numberOf(remoteOffset), numberOf(length)])
-    return this.#transfer('write', region, remote, onePiece, options)
-  }
-
-  read(
-    region: RdmaRegion,
-    offset: number,
-    remote: string,
-    remoteOffset: number,
-    length: number,
-    options: RdmaWaitOptions = {},
-  ): Promise<void> {
-    onePiece.set([numberOf(offset), numberOf(remoteOffset), numberOf(length)])
-    return this.#transfer('read', region, remote, onePiece, options)
-  }
+  readonly write: RdmaPeer['write'] = this.#single('write')
+  readonly read: RdmaPeer['read'] = this.#single('read')
 
   batch(region: RdmaRegion, remote: string, pieces: readonly RdmaPiece[], options: RdmaBatchOptions = {}): Promise<void> {
     const { direction = 'write' } = options
@@ -135,6 +113,13 @@ export class Peer implements RdmaPeer {
     this.#context.peers.delete(this)
     this.#context.addon.fabricDisconnect(this.#context.endpoint, this.#link)
     for (const fail of this.#pending.values()) fail(reason)
+  }
+
+  #single(what: 'write' | 'read'): RdmaPeer['write'] {
+    return (region, offset, remote, remoteOffset, length, options = {}) => {
+      onePiece.set([numberOf(offset), numberOf(remoteOffset), numberOf(length)])
+      return this.#transfer(what, region, remote, onePiece, options)
+    }
   }
 
   #transfer(what: 'write' | 'read', region: RdmaRegion, remote: string, pieces: Float64Array, options: RdmaWaitOptions): Promise<void> {

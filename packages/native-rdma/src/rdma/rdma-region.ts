@@ -1,8 +1,7 @@
 import { checkObject, checkString } from '@dwcp/base'
-import type { Addon } from '../addon/addon.js'
+import type { Addon, NativeHandle } from '../addon/addon.js'
 import { checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { closed, outOfMemory, unavailable } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 
 /** The options of `allocate`. @public */
 export interface RdmaRegionOptions {

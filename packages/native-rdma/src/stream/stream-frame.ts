@@ -38,12 +38,8 @@ const CHECKED_BYTES = 36
 /** The length of a head on a stream without secrets: the fields, the body's digest, and a checksum of both. */
 export const OPEN_HEAD_BYTES = 44
 
-export interface Head {
-  readonly type: number
+export interface Head extends Omit<StreamFrame, 'body' | 'digest'> {
   readonly bodyBytes: number
-  readonly id: number
-  readonly sequence: number
-  readonly ack: number
 }
 
 export function encodeHead(frame: StreamFrame, lengthBytes: number): Buffer {

@@ -1,7 +1,6 @@
 import { afterPromises, Notifier } from '@dwcp/base'
-import type { Addon, Backend } from '../addon/addon.js'
+import type { Addon, Backend, NativeHandle } from '../addon/addon.js'
 import { unavailable } from '../addon/errors.js'
-import type { NativeHandle } from '../addon/native-handle.js'
 import { endError, type FrameStream, STREAM_END, type StreamSettings } from './stream-contract.js'
 import { checkFrame, type ReceivedStreamFrame, type StreamFrame } from './stream-frame.js'
 

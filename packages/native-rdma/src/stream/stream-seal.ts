@@ -1,5 +1,5 @@
 // AES-256-GCM (NIST SP 800-38D) with keys and nonces derived as in TLS 1.3 (RFC 8446, 5.3, 7.2 and 7.3): the JavaScript counterpart of
-// native/stream/stream_seal.cc.
+// native/stream/stream_seal.h.
 
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync } from 'node:crypto'
 import { checkBoolean, checkBytes } from '@dwcp/base'
@@ -73,7 +73,7 @@ class RecordKeys {
     this.#iv = expand(this.#secret, 'dwcp iv', IV_BYTES)
   }
 
-  beginFrame(): void {
+  protected beginFrame(): void {
     if (this.#bytes < this.#rekeyBytes && this.#records < REKEY_RECORDS) return
     this.#secret = expand(this.#secret, 'dwcp next', SECRET_BYTES)
     this.#key = expand(this.#secret, 'dwcp key', KEY_BYTES)
@@ -82,7 +82,7 @@ class RecordKeys {
     this.#bytes = 0
   }
 
-  beginRecord(bytes: number): { readonly key: Buffer; readonly nonce: Buffer } {
+  protected beginRecord(bytes: number): { readonly key: Buffer; readonly nonce: Buffer } {
     const nonce = Buffer.from(this.#iv)
     // The record number stays below 2^32, so only the lower half of the nonce changes.
     nonce.writeUInt32BE((nonce.readUInt32BE(8) ^ this.#records) >>> 0, 8)
@@ -92,44 +92,32 @@ class RecordKeys {
   }
 }
 
-export class Sealer {
-  readonly #keys: RecordKeys
-
-  constructor(secret: Uint8Array, rekeyBytes: number) {
-    this.#keys = new RecordKeys(secret, rekeyBytes)
-  }
-
+export class Sealer extends RecordKeys {
   /** Gives the encrypted head and, if there is a body, the encrypted body. */
   frame(head: Uint8Array, body: Uint8Array): Buffer[] {
-    this.#keys.beginFrame()
+    this.beginFrame()
     const parts = this.#record(head)
     return body.byteLength > 0 ? [...parts, ...this.#record(body)] : parts
   }
 
   #record(bytes: Uint8Array): Buffer[] {
-    const { key, nonce } = this.#keys.beginRecord(bytes.byteLength)
+    const { key, nonce } = this.beginRecord(bytes.byteLength)
     const cipher = createCipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES })
     return [cipher.update(bytes), cipher.final(), cipher.getAuthTag()]
   }
 }
 
-export class Opener {
-  readonly #keys: RecordKeys
-
-  constructor(secret: Uint8Array, rekeyBytes: number) {
-    this.#keys = new RecordKeys(secret, rekeyBytes)
-  }
-
+export class Opener extends RecordKeys {
   /** @returns undefined if the bytes are not the next head that the peer encrypted */
   head(sealed: Uint8Array): Buffer | undefined {
-    this.#keys.beginFrame()
+    this.beginFrame()
     return this.body(sealed)
   }
 
   /** @returns undefined if the bytes are not the next body that the peer encrypted */
   body(sealed: Uint8Array): Buffer | undefined {
     const lengthBytes = sealed.byteLength - TAG_BYTES
-    const { key, nonce } = this.#keys.beginRecord(lengthBytes)
+    const { key, nonce } = this.beginRecord(lengthBytes)
     const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES }).setAuthTag(sealed.subarray(lengthBytes))
     const opened = decipher.update(sealed.subarray(0, lengthBytes))
     try {

@@ -13,7 +13,7 @@ export interface DecoderStart {
   readonly recent: readonly [number, number, number]
 }
 
-const INITIAL_STATE: DecoderStart = { huffman: undefined, tables: undefined, recent: [1, 4, 8] }
+export const INITIAL_STATE: DecoderStart = { huffman: undefined, tables: undefined, recent: [1, 4, 8] }
 
 /**
  * Decodes the blocks of a Zstandard frame (RFC 8878), which may refer to `prefix`. Frames may be hostile: every length is checked before it

@@ -1,23 +1,13 @@
 import { corrupt } from '../../addon/errors.js'
+import { type DecoderStart, INITIAL_STATE } from './zstd-decoder.js'
 import { readFseTable } from './zstd-fse.js'
-import { type HuffmanTable, readHuffmanTable } from './zstd-huffman.js'
-import {
-  type Alphabet,
-  LITERAL_LENGTHS,
-  MATCH_LENGTHS,
-  OFFSETS,
-  type SequenceTables,
-  type ValueTable,
-  valueTable,
-} from './zstd-sequences.js'
+import { readHuffmanTable } from './zstd-huffman.js'
+import { type Alphabet, LITERAL_LENGTHS, MATCH_LENGTHS, OFFSETS, type ValueTable, valueTable } from './zstd-sequences.js'
 
 /** The state in which a decoder starts with a dictionary. */
-export interface ZstdDictionary {
+export interface ZstdDictionary extends DecoderStart {
   /** The dictionary's number; 0 for plain content. */
   readonly id: number
-  readonly huffman: HuffmanTable | undefined
-  readonly tables: SequenceTables | undefined
-  readonly recent: readonly [number, number, number]
   readonly content: Uint8Array
 }
 
@@ -29,7 +19,7 @@ const RECENT_BYTES = 12
 export function readZstdDictionary(bytes: Uint8Array): ZstdDictionary {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (bytes.length < TABLES_AT || view.getUint32(0, true) !== MAGIC) {
-    return { id: 0, huffman: undefined, tables: undefined, recent: [1, 4, 8], content: bytes }
+    return { id: 0, ...INITIAL_STATE, content: bytes }
   }
   const huffman = readHuffmanTable(bytes, TABLES_AT, bytes.length)
   let at = huffman.end

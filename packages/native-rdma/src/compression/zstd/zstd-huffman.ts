@@ -33,7 +33,7 @@ export function readHuffmanTable(bytes: Uint8Array, start: number, end: number):
   return { table: buildTable(weights, count), end: tableEnd }
 }
 
-/** Decodes the weights with two alternating states, until the stream is used up. @returns the number of weights. @returns how many. */
+/** Decodes the weights with two alternating states, until the stream is used up. @returns the number of weights. */
 function readWeights(bytes: Uint8Array, start: number, end: number, weights: Uint8Array): number {
   const { table, end: bitsStart } = readFseTable(bytes, start, end, MAX_WEIGHT_ACCURACY_LOG, MAX_BITS + 1)
   const bits = new BackwardBits(bytes, bitsStart, end)

@@ -1,5 +1,4 @@
 import type { SuiteResult } from './run-suite.js'
-import { quantileOf } from './statistics.js'
 
 /** A figure that people ask for first, beside the strongest program or baseline that does the same. */
 interface Headline {
@@ -9,8 +8,6 @@ interface Headline {
   readonly metric: string
   /** Only these contenders do the same. By default all do. */
   readonly like?: RegExp
-  /** The ratios of runs of the whole suite that were not saved. They count as long as the saved run is of that day. */
-  readonly otherRuns?: { readonly day: string; readonly ratios: readonly number[] }
 }
 
 const COPY = { suite: 'migration', case: 'there and back' } as const
@@ -121,18 +118,8 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'The same on one stream over TLS 1.3', ...LOOPBACK, case: 'loopback, TLS 1.3, amst ×1', like: /×1/ },
   ],
   rdma: [
-    {
-      what: '1 MiB writes by libfabric over TCP',
-      ...LARGE_WRITES,
-      case: '1 MiB writes, 16 under way, tcp;ofi_rxm',
-      otherRuns: { day: '2026-12-25', ratios: [0.96, 0.97] },
-    },
-    {
-      what: 'The same in shared memory',
-      ...LARGE_WRITES,
-      case: '1 MiB writes, 16 under way, shm',
-      otherRuns: { day: '2026-12-25', ratios: [2.8, 2.9] },
-    },
+    { what: '1 MiB writes by libfabric over TCP', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, tcp;ofi_rxm' },
+    { what: 'The same in shared memory', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, shm' },
     {
       what: "8 bytes in shared memory, answered by the peer's JavaScript",
       suite: 'rdma',
@@ -309,7 +296,7 @@ export function runsOf(headlines: readonly Pick<Headline, 'suite'>[], results: r
 }
 
 function lineOf(headline: Headline, result: SuiteResult | undefined): string {
-  const { like, otherRuns, what } = headline
+  const { like, what } = headline
   const rows = result?.rows.filter((row) => row.case === headline.case && row.metric === headline.metric) ?? []
   const [own] = rows
   if (own?.value === undefined) throw new Error(`${what}: there is no such figure in results/`)
@@ -320,10 +307,8 @@ function lineOf(headline: Headline, result: SuiteResult | undefined): string {
   if (best?.peer === undefined || best.peerValue === undefined) return `| ${what} | ${ours} | | |`
   const name = BASELINE.test(best.peer) ? `${best.peer} (baseline)` : best.peer
   const theirs = withWorst(best.peerValue, isLower ? best.peerMax : best.peerMin, best.peerRuns, own.unit)
-  const others = otherRuns !== undefined && result?.date.startsWith(otherRuns.day) ? otherRuns.ratios : []
-  const ratio = quantileOf([isLower ? best.peerValue / own.value : own.value / best.peerValue, ...others], 0.5)
-  const note = others.length === 0 ? '' : `, the median of ${others.length + 1} runs of the suite`
-  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratioText(ratio)}${note} |`
+  const ratio = isLower ? best.peerValue / own.value : own.value / best.peerValue
+  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratioText(ratio)} |`
 }
 
 export const ratioText = (ratio: number): string => (ratio >= 10 ? String(Math.round(ratio)) : ratio.toPrecision(2))

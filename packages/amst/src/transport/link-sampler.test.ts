@@ -17,8 +17,7 @@ function sampleWith({ objectsSent = 0, backlogBytes = 0, notSentBytes = 0 }) {
         ]),
     },
     stats: () => ({ objectsSent, rateHeldMs: 0, streams: [{ remoteHost: '192.0.2.1' }] }),
-    starvedMs: 0,
-    backlogBytes: new Map([['bulk', backlogBytes]]),
+    sender: { starvedMs: 0, chunks: { backlogBytes: new Map([['bulk', backlogBytes]]) } },
   } as unknown as TcpSession
   const sampler = new LinkSampler('b', session, { ...systemClock, monotonicMs: () => timeMs }, { observe: (one) => samples.push(one) })
   timeMs = 1000

@@ -1,5 +1,6 @@
 import { allocate } from '../addon/allocate.js'
-import { corruptDelta, type DeltaStreams, deltaReader } from './delta-streams.js'
+import { corruptDelta, deltaReader } from './delta-reader.js'
+import type { DeltaStreams } from './delta-streams.js'
 
 const PATCH_BYTES = 4
 

@@ -1,4 +1,5 @@
-import { corruptDelta, type DeltaStreams, deltaReader } from './delta-streams.js'
+import { corruptDelta, deltaReader } from './delta-reader.js'
+import type { DeltaStreams } from './delta-streams.js'
 
 // These are the parameters of native/delta/delta_copies.h and native/delta/delta_reference.cc, which explain them.
 const PIECE_BYTES = 64

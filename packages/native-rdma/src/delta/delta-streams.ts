@@ -1,6 +1,3 @@
-import { ByteReader } from '@dwcp/base'
-import { corrupt } from '../addon/errors.js'
-
 /**
  * A target encoded as operations on a base, with one stream for each kind of value. Numbers are LEB128 varints; signed ones are zigzag
  * encoded. Each operation is a number of literals followed by a copy from the base. The last one may end after its literals. @public
@@ -67,8 +64,3 @@ export function joinStreams(streams: DeltaStreams): Uint8Array {
   }
   return script
 }
-
-export const corruptDelta = (reason: string): Error => corrupt('a delta', reason)
-
-/** Returns a reader for a stream of a delta that may come from anybody. */
-export const deltaReader = (stream: Uint8Array): ByteReader => new ByteReader(stream, corruptDelta)

@@ -219,7 +219,9 @@ test('a spec takes backups on its schedule, keeps the last ones with their bases
   expect(place).toBe(to)
   // The drill writes the document into a node of its own, and compares it.
   expect((await call(a, 'drill')).bytes).toBe(bytes)
-  expect(readFileSync(join(to, readdirSync(to).toSorted().at(-1) ?? '', 'state'), 'latin1')).toContain(NOTES.long)
+  // Only the first backup of a place surely holds its parts whole, and not as deltas.
+  const whole = await call(a, 'run', { to: join(members.home, 'whole') })
+  expect(readFileSync(join(whole.place, whole.id, 'state'), 'latin1')).toContain(NOTES.long)
 })
 
 test("residence binds a backup and a restore, and a tenant's backup has nothing of another", LONG, async () => {

@@ -12,8 +12,9 @@ const VALUE_BYTES = 100
 /** v1 pushes its state twice in this time, so a run sees writes at all distances from a push. */
 const SPAN_MS = 10_000
 const WRITES = 20
-/** A class follows from the last ten samples, a second apart, and all of them should be of the near path. */
+/** A node classes a link by its last ten samples, a second apart. All of them should come from the near path. */
 const SETTLE_MS = 11_000
+const GIVE_UP_MS = 60_000
 
 const textOf = (seed: number): string => Buffer.from(randomBytes(seed, VALUE_BYTES / 2)).toString('hex')
 const timeOf = async (work: Promise<unknown>, startMs = performance.now()): Promise<number> => work.then(() => performance.now() - startMs)
@@ -53,7 +54,7 @@ export function stateCase(name: string, link: WanSettings): Case {
   }
 }
 
-/** Times how long a node that sends requests takes to notice that the path has become long. v1 has no classes. */
+/** Times how long a node that sends requests takes to notice that the path has become long. v1 treats all links alike. */
 export function classCase(name: string, near: WanSettings, far: WanSettings): Case {
   return {
     name,
@@ -69,7 +70,8 @@ export function classCase(name: string, near: WanSettings, far: WanSettings): Ca
           await a('run', { workload, options: { pages: 1, seed, changingPages: 1, pagesPerSecond: 0, randomWords: 16 } })
           await a('move', { workload, to: 'b' })
           const askWhile = async (holds: () => boolean | Promise<boolean>): Promise<void> => {
-            while (await holds()) await a('ask', workload)
+            for (const endMs = performance.now() + GIVE_UP_MS; await holds(); await a('ask', workload))
+              if (performance.now() > endMs) throw new Error(`the link has not changed its class within ${GIVE_UP_MS} ms`)
           }
           const startMs = performance.now()
           await askWhile(() => !context.short && performance.now() - startMs < SETTLE_MS)

@@ -16,6 +16,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, listen, openTreeDirectory, type Session, sendTree } from '../src/index.ts'
 import { encodeAnswer } from '../src/tree/answer.ts'
+import { FileLocks } from '../src/tree/file-locks.ts'
 import { framed } from '../src/tree/records.ts'
 import { until } from './pair.ts'
 import { ground, listing, plant, serve } from './tree-fixture.ts'
@@ -139,6 +140,22 @@ test('two transfers of the same file at the same time both succeed, and the file
   expect(second.stats().sentBytes).toBeLessThan(12 * MIB)
   expect(listing(to)).toEqual(listing(from))
   await served.close()
+})
+
+test('a transfer that has lost its connection is stopped, and the next one gets the file only when it has let go', async () => {
+  const [lost, next] = [await ends(), await ends()]
+  const locks = new FileLocks()
+  let stops = 0
+  const former = await locks.acquire('file', lost.far, () => (stops += 1))
+  let isTaken = false
+  const taking = locks.acquire('file', next.far).finally(() => (isTaken = true))
+  expect(stops).toBe(0)
+  lost.near.destroy()
+  await expect.poll(() => stops > 0 || isTaken).toBe(true)
+  expect(isTaken).toBe(false)
+  former[Symbol.dispose]()
+  using _lock = await taking
+  expect(locks.isLocked('file')).toBe(true)
 })
 
 test('a request for a tree ends if the server has silently given up, and when its signal is aborted', async () => {

@@ -232,7 +232,7 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
     for (const [name, what] of Object.entries(there)) expect(what, name).toBe(whole[name])
     const { child, at } = victim === sender ? first : await serve(to)
     const again = await run('send', `${from}/`, at, '--json')
-    expect(again.status).toBe(0)
+    expect(again.status, again.stdout + again.stderr).toBe(0)
     expect(lastObject(again)['movedFiles']).toBeLessThanOrEqual(missing.length)
     expect(contents(to)).toEqual(whole)
     child.kill('SIGTERM')

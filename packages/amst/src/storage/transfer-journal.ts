@@ -82,7 +82,7 @@ class DirectoryJournal implements TransferJournal {
     const file = fileOf(head)
     // This ends, because each round stops another transfer.
     for (let former = this.#held.get(file); former; former = this.#held.get(file)) {
-      former.stop(amstError('ERR_AMST_CANCELLED', 'the sender has started the same object again', { retryable: true }))
+      former.stop(startedAgain())
       await former.left.promise
     }
     this.#held.set(file, { stop, left: new Deferred() })
@@ -138,6 +138,9 @@ class DirectoryJournal implements TransferJournal {
     this.#held.delete(file)
   }
 }
+
+export const startedAgain = (): Error =>
+  amstError('ERR_AMST_CANCELLED', 'the sender has started the same object again', { retryable: true })
 
 /** Names the files of a transfer. Each key of each peer has its own, so that no peer can continue what another has begun. */
 export const stagedName = (peer: string, key: string): string => createHash('sha256').update(`${peer}\0${key}`).digest('hex').slice(0, 40)

@@ -5,6 +5,7 @@ import type { Session } from '../session/session-types.js'
 /** The transfer that stores a file at the moment. */
 interface Lock {
   readonly session: Session
+  readonly stop: () => void
   readonly over: Deferred
 }
 
@@ -25,22 +26,25 @@ export class FileLocks {
   }
 
   /**
-   * Waits until no other transfer stores the file. It does not wait for one that has lost its connection: that may be this same transfer,
-   * before it came back. Dispose of the result when the file is stored.
+   * Waits until no other transfer stores the file. One that has lost its connection is stopped: it may be this same transfer, before it
+   * came back. Even that one is waited for, since it may still delete the journal entry or move the file. Dispose of the result when the
+   * file is stored.
    */
-  async acquire(file: string, session: Session): Promise<Disposable> {
+  async acquire(file: string, session: Session, stop: () => void = () => undefined): Promise<Disposable> {
     this.#waiting.set(file, (this.#waiting.get(file) ?? 0) + 1)
     // This ends, because each transfer ends or loses its connection.
-    for (let former = this.#locks.get(file); former && isConnected(former.session); former = this.#locks.get(file))
+    for (let former = this.#locks.get(file); former; former = this.#locks.get(file)) {
+      if (!isConnected(former.session)) former.stop()
       await Promise.race([former.over.promise, setTimeout(LOOK_MS, undefined, { ref: false })])
+    }
     const left = (this.#waiting.get(file) ?? 1) - 1
     if (left > 0) this.#waiting.set(file, left)
     else this.#waiting.delete(file)
-    const lock = { session, over: new Deferred() }
-    this.#locks.set(file, lock)
+    const over = new Deferred()
+    this.#locks.set(file, { session, stop, over })
     return disposable(() => {
-      if (this.#locks.get(file) === lock) this.#locks.delete(file)
-      lock.over.resolve()
+      this.#locks.delete(file)
+      over.resolve()
     })
   }
 }

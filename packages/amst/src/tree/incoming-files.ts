@@ -5,7 +5,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
-import { stagedName } from '../storage/transfer-journal.js'
+import { stagedName, startedAgain } from '../storage/transfer-journal.js'
 import { decodeAnswer, FATAL, knownCode, type TreeAnswers } from './answer.js'
 import { decodeState, type FileEntry, type FileState, STATE_BYTES } from './entry.js'
 import { type TreeLimits, tooMany } from './limits.js'
@@ -186,7 +186,7 @@ export class IncomingFiles {
     const staged = key === undefined ? staging.once() : stagedName(session.peer.nodeId, key)
     const coming = new Deferred()
     this.#coming.set(number, coming.promise)
-    using _lock = await staging.locks.acquire(staged, session)
+    using _lock = await staging.locks.acquire(staged, session, () => transfer.reject(startedAgain()))
     try {
       const { isRepeat } = await transfer.saveTo(join(staging.directory, staged), {
         ...(key === undefined ? {} : { journal: staging.journal }),

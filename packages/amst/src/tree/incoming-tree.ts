@@ -212,6 +212,7 @@ export class IncomingTree {
     const key = keyFor(this.#offer, level, entry)
     const staged = stagedName(session.peer.nodeId, key)
     if (this.#offer.comparesContents || staging.locks.isLocked(staged) || !placement.isStaged(staged, entry.sizeBytes)) return false
+    using _lock = await staging.locks.acquire(staged, session)
     await staging.journal.drop(session.peer.nodeId, key)
     placement.placeStaged(level.node, entry, staged)
     return true

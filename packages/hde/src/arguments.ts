@@ -29,8 +29,7 @@ export function checkSource(name: string, source: unknown): void {
 }
 
 export function checkFrames(name: string, frames: unknown): void {
-  if (!isUint8Array(frames) && !isAsyncIterable(frames) && !Array.isArray(frames))
-    throw wrongType(name, 'a Uint8Array or an async iterable of them', frames)
+  if (!isUint8Array(frames) && !isAsyncIterable(frames)) throw wrongType(name, 'a Uint8Array or an async iterable of them', frames)
 }
 
 /** Checks options that may all be left out, and their `signal`. */

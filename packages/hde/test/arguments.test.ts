@@ -148,6 +148,10 @@ test('a stream of text is refused, and so are frames of text', async () => {
   )
 })
 
+test('an array of frames is refused, and the message says what to give', () => {
+  expect(() => hde.createDecoder().decode([new Uint8Array(1)] as never)).toThrow('a Uint8Array or an async iterable of them')
+})
+
 test('a limit that is undefined keeps its default', async () => {
   const documents = Array.from({ length: hde.DEFAULT_DOCUMENT_LIMITS.documents + 1 }, () => 0)
   const encoding = hde.encodeDocuments(documents, documents, { limits: { documents: undefined as never } })

@@ -179,3 +179,14 @@ export class ByteWriter {
 }
 
 const NO_MEMORY = new Uint8Array(0)
+
+/** Unlike that of `Buffer.concat`, the result has its memory to itself, and its `slice` makes a copy. */
+export function joinBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let offset = 0
+  for (const part of parts) {
+    whole.set(part, offset)
+    offset += part.length
+  }
+  return whole
+}

@@ -4,7 +4,7 @@ export { afterPromises } from './after-promises.js'
 export { AsyncQueue, type QueueLimit } from './async-queue.js'
 export { Backoff, type BackoffOptions } from './backoff.js'
 export { ByteReader, type ReadErrorFactory } from './byte-reader.js'
-export { ByteWriter } from './byte-writer.js'
+export { ByteWriter, joinBytes } from './byte-writer.js'
 export {
   type Check,
   checkArray,

@@ -1,4 +1,4 @@
-import { type ByteReader, ByteWriter } from '@dwcp/base'
+import { type ByteReader, ByteWriter, joinBytes } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import { corrupt, unsupportedVersion } from '../errors.js'
 import { readDigest } from '../reader-of.js'
@@ -60,7 +60,7 @@ export function readEnd(reader: ByteReader): { readonly targetBytes: number; rea
 
 /** Builds a frame: its length, then the head and the parts. */
 export function framed(head: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
-  return joined(withLength(head, parts))
+  return joinBytes(withLength(head, parts))
 }
 
 /** Parts of this length and more are not copied, because a copy would cost the event loop more than one more piece costs the receiver. */
@@ -73,27 +73,17 @@ export function framedInPieces(head: Uint8Array, parts: readonly Uint8Array[]): 
   for (const part of withLength(head, parts)) {
     if (part.length < LONG_BYTES) short.push(part)
     else {
-      if (short.length > 0) pieces.push(joined(short))
+      if (short.length > 0) pieces.push(joinBytes(short))
       pieces.push(part)
       short = []
     }
   }
-  return short.length > 0 ? [...pieces, joined(short)] : pieces
+  return short.length > 0 ? [...pieces, joinBytes(short)] : pieces
 }
 
 function withLength(head: Uint8Array, parts: readonly Uint8Array[]): readonly Uint8Array[] {
   if (head.length > MAX_HEAD_BYTES) throw corrupt(`a head of ${head.length} bytes`)
   return [new ByteWriter().varint(lengthOf([head, ...parts])).finish(), head, ...parts]
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(lengthOf(parts))
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  return whole
 }
 
 const lengthOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, part) => sum + part.length, 0)

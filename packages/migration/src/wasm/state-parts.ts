@@ -1,4 +1,4 @@
-import { ByteWriter } from '@dwcp/base'
+import { ByteWriter, joinBytes } from '@dwcp/base'
 import { invalidState } from './errors.js'
 
 /** The kinds of state that the driver sends besides pages. */
@@ -55,15 +55,4 @@ export class PartJoiner {
     this.#received = 0
     return joinBytes(this.#parts.splice(0))
   }
-}
-
-/** Unlike that of `Buffer.concat`, the result has its memory to itself, and its `slice` makes a copy. */
-export function joinBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let offset = 0
-  for (const part of parts) {
-    whole.set(part, offset)
-    offset += part.length
-  }
-  return whole
 }

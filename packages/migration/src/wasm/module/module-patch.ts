@@ -1,5 +1,4 @@
-import { ByteWriter } from '@dwcp/base'
-import { joinBytes } from '../state-parts.js'
+import { ByteWriter, joinBytes } from '@dwcp/base'
 import { type CheckedModule, RESERVED_PREFIX } from './module-check.js'
 import { SECTION, type Section } from './module-layout.js'
 

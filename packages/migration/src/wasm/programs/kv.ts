@@ -1,5 +1,4 @@
-import { checkBytes, checkString } from '@dwcp/base'
-import { joinBytes } from '../state-parts.js'
+import { checkBytes, checkString, joinBytes } from '@dwcp/base'
 import { invalidReply } from './messages.js'
 
 /** An answer of the program `kv`. */

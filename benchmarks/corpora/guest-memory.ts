@@ -1,15 +1,14 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { runProgram } from '../harness/program.js'
-import { BENCHMARKS } from '../harness/results.js'
 import type { BuiltPair } from './corpora-folder.js'
-import { CorpusAbsent, corpusFile, isPresent } from './corpora-folder.js'
+import { CORPORA_FOLDER, CorpusAbsent, corpusFile, isPresent } from './corpora-folder.js'
 
 /** The folder with packed RAM dumps of two 256 MiB guests (kvA: redis, dbB: sqlite). They are not part of this repository. */
-const DUMPS_FOLDER: string = process.env['DWCP_VM_DUMPS'] ?? resolve(BENCHMARKS, '../../shared/data/vm')
+const DUMPS_FOLDER: string = process.env['DWCP_VM_DUMPS'] ?? join(CORPORA_FOLDER, 'recorded/vm')
 
 /** Each dump but the first is packed as a difference to another one. */
 const BASES = {

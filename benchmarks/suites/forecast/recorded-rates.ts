@@ -1,13 +1,12 @@
 import { readdir, readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseTraces, type Trace } from '@dwcp/pba'
-import { isPresent } from '../../corpora/corpora-folder.js'
-import { BENCHMARKS } from '../../harness/results.js'
+import { CORPORA_FOLDER, isPresent } from '../../corpora/corpora-folder.js'
 import type { WanLab } from '../../wanlab/lab.js'
 
 /** The folder with recorded rates of links, as files that `dwcp forecast` reads. */
-const TRACES_FOLDER: string = process.env['DWCP_TRACES'] ?? resolve(BENCHMARKS, '../../shared/data/traces')
+const TRACES_FOLDER: string = process.env['DWCP_TRACES'] ?? join(CORPORA_FOLDER, 'recorded/traces')
 /** Matches recordings of moving phones, second by second. Their rates vary the most. */
 const MOBILE = /^(hsdpa|lte|mahimahi)/
 /** The lowest rate as a share of the trace's mean. The emulator takes 0 for no limit, and a link that is dead for long is given up. */

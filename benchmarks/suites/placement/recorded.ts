@@ -1,13 +1,12 @@
 import { readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { parseNodes, parseTasks, type RecordedTask } from '@dwcp/core/placement'
 import type { FleetNode } from '@dwcp/interface'
-import { isPresent } from '../../corpora/corpora-folder.js'
-import { BENCHMARKS } from '../../harness/results.js'
+import { CORPORA_FOLDER, isPresent } from '../../corpora/corpora-folder.js'
 
 /** The folders with nodes and tasks of Alibaba's GPU cluster (openb), and with the prices of clouds and the distances between them. */
-const CLUSTER_FOLDER: string = process.env['DWCP_CLUSTER'] ?? resolve(BENCHMARKS, '../../shared/data/cluster')
-const CLOUDS_FOLDER: string = process.env['DWCP_CLOUDS'] ?? resolve(BENCHMARKS, '../../shared/data/cost')
+const CLUSTER_FOLDER: string = process.env['DWCP_CLUSTER'] ?? join(CORPORA_FOLDER, 'recorded/cluster')
+const CLOUDS_FOLDER: string = process.env['DWCP_CLOUDS'] ?? join(CORPORA_FOLDER, 'recorded/cost')
 
 export const NO_CLUSTER: string = `without a recorded cluster: ${CLUSTER_FOLDER} has none (DWCP_CLUSTER names another folder)`
 export const NO_CLOUDS: string = `without prices of clouds: ${CLOUDS_FOLDER} has none (DWCP_CLOUDS names another folder)`

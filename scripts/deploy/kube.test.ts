@@ -114,7 +114,8 @@ test('a further pod joins and is added, with the API and the post-quantum exchan
   expect(await kubectl('get secret dwcp-join -o json')).toContain('".founded"')
   await startPod(3)
   await expect.poll(pod(3).printed, WAIT).toContain('the API is at')
-  await pod(1).exec('dwcp cluster add dwcp-3')
+  const leader = Number(/^dwcp-(\d) leads/.exec(await pod(1).probe())?.[1])
+  await pod(leader).exec('dwcp cluster add dwcp-3')
   await isReady(3)
   expect(await pod(3).exec('dwcp ps')).toContain('tls1.3 X25519MLKEM768')
   // The Node of this test may lack the exchange, so that of the image asks.

@@ -10,12 +10,17 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const output = join(root, 'dist', 'wasm-worker.js')
 
-if (!upToDate([join(root, 'src/wasm'), join(root, '../base/src')], [output])) {
+// Each workload loads the worker anew, and the files of this package would take a fifth of that time.
+const INLINED = '@msgpack/msgpack'
+
+if (!upToDate([fileURLToPath(import.meta.url), join(root, 'package.json'), join(root, 'src/wasm'), join(root, '../base/src')], [output])) {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-worker-'))
   await build({
     config: false,
     // Said here, because tsup looks for the dependencies in the folder that it is started from: the addon is not found from a bundle.
     external: Object.keys(dependencies).map((name) => new RegExp(`^${name}(/|$)`)),
+    noExternal: [INLINED],
+    banner: { js: `/*! ${INLINED}\n${readFileSync(join(root, 'node_modules', INLINED, 'LICENSE'), 'utf8')}*/` },
     entry: { 'wasm-worker': join(root, 'src/wasm/worker/worker.ts') },
     format: ['esm'],
     outDir: folder,
@@ -27,6 +32,7 @@ if (!upToDate([join(root, 'src/wasm'), join(root, '../base/src')], [output])) {
     esbuildOptions(options) {
       // Tests from source need no built packages.
       options.conditions = ['@dwcp/source', 'import', 'default']
+      options.mainFields = ['module', 'main']
     },
   })
   mkdirSync(dirname(output), { recursive: true })

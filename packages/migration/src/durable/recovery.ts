@@ -2,6 +2,7 @@ import { codeOf, messageOf } from '@dwcp/base'
 import { BufferPool } from '../wasm/buffer-pool.js'
 import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
+import { checkModule } from '../wasm/module/module-check.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
@@ -40,6 +41,7 @@ export async function recover(
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
       throw invalidState('its module has changed')
+    checkModule(first.value.module, maxMemoryBytes)
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
     await instance.load({ seed: 0, restoring: true, memoryBytes })
     await fillMemory(thread, parts)

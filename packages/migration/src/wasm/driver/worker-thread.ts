@@ -103,7 +103,7 @@ export class WorkerThread {
     if (runtime.limitsOf?.(workload) !== undefined) this.#followLimit()
   }
 
-  /** Loads a copy of the module into the worker. */
+  /** Loads a copy of the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
   load(module: Uint8Array, limits: WasmLimits, setup: ProgramSetup): Promise<void> {
     const { dirtyTracking, record } = this.#runtime
     return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking })

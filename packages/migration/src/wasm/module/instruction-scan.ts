@@ -1,6 +1,6 @@
 import { unsupported } from '../errors.js'
 import type { ModuleReader } from './module-reader.js'
-import { BULK, type Immediate, type Instruction, PLAIN, SIMD } from './opcodes.js'
+import { BULK, type Immediate, PLAIN, SIMD } from './opcodes.js'
 
 const END = 0x0b
 const EMPTY_BLOCK = 0x40
@@ -32,20 +32,15 @@ export function scanExpression(reader: ModuleReader): void {
 function scanInstruction(reader: ModuleReader): number {
   const offset = reader.offset
   const opcode = reader.u8()
-  let instruction: Instruction | undefined
-  let name = `0x${opcode.toString(16)}`
-  if (opcode === 0xfc || opcode === 0xfd) {
-    const second = reader.index()
-    name += ` ${second}`
-    instruction = (opcode === 0xfc ? BULK : SIMD).get(second)
-  } else {
-    instruction = PLAIN.get(opcode)
+  const second = opcode === 0xfc || opcode === 0xfd ? reader.index() : undefined
+  const instruction = second === undefined ? PLAIN.get(opcode) : (opcode === 0xfc ? BULK : SIMD).get(second)
+  if (typeof instruction === 'string') {
+    READ[instruction](reader)
+    return opcode
   }
+  const name = `0x${opcode.toString(16)}${second === undefined ? '' : ` ${second}`}`
   if (instruction === undefined) throw unsupported(`unknown instruction ${name} at byte ${offset}`, { opcode: name, offset })
-  if (typeof instruction === 'object')
-    throw unsupported(`${instruction.refused} (instruction ${name} at byte ${offset})`, { opcode: name, offset })
-  READ[instruction](reader)
-  return opcode
+  throw unsupported(`${instruction.refused} (instruction ${name} at byte ${offset})`, { opcode: name, offset })
 }
 
 /** Reads what follows an opcode. */

@@ -1,7 +1,7 @@
 import { unsupported } from '../errors.js'
 import { type ModuleTraits, moduleTraits } from './class-module.js'
 import { ANY_PARAMETERS, DWCP_FUNCTIONS, WASI_FUNCTIONS, WASI_MODULE } from './host-functions.js'
-import { type ModuleLayout, readModule } from './module-layout.js'
+import { type ModuleLayout, type ReadOptions, readModule } from './module-layout.js'
 
 /** The names of exports that the patch adds begin with this. A module must not use it. */
 export const RESERVED_PREFIX = '$dwcp.'
@@ -32,8 +32,8 @@ export interface CheckedModule extends ModuleTraits {
  * @param maxMemoryBytes - The most that the memory may ever hold.
  * @throws `ERR_MIGRATION_UNSUPPORTED`, with the reason, for any other module.
  */
-export function checkModule(bytes: Uint8Array, maxMemoryBytes: number): CheckedModule {
-  const layout = readModule(bytes)
+export function checkModule(bytes: Uint8Array, maxMemoryBytes: number, options?: ReadOptions): CheckedModule {
+  const layout = readModule(bytes, options)
   checkImports(layout)
   checkExports(layout)
   const [memory, second] = layout.memories

@@ -65,8 +65,13 @@ export interface ModuleLayout {
   readonly data: DataSegment[]
 }
 
+export interface ReadOptions {
+  /** Skips the bodies of the functions, which take nearly all the time. It is only for a module that has passed the check before. */
+  readonly skipsCode?: boolean
+}
+
 /** Reads a binary in one pass, and checks all lengths. Throws `ERR_MIGRATION_UNSUPPORTED` for what a state transfer cannot carry. */
-export function readModule(bytes: Uint8Array): ModuleLayout {
+export function readModule(bytes: Uint8Array, { skipsCode = false }: ReadOptions = {}): ModuleLayout {
   const reader = new ModuleReader(bytes)
   if (bytes.subarray(0, 8).join() !== '0,97,115,109,1,0,0,0') throw reader.error('it does not begin with "\\0asm" and version 1')
   reader.take(8)
@@ -91,6 +96,7 @@ export function readModule(bytes: Uint8Array): ModuleLayout {
     if (here < 0) throw unsupported(id === 13 ? 'it uses exception handling, whose state cannot be carried' : `unknown section ${id}`)
     if (here <= rank) throw content.error(`section ${id} is repeated or out of order`)
     rank = here
+    if (id === SECTION.code && skipsCode) continue
     readSection(id, content, layout)
     content.end()
   }

@@ -74,7 +74,7 @@ export class WorkerWorkload {
   readonly handlers = {
     load: (setup: WorkerSetup): void => {
       this.#setup = setup
-      this.#program = new Program(checkModule(setup.module, setup.limits.maxMemoryBytes), {
+      this.#program = new Program(checkModule(setup.module, setup.limits.maxMemoryBytes, { skipsCode: true }), {
         hash: this.#hash,
         limits: setup.limits,
         seed: setup.seed,

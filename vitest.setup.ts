@@ -9,7 +9,7 @@ function areBytesEqual(one: unknown, other: unknown): boolean | undefined {
 expect.addEqualityTesters([areBytesEqual])
 
 /** The packages that mostly run in threads. For the others it would only cost time, since their tests run them in this process too. */
-const RUN_IN_THREADS = /\/packages\/(itp|migration|pba)\//
+const RUN_IN_THREADS = /\/packages\/(itp|pba)\//
 const RUN_IN_PROCESSES = /\/packages\/cli\//
 
 /** Where the threads and processes that tests start write what ran in them; set by scripts/test.mjs. */

@@ -7,14 +7,14 @@ import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, vi } from 'vitest'
 import { type Control, type ControlOptions, startControl } from '../src/index.ts'
 
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 20 })
+export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 40 })
 
 export interface TestMember {
   readonly node: DwcpNode
   readonly control: Control
 }
 
-/** Members of one group in this process. The ticks of their control planes come twenty times as often, and `skip` moves their time of day. */
+/** Members of one group in this process. The ticks of their control planes come five times as often, and `skip` moves their time of day. */
 export class Members {
   readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-control-'))
   readonly #started: TestMember[] = []
@@ -23,7 +23,7 @@ export class Members {
   readonly clock: Clock = {
     ...systemClock,
     nowMs: () => Date.now() + this.#skippedMs,
-    after: (delayMs, callback) => systemClock.after(delayMs === 500 || delayMs === 2000 ? delayMs / 20 : delayMs, callback),
+    after: (delayMs, callback) => systemClock.after(delayMs === 500 || delayMs === 2000 ? delayMs / 5 : delayMs, callback),
   }
 
   constructor(...voters: readonly string[]) {

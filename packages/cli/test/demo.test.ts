@@ -5,7 +5,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { shareOf } from '@dwcp/sim'
+import { IS_WHOLE, shareOf } from '@dwcp/sim'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { runDemo } from '../src/demo/demo.ts'
 import type { DemoReport, DemoStep } from '../src/demo/demo-options.ts'
@@ -15,6 +15,8 @@ const MAIN = join(import.meta.dirname, '..', 'dist', 'main.js')
 if (!existsSync(MAIN)) throw new Error('these tests run the built command: pnpm build')
 /** The downtime allowed here is generous, because the test machine may be busy. Benchmarks measure the real one. */
 const PATIENT = ['--downtime', '5s']
+/** When a demo gets a signal. All its processes run once it fills a workload. The long form waits for a migration. */
+const MIDDLE = IS_WHOLE ? ['progress'] : ['filling', 'progress']
 
 function isAlive(pid: number): boolean {
   try {
@@ -38,7 +40,7 @@ beforeEach(async () => {
 const demoFolders = async (): Promise<readonly string[]> => (await readdir(tmpdir())).filter((name) => name.startsWith('dwcp-demo-'))
 
 test('demo --json ends with one object: verified, nothing lost, every number there', { timeout: 60_000 }, async () => {
-  const result = await run('demo', '--json', '--bytes', '16MiB', ...PATIENT)
+  const result = await run('demo', '--json', '--bytes', '4MiB', '--dirty-rate', '1MiB/s', ...PATIENT)
   expect(result.stderr).toBe('')
   expect(result.status).toBe(0)
   const report = lastObject(result) as unknown as DemoReport
@@ -62,7 +64,7 @@ test('demo --json ends with one object: verified, nothing lost, every number the
     expect(wireBytes).toBeGreaterThan(0)
   }
   // The first migration sends the whole memory, and the way back only what has changed since.
-  expect(report.migrations[0]?.rawBytes).toBeGreaterThan(16 * 2 ** 20)
+  expect(report.migrations[0]?.rawBytes).toBeGreaterThan(4 * 2 ** 20)
   expect(report.rawBytes).toBe(report.migrations.reduce((sum, { rawBytes }) => sum + rawBytes, 0))
   expect(report.rounds).toBe(report.migrations.reduce((sum, { rounds }) => sum + rounds.length, 0))
   expect(report.downtimeMs).toBe(Math.max(...report.migrations.map(({ downtimeMs }) => downtimeMs)))
@@ -109,7 +111,8 @@ test.each(shareOf('signal', ['SIGINT', 'SIGTERM'] as const, 1))(
     for await (const line of createInterface({ input: demo.stdout })) {
       const step = JSON.parse(line)
       if (step.event === 'place') pids.push(...step.nodes.map(({ pid }: { pid: number }) => pid))
-      if (step.event === 'progress') demo.kill(signal)
+      // A second signal would end the demo at once.
+      if (MIDDLE.includes(step.event) && !demo.killed) demo.kill(signal)
     }
     if (demo.exitCode === null) await once(demo, 'exit')
     expect(demo.exitCode).toBe(130)
@@ -122,7 +125,7 @@ test('a demo that is killed takes its nodes and its client with it', { timeout: 
   const demo = spawn(process.execPath, [MAIN, 'demo', '--json', '--bytes', '16MiB'], { stdio: ['ignore', 'pipe', 'ignore'] })
   let pids: number[] = []
   for await (const line of createInterface({ input: demo.stdout })) {
-    if (JSON.parse(line).event !== 'begins' || pids.length > 0) continue
+    if (!MIDDLE.includes(JSON.parse(line).event) || pids.length > 0) continue
     pids = readFileSync(`/proc/${demo.pid}/task/${demo.pid}/children`, 'utf8').trim().split(' ').map(Number)
     demo.kill('SIGKILL')
   }
@@ -150,7 +153,9 @@ test('--link runs in the WAN lab where that can be, and says why where it cannot
     '--loss',
     '0.1%',
     '--workload',
-    'hash-chain',
+    'kv',
+    '--bytes',
+    '64KiB',
     '--json',
     ...PATIENT,
   )

@@ -76,7 +76,7 @@ async function inLine(lock: string): Promise<number> {
 }
 
 test('keys are written, read on every member, listed and deleted', { timeout: 60_000 }, async () => {
-  expect(await run(['kv', 'put', 'colour', 'red'], '')).toMatchObject({ status: 0, stderr: '' })
+  expect(await run(['kv', 'put', 'colour', 'red'])).toMatchObject({ status: 0, stderr: '' })
   for (const id of ['a', 'b', 'c']) expect(await run(['kv', 'get', 'colour', ...at(id)])).toEqual(done('red\n'))
   await run(['kv', 'put', 'colours/7', '-', ...at('b')], Buffer.from([0, 255]).toString('latin1'))
   expect(await run(['kv', 'get', '--prefix', 'colour'])).toEqual(done('colour\tred\ncolours/7\t00c3bf\n'))
@@ -105,7 +105,7 @@ test('a store that is full says what helps, and that does', { timeout: 60_000 },
     JSON.parse((await run(['kv', 'settings', ...words, '--json'])).stdout)
   const { storeBytes = 0, storeBytesMax } = await settings()
   await settings('--store-bytes', `${storeBytes + 250_000}`)
-  const put = (): Promise<Ended> => run(['kv', 'put', 'full', '-'], 'x'.repeat(100_000))
+  const put = (): Promise<Ended> => run(['kv', 'put', 'full', 'x'.repeat(100_000)])
   expect([(await put()).status, (await put()).status]).toEqual([0, 0])
   expect(await put()).toMatchObject({ status: 1, stderr: expect.stringMatching(/^dwcp: ERR_KV_FULL: .*dwcp kv compact/) })
   expect(await run(['kv', 'del', 'full'])).toEqual(done('1 deleted\n'))
@@ -219,7 +219,7 @@ test('a new group begins with the commands that are told', { timeout: 60_000 }, 
 
 test('what a node ran that is dead for good begins elsewhere, once somebody says so', { timeout: 60_000 }, async () => {
   const peers = addresses.flatMap((address) => ['--peer', address])
-  const node = begin('run', 'hash-chain', '--id', 'w', '--node-id', 'e', '--group', '-', ...peers, '--json')
+  const node = begin('run', 'kv', '--id', 'w', '--node-id', 'e', '--group', '-', ...peers, '--json')
   const said = records(node.stdout)
   const until = async (event: string): Promise<unknown> => {
     for (let step = await said.next(); !step.done; step = await said.next()) if (step.value['event'] === event) return step.value
@@ -227,7 +227,7 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   }
   await until('listening')
   // The node starts the program only when its group has a majority.
-  expect(await run(['cluster', 'add', 'e'], '')).toEqual(done('e added\n'))
+  expect(await run(['cluster', 'add', 'e'])).toEqual(done('e added\n'))
   expect(await until('workload')).toMatchObject({ id: 'w', state: 'running' })
   expect(await run(['cluster', 'bury', 'e'])).toMatchObject({
     status: 1,
@@ -236,13 +236,13 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   node.kill('SIGKILL')
   const bury = async (): Promise<Ended> => run(['cluster', 'bury', 'e'])
   await expect.poll(bury, { timeout: 40_000 }).toEqual(done('what e ran has ended, and can begin anew elsewhere\n'))
-  const { nodes } = JSON.parse((await run(['ps', '--json', ...at('a')], '')).stdout)
+  const { nodes } = JSON.parse((await run(['ps', '--json', ...at('a')])).stdout)
   expect(nodes[0].workloads).toMatchObject([{ id: 'w', state: 'ended', reason: expect.stringContaining('"e" was declared dead by') }])
   expect(await run(['cluster', 'remove', 'e'])).toEqual(done('e removed\n'))
 })
 
 test('members come and go, and whoever does not lead names who does', { timeout: 60_000 }, async () => {
-  await startNode('d', '-')
+  const d = await startNode('d', '-')
   const { leader, members } = JSON.parse((await run(['cluster', 'status', '--json'])).stdout)
   expect(members.incoming).toEqual(['a', 'b', 'c'])
   const other = ['a', 'b', 'c'].find((id) => id !== leader) ?? ''
@@ -256,6 +256,7 @@ test('members come and go, and whoever does not lead names who does', { timeout:
   expect((await run(['cluster', 'status'])).stdout).toMatch(/^\w leads, in term \d+\n {2}node +part +role +applied\n {2}a +votes/)
   expect(await run(['cluster', 'add', 'nobody'])).toMatchObject({ status: 1, stderr: expect.stringContaining('nobody cannot be reached') })
   expect(await run(['cluster', 'remove', 'd'])).toEqual(done('d removed\n'))
+  d.kill('SIGKILL')
 })
 
 test('without a majority a command gives up in time, and says what is missing', { timeout: 60_000 }, async () => {

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpath
 import { connect } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { reservePort } from '@dwcp/sim'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
@@ -75,10 +76,10 @@ describe.skipIf(!isPossible)('over ssh', { timeout: 60_000 }, () => {
 
   test('Ctrl-C ends the agent too, and the next run goes on with what it left', async () => {
     const [from, to] = [ground(), ground()]
-    writeFileSync(join(from, 'large'), randomBytes(300 * MIB))
-    const sending = over('send', join(from, 'large'), `root@127.0.0.1:${to}`)
+    writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
+    const sending = over('send', join(from, 'large'), `root@127.0.0.1:${to}`, '--rate', '1MiB/s')
     // The loop is bounded by the test's time limit.
-    while (!readdirSync(to, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.part'))) await turn()
+    while (!readdirSync(to, { recursive: true, encoding: 'utf8' }).some((name) => name.endsWith('.part'))) await delay(20)
     process.emit('SIGINT')
     expect((await sending).status).toBe(130)
     expect(existsSync(join(to, 'large'))).toBe(false)
@@ -163,8 +164,6 @@ function ground(): string {
   return path
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
-
 /** Connects repeatedly until a server listens, bounded by the time limit of the set-up. */
 async function answers(port: number): Promise<void> {
   for (;;) {
@@ -175,6 +174,6 @@ async function answers(port: number): Promise<void> {
     )
     socket.destroy()
     if (isThere) return
-    await turn()
+    await delay(20)
   }
 }

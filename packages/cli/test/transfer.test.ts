@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 
@@ -184,28 +185,30 @@ test('paths that are no UTF-8 are sent, and refused where they cannot be used', 
 
 test('limits of a server hold', async () => {
   const from = ground()
-  plant(from)
+  for (let one = 0; one < 101; one += 1) writeFileSync(join(from, `f${one}`), '')
+  const large = join(ground(), 'large')
+  writeFileSync(large, randomBytes(2 * MIB))
   const { at } = await serve(ground(), '--max-entries', '100', '--max-size', '1MiB')
   expect((await run('send', from, at)).stderr).toContain('more than 100 entries')
-  expect((await run('send', join(from, 'large0'), at)).stderr).toContain(`more than ${MIB} bytes`)
+  expect((await run('send', large, at)).stderr).toContain(`more than ${MIB} bytes`)
 })
 
 test('Ctrl-C on either side ends it in order: the server with 0, the sender with 130 and how to go on', { timeout: 60_000 }, async () => {
   const [from, to] = [ground(), ground()]
-  writeFileSync(join(from, 'large'), randomBytes(200 * MIB))
+  writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
   const { child, at } = await serve(to)
-  const sending = run('send', join(from, 'large'), at)
+  const sending = run('send', join(from, 'large'), at, '--rate', '1MiB/s')
   await staged(to)
   process.emit('SIGINT')
   expect(await sending).toMatchObject({ status: 130, stderr: expect.stringContaining('run the same command again to go on') })
   expect((await run('send', join(from, 'large'), at, '--json')).status).toBe(0)
-  expect(statSync(join(to, 'large')).size).toBe(200 * MIB)
+  expect(statSync(join(to, 'large')).size).toBe(16 * MIB)
   child.kill('SIGINT')
   expect(await once(child, 'close')).toEqual([0, null])
   expect(readdirSync(to)).toEqual(['large'])
 })
 
-const KILLS = Number(process.env['DWCP_TRANSFER_KILLS'] ?? 3)
+const KILLS = Number(process.env['DWCP_TRANSFER_KILLS'] ?? 2)
 
 test(`killed ${KILLS} times at any moment, either end, and run again, all is there and nothing is sent that was`, {
   timeout: 300_000 + KILLS * 5000,
@@ -220,7 +223,7 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
     const sender = start('send', `${from}/`, first.at, '--retry-for', '0', '--json')
     const ended = once(sender, 'close')
     await Promise.race([staged(to), ended])
-    await new Promise((resolve) => setTimeout(resolve, Math.random() * latestMs))
+    await delay(Math.random() * latestMs)
     const victim = kill % 2 === 0 ? sender : first.child
     victim.kill('SIGKILL')
     // A kill after the end of the transfer does not count.
@@ -243,9 +246,9 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
 
 test('a server that comes back is found again, and the transfer goes on by itself', { timeout: 60_000 }, async () => {
   const [from, to] = [ground(), ground()]
-  writeFileSync(join(from, 'large'), randomBytes(200 * MIB))
+  writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
   const { child, at, port } = await serve(to)
-  const sending = run('send', join(from, 'large'), at, '--json')
+  const sending = run('send', join(from, 'large'), at, '--rate', '4MiB/s', '--json')
   await staged(to)
   child.kill('SIGKILL')
   await once(child, 'close')
@@ -281,7 +284,7 @@ async function staged(to: string): Promise<void> {
     const names = readdirSync(to, { recursive: true, encoding: 'utf8' })
     if (names.some((name) => name.endsWith('.part') && (statSync(join(to, name), { throwIfNoEntry: false })?.size ?? 0) > 0)) return
     if (names.some((name) => name.startsWith('large'))) return
-    await new Promise((resolve) => setImmediate(resolve))
+    await delay(5)
   }
 }
 

@@ -67,10 +67,10 @@ test('a node that invites lets others join, and its peers hear over their links 
     const { address, token } = JSON.parse((await lines.next()).value)
     return { where: `127.0.0.1:${address.port}`, token, next: async () => JSON.parse((await lines.next()).value) }
   }
-  const first = await start('first', 'run', 'hash-chain', '--invite')
+  const first = await start('first', 'run', 'kv', '--invite')
   expect(await run('trust', 'join', first.token, first.where, '--node-id', 'second', ...at('second'))).toMatchObject({ status: 0 })
   const second = await start('second', 'node')
-  expect(await run('migrate', 'hash-chain', '--to', second.where, '--dir', join(home, 'first.state'))).toMatchObject({ status: 0 })
+  expect(await run('migrate', 'kv', '--to', second.where, '--dir', join(home, 'first.state'))).toMatchObject({ status: 0 })
 
   const knownBySecond = async (what: 'members' | 'revoked'): Promise<readonly string[]> => {
     const { [what]: known } = lastObject(await run('trust', 'list', ...at('second'), '--json')) as Record<typeof what, { nodeId: string }[]>

@@ -79,7 +79,7 @@ function viewOf(ids: readonly string[], ...workloads: readonly object[]): FleetV
 let a: Awaited<ReturnType<typeof start>>
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'dwcp-dashboard-'))
-  a = await startNode('a', { program: { source: 'hash-chain', id: 'chain' } })
+  a = await startNode('a', { program: { source: 'kv', id: 'chain' } })
 }, WAIT.timeout)
 afterAll(async () => {
   for (const end of ends) await end()

@@ -1,4 +1,5 @@
 // One Linux guest lives through all of these tests, and so does the TCP connection of its client.
+// They take a minute. `npm test` moves such a guest in demo.test.ts, and causes the faults on machines that have only their firmware.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -8,7 +9,7 @@ import { canRunGuest, DEVICE, startTwoNodes, type TwoNodes } from './two-nodes.t
 
 const LIMIT_MS = 180_000
 
-describe.skipIf(!canRunGuest)('a Linux guest that writes to memory and disk', { timeout: LIMIT_MS }, () => {
+describe.runIf(IS_WHOLE && canRunGuest)('a Linux guest that writes to memory and disk', { timeout: LIMIT_MS }, () => {
   let nodes: TwoNodes
   // On such a link the nodes keep baselines.
   beforeAll(async () => void (nodes = await startTwoNodes({ mode: 'internet' })), LIMIT_MS)
@@ -30,13 +31,13 @@ describe.skipIf(!canRunGuest)('a Linux guest that writes to memory and disk', { 
     await expect.poll(() => existsSync(join(nodes.other.folder, 'disk-0.qcow2')), { timeout: 10_000 }).toBe(false)
   })
 
-  test.runIf(IS_WHOLE)('runs on if the target lacks one of its devices, and the error names the device', async () => {
+  test('runs on if the target lacks one of its devices, and the error names the device', async () => {
     await nodes.define(nodes.other, [])
     await expectItStays(nodes.move(), /only the source has 1 × device virtio-rng-pci/)
     await nodes.define(nodes.other)
   })
 
-  test.runIf(IS_WHOLE)("runs on if the target cannot load the state of a device, and the error has QEMU's words", async () => {
+  test("runs on if the target cannot load the state of a device, and the error has QEMU's words", async () => {
     await nodes.define(nodes.other, [...DEVICE, '-global', 'virtio-net-pci.mrg_rxbuf=off'])
     await expectItStays(nodes.move(), /virtio-net/)
     await nodes.define(nodes.other)

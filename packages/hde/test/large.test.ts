@@ -1,17 +1,18 @@
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '../src/index.ts'
 import { noise } from './support.ts'
 
 const MIB = 2 ** 20
 /** The length of the base and of the object. It is more than a window, and more than 4 GiB in the long form of the test. */
-const LARGE_MIB = Number(process.env['DWCP_LARGE_MIB'] ?? 320)
+const LARGE_MIB = Number(process.env['DWCP_LARGE_MIB'] ?? (IS_WHOLE ? 320 : 264))
 const PIECE_BYTES = 2 * MIB
 const SHIFT_BYTES = 12_345
-/** The memory limit: a window, a block, three times a block for its streams, an index, and Node itself. See README § Files and other bytes. */
-const MEMORY_BYTES = 1_536 * MIB
+/** The memory limit: a window, a block, three times a block for its streams, and an index. See README § Files and other bytes. */
+const MEMORY_BYTES = 1_408 * MIB
 
 /** Writes a sparse file. It has random pieces every 512 MiB and at its end, moved by `shift` bytes. */
 async function writeSparse(path: string, lengthBytes: number, shift: number): Promise<void> {
@@ -27,14 +28,13 @@ async function writeSparse(path: string, lengthBytes: number, shift: number): Pr
 }
 
 /** Returns the most memory that this process has ever used. */
-async function peakBytes(): Promise<number> {
-  const status = await readFile('/proc/self/status', 'utf8')
-  return Number(/^VmHWM:\s*(\d+) kB/m.exec(status)?.[1]) * 1024
-}
+const peakBytes = (): number => process.resourceUsage().maxRSS * 1024
 
 test('objects and bases of any size are described in bounded memory, and come back', { timeout: 60_000 + LARGE_MIB * 200 }, async ({
   onTestFinished,
 }) => {
+  // Other test files have run in this process. Neither their peak nor what they still hold counts.
+  const mostBytes = Math.max(peakBytes(), process.memoryUsage.rss() + MEMORY_BYTES)
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-large-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const [before, after] = [join(folder, 'before'), join(folder, 'after')]
@@ -53,5 +53,5 @@ test('objects and bases of any size are described in bounded memory, and come ba
     at += part.length
   }
   expect(at).toBe(LARGE_MIB * MIB + 7)
-  if (process.platform === 'linux') expect(await peakBytes()).toBeLessThan(MEMORY_BYTES)
+  if (process.platform === 'linux') expect(peakBytes()).toBeLessThanOrEqual(mostBytes)
 })

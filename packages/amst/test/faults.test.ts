@@ -190,12 +190,12 @@ test(`${SESSIONS} sessions opened, used and closed leave no descriptor behind, a
   const heap: number[] = []
   for (let opened = 0; opened < SESSIONS; opened += 10) {
     await Promise.all(Array.from({ length: 10 }, (_, n) => useOnce(n === 0)))
-    if (opened % Math.ceil(SESSIONS / 20) < 10) heap.push(heapBytes())
+    // A collection takes long, so there is one for each eighth of the sessions, after the first quarter.
+    if (opened >= ((2 + heap.length) * SESSIONS) / 8) heap.push(heapBytes())
   }
   while ((await descriptors()) > before) await sleep(20)
-  const half = Math.floor(heap.length / 2)
   // Minima are compared, because garbage comes and goes. Some growth is allowed, because V8 compiles code for a while.
-  expect(Math.min(...heap.slice(half)) - Math.min(...heap.slice(Math.floor(half / 2), half))).toBeLessThan(6 << 20)
+  expect(Math.min(...heap.slice(2)) - Math.min(...heap.slice(0, 2))).toBeLessThan(6 << 20)
 })
 
 /** Collects garbage without starting the whole process with --expose-gc. */

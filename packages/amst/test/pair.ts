@@ -48,7 +48,10 @@ export async function firstOf(session: Session): Promise<IncomingTransfer> {
   throw new Error('the session ended')
 }
 
-/** Waits for a condition, which it checks in each turn of the event loop. The test's own timeout ends it if that never holds. */
+/** It is taken now, before a test can fake it. */
+const realTimeout = setTimeout
+
+/** Waits for a condition, which it checks every millisecond. The test's own timeout ends it if that never holds. */
 export async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setImmediate(resolve))
+  while (!isSo()) await new Promise((resolve) => realTimeout(resolve, 1))
 }

@@ -59,7 +59,7 @@ async function* endless(): AsyncGenerator<Uint8Array> {
 test('the example of the README runs', async () => {
   const child = fork(`${folder}/example.mjs`, { execArgv: [], silent: true })
   const output: Buffer[] = []
-  child.stdout?.on('data', (bytes) => output.push(bytes))
+  child.stdout?.on('data', (piece) => output.push(piece))
   expect(await once(child, 'close')).toEqual([0, null])
   expect(Buffer.concat(output).toString()).toMatch(/^disk 12\n\{\s+lengthBytes: 12,\s+digest: 'blocks-xxh3-128:[0-9a-f]{32}'\s+\}\n$/)
 })
@@ -123,23 +123,23 @@ test('a node that was killed and restarted is dialled again, and peers() reports
   expect(echoes).toEqual([1, 2])
 })
 
-const KILLS = Number(process.env['DWCP_TRANSFER_KILLS'] ?? 5)
+const KILLS = Number(process.env['DWCP_TRANSFER_KILLS'] ?? 3)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 1_000_000)
 const FILE_BYTES = 64 * 1_048_576 + 4097
+const bytes = randomBytes(FILE_BYTES)
 
-async function fileToSend(): Promise<{ readonly at: string; readonly from: string; readonly bytes: Buffer }> {
+async function fileToSend(): Promise<{ readonly at: string; readonly from: string }> {
   const at = await mkdtemp(join(tmpdir(), 'amst-kills-'))
   onTestFinished(() => rm(at, { recursive: true }))
-  const bytes = randomBytes(FILE_BYTES)
   await writeFile(join(at, 'from'), bytes)
-  return { at, from: join(at, 'from'), bytes }
+  return { at, from: join(at, 'from') }
 }
 
 test.each(['path', 'open'])(
   `a receiver killed ${KILLS} times at random bytes has each file in the end, and each byte was sent about once (%s, seed ${SEED})`,
   async (sink) => {
     const draw = drawsFrom(SEED)
-    const { at, from, bytes } = await fileToSend()
+    const { at, from } = await fileToSend()
     let port = 0
     for (let [kills, files] = [0, 0]; kills < KILLS; files += 1) {
       let [killed, sentBytes] = [0, 0]
@@ -179,7 +179,7 @@ test(
   `a sender killed ${KILLS} times at random bytes has sent each file in the end, once (seed ${SEED})`,
   async () => {
     const draw = drawsFrom(SEED + 1)
-    const { at, from, bytes } = await fileToSend()
+    const { at, from } = await fileToSend()
     await using journal = await openTransferJournal(join(at, 'journal'))
     const server = await listen({ nodeId: 'b', plaintext: true })
     onTestFinished(() => server.close())

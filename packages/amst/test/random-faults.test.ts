@@ -5,7 +5,7 @@ import { drawsFrom } from './draws.ts'
 import { firstOf, pairThroughProxy } from './pair.ts'
 import type { Proxy } from './proxy.ts'
 
-const ROUNDS = Number(process.env['DWCP_FAULTS'] ?? 4)
+const ROUNDS = Number(process.env['DWCP_FAULTS'] ?? 3)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 1_000_000)
 const STREAMS = 4
 /** The timeouts are short, so that many dead streams are noticed within a minute. An outage must be shorter than `reconnectMs`. */

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, type IncomingTransfer, listen, openTreeDirectory, sendTree, type TreeProgress } from '../src/index.ts'
@@ -79,7 +80,7 @@ test('any tree arrives unchanged in both directions, with names of any bytes, pe
       expect(await sendTree(await served.call(), [`${from}/`])).toMatchObject({ files: sent.files, movedFiles: 0, failed: 0 })
       await served.close()
     }),
-    { numRuns: Number(process.env['DWCP_TREES'] ?? 25) },
+    { numRuns: Number(process.env['DWCP_TREES'] ?? (IS_WHOLE ? 25 : 10)) },
   )
 })
 

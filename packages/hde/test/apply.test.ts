@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { afterAll, describe, expect, test, vi } from 'vitest'
-import { BACKENDS, modulesOn } from './mutations/modules.ts'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
 import { codeOf, noise, PAGE_BYTES, pagesOf, prose, range, region } from './support.ts'
 
 const PAGES = 24
@@ -25,8 +25,12 @@ function written(rounds: readonly (readonly number[])[], round: number, pageByte
 }
 
 describe.each(BACKENDS)('on %s', (backend) => {
+  let hde: Modules['hde']
+  beforeAll(async () => {
+    hde = (await modulesOn(backend)).hde
+  })
+
   test('what is applied to a memory is what is handed out', { timeout: 60_000 }, async () => {
-    const { hde } = await modulesOn(backend)
     const kinds = fc.array(fc.integer({ min: 0, max: 6 }), { minLength: PAGES, maxLength: PAGES })
     const rounds = fc.array(kinds, { minLength: 1, maxLength: 4 })
     await fc.assert(
@@ -64,7 +68,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('a frame that is refused leaves the memory as it was', async () => {
-    const { hde } = await modulesOn(backend)
     const codec = hde.createCodec()
     const memory = noise(1, PAGES * PAGE_BYTES)
     const [start, pages] = await codec.encoder(job).encode(pagesOf(memory, range(PAGES)))
@@ -78,7 +81,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('a memory that ends before the last page is refused', async () => {
-    const { hde } = await modulesOn(backend)
     const codec = hde.createCodec()
     const frames = await codec.encoder(job).encode(pagesOf(noise(1, PAGES * PAGE_BYTES), range(PAGES)))
     const decoder = codec.decoder(job)
@@ -88,7 +90,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('the loop turns while a frame of many pages is taken in', { timeout: 60_000 }, async () => {
-    const { hde } = await modulesOn(backend)
     const pages = 4096
     const of = { workload: 'w', regions: [region(pages)] }
     const [encoder, decoder] = [hde.createCodec().encoder(of), hde.createCodec().decoder(of)]

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Digest } from '@dwcp/interface'
 import { loadPageImages } from '@dwcp/native-rdma/codec'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type BaselineStore, type CodecOptions, createCodec, createMemoryStore, openDiskStore, type PageCodec } from '../src/index.ts'
@@ -201,6 +202,6 @@ test('regions of any page lengths come back as they were', async () => {
         expect(Buffer.compare(arrived, content)).toBe(0)
       }
     }),
-    { numRuns: 10 },
+    { numRuns: IS_WHOLE ? 10 : 4 },
   )
 })

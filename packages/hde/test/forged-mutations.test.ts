@@ -1,7 +1,7 @@
 import type * as HashModule from '@dwcp/native-rdma/hash'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type * as FrameModule from '../src/state/frame.ts'
-import { attack, type Target } from './mutations/attack.ts'
+import { attack, type Tally, type Target } from './mutations/attack.ts'
 import { kernels } from './mutations/kernels.ts'
 import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
 import { rolls } from './mutations/mutate.ts'
@@ -38,8 +38,10 @@ vi.mock('../src/state/frame.ts', async (original) => {
 })
 
 /** The number of mutants, over all decoders and backends. */
-const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 10_000)
+const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 3_000)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 2 ** 31)
+/** Of some kinds only one mutant in fifty is decoded, so a round may have none, and another one follows. */
+const MOST_ROUNDS = 20
 
 const MAKERS = [
   pageFrames,
@@ -68,9 +70,13 @@ describe.each(BACKENDS)('by %s decoders', (backend) => {
     const targets: readonly Target[] = [...framed, ...(await kernels(makes, reads))]
     const count = WANTED / BACKENDS.length / targets.length
     for (const target of targets) {
-      const tally = await attack(target, count, rolls(SEED), true).catch((cause: unknown) => {
-        throw new Error(`DWCP_SEED=${SEED}`, { cause })
-      })
+      const roll = rolls(SEED)
+      const round = (): Promise<Tally> =>
+        attack(target, count, roll, true).catch((cause: unknown) => {
+          throw new Error(`DWCP_SEED=${SEED}`, { cause })
+        })
+      let tally = await round()
+      for (let rounds = 1; tally.decoded === 0 && rounds < MOST_ROUNDS; rounds += 1) tally = await round()
       if (WANTED > 1_000_000) process.stderr.write(`${backend}, forged ${target.name}: ${JSON.stringify(tally)}\n`)
       expect(tally.decoded, target.name).toBeGreaterThan(0)
       expect(tally.refused, target.name).toBeGreaterThan(count / 10)

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { isDwcpError, type StateChunk } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { MAGIC } from '../src/delta/format.ts'
 import { FrameReader } from '../src/delta/frame-reader.ts'
@@ -12,6 +13,9 @@ import { frames, noise, PAGE_BYTES, pagesOf, prose, region } from './support.ts'
 const PAGES = 8
 const options = { workload: 'w', regions: [region(PAGES, PAGES, 256), region(2, 64)] }
 const LIMITS = { frameBytes: 64 * 1024, chunkBytes: 64 * 1024 }
+/** A frame is cut at every offset so near its start or its end, and at about so many offsets between them. */
+const EDGE_BYTES = 40
+const CUTS = IS_WHOLE ? 1200 : 40
 const EXPECTED = ['ERR_HDE_CORRUPT', 'ERR_HDE_LIMIT', 'ERR_HDE_VERSION', 'ERR_HDE_BASELINE_MISSING'] as const
 
 /** Makes a stream with every kind of frame, outcome and codec of the profile. */
@@ -52,20 +56,23 @@ async function outcomeOf(codec: ReturnType<typeof createCodec>, { before, frame 
   }
 }
 
-test.each<EncodingProfile>(['datacenter', 'hybrid', 'v1'])('%s: a frame cut at any offset is refused', async (profile) => {
-  const made = await stream(profile)
-  const codec = createCodec({ limits: LIMITS })
-  for (const [number, frame] of made.entries()) {
-    // Only frames of random data are longer than 1,200 bytes. Other frames cover every offset of their heads.
-    const step = Math.max(1, Math.floor(frame.length / 1200))
-    for (let length = 0; length < frame.length; length += step) {
-      const outcome = await outcomeOf(codec, { before: made.slice(0, number), frame: frame.subarray(0, length) })
-      if (outcome !== 'ERR_HDE_CORRUPT') throw new Error(`frame ${number} cut to ${length} bytes: ${JSON.stringify(outcome)}`)
+test.each<EncodingProfile>(['datacenter', 'hybrid', 'v1'])(
+  '%s: a frame that is cut in its head, in the middle or at its end is refused',
+  async (profile) => {
+    const made = await stream(profile)
+    const codec = createCodec({ limits: LIMITS })
+    for (const [number, frame] of made.entries()) {
+      const step = Math.max(1, Math.floor(frame.length / CUTS))
+      for (let length = 0; length < frame.length; length += 1) {
+        if (length >= EDGE_BYTES && length < frame.length - EDGE_BYTES && length % step > 0) continue
+        const outcome = await outcomeOf(codec, { before: made.slice(0, number), frame: frame.subarray(0, length) })
+        if (outcome !== 'ERR_HDE_CORRUPT') throw new Error(`frame ${number} cut to ${length} bytes: ${JSON.stringify(outcome)}`)
+      }
+      const longer = { before: made.slice(0, number), frame: Buffer.concat([frame, Buffer.alloc(1)]) }
+      expect(await outcomeOf(codec, longer)).toBe('ERR_HDE_CORRUPT')
     }
-    const longer = { before: made.slice(0, number), frame: Buffer.concat([frame, Buffer.alloc(1)]) }
-    expect(await outcomeOf(codec, longer)).toBe('ERR_HDE_CORRUPT')
-  }
-})
+  },
+)
 
 /** Returns how much heap and buffers take after a garbage collection. */
 async function heldBytes(): Promise<number> {
@@ -90,7 +97,9 @@ test('opaque state in parts of one byte takes no more memory than its bytes', as
     return sealFrame(head.finish(), Uint8Array.of(7), kernels.hash.xxh3_128(Uint8Array.of(7)), kernels.hash)
   }
   const before = await heldBytes()
-  for (let sequence = 1; sequence < parts; sequence += 1) expect(await decoder.decode(part(sequence, 1))).toEqual([])
+  let earlyChunks = 0
+  for (let sequence = 1; sequence < parts; sequence += 1) earlyChunks += (await decoder.decode(part(sequence, 1))).length
+  expect(earlyChunks).toBe(0)
   expect((await heldBytes()) - before).toBeLessThan(20 * parts)
   expect(await decoder.decode(part(parts, 0))).toEqual([{ kind: 'opaque', bytes: new Uint8Array(parts).fill(7) }])
 })

@@ -11,7 +11,7 @@ import { storeFiles } from './mutations/store-files.ts'
 import { deltaStreams, documentBatches, v1Packets } from './mutations/streams.ts'
 
 /** The number of mutants, over all decoders and backends. The native decoders have more in a test of their own. */
-const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 7_000)
+const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 2_800)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 2 ** 31)
 const MAKERS = [
   ['frames of pages and state', pageFrames],

@@ -1,4 +1,5 @@
 import type { StateChunk } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createCodec, type EncodingProfile } from '../src/index.ts'
@@ -69,7 +70,7 @@ test.each(PROFILES)('%s: what arrives is what was there, over rounds, growth and
       expect(baseline).toBe(profile === 'datacenter' ? undefined : digestOf(1))
       if (profile !== 'datacenter') expect(pages.zero + pages.unchanged).toBe(MAX_PAGES)
     }),
-    { numRuns: 60 },
+    { numRuns: IS_WHOLE ? 60 : 30 },
   )
 })
 

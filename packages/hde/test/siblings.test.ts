@@ -1,7 +1,8 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import * as fc from 'fast-check'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { PageCodec } from '../src/index.ts'
-import { BACKENDS, modulesOn } from './mutations/modules.ts'
+import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
 import { codeOf, digestOf, frames, noise, PAGE_BYTES, pagesOf, pass, prose, range, region, seeded, store } from './support.ts'
 
 const PAGES = 32
@@ -34,8 +35,12 @@ function patchwork(places: readonly { readonly of: number; readonly from: number
 }
 
 describe.each(BACKENDS)('on %s', (backend) => {
+  let hde: Modules['hde']
+  beforeAll(async () => {
+    hde = (await modulesOn(backend)).hde
+  })
+
   test('pages that any sibling has, wherever it has them, cost next to nothing', { timeout: 60_000 }, async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
     const place = fc.record({ of: fc.integer({ min: 0, max: 2 }), from: fc.integer({ min: 0, max: PAGES - 1 }) })
     await fc.assert(
@@ -55,7 +60,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('pages are found in any region of any sibling that has pages of their length', { timeout: 60_000 }, async () => {
-    const { hde } = await modulesOn(backend)
     const shape = fc.record({ pages: fc.nat(6), pageBytes: fc.constantFrom(64, 256, 4096) })
     const shapes = fc.array(shape, { minLength: 1, maxLength: 4 })
     await fc.assert(
@@ -91,12 +95,11 @@ describe.each(BACKENDS)('on %s', (backend) => {
         expect(duplicate + unchanged).toBeGreaterThanOrEqual(known)
         for (const side of [encoder, decoder]) side.close()
       }),
-      { numRuns: 40 },
+      { numRuns: IS_WHOLE ? 40 : 20 },
     )
   })
 
   test('pages that are almost those of a sibling are told by what differs', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
     const memory = patchwork(range(PAGES).map((from) => ({ of: 2, from: PAGES + ((from * 7) % PAGES) })))
     for (const page of range(PAGES)) memory[page * PAGE_BYTES + 2048] = 1
@@ -110,7 +113,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('pages are found that have moved behind others which were written over', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec, 1), await holder(hde.createCodec, 1)]
     const memory = patchwork(range(PAGES).map((page) => ({ of: 0, from: (page + PAGES / 2) % PAGES })))
     const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
@@ -122,7 +124,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('serve a stream that begins with something else than pages', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
     const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
     await pass(encoder, decoder, { kind: 'opaque', bytes: Uint8Array.of(1, 2, 3) })
@@ -134,7 +135,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('leave a baseline that stands alone', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
     const memory = patchwork(range(PAGES).map((from) => ({ of: 2 - (from % 2), from })))
     const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
@@ -149,7 +149,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('leave a baseline in which pages are found that it shares with them', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
     const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
     await pass(encoder, decoder, pagesOf(machines[0], range(PAGES)))
@@ -164,7 +163,6 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('that the decoder has lost are named, before anything is decoded', async () => {
-    const { hde } = await modulesOn(backend)
     const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec, 2)]
     const have = source.baselines('w')
     const [start] = await frames(source.encoder({ ...options, have }), { kind: 'stopped' })

@@ -1,5 +1,5 @@
 import { isDwcpError, type StateChunk } from '@dwcp/interface'
-import { afterAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { DeltaLevel, EncodingProfile } from '../src/index.ts'
 import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
 import { gathered } from './mutations/streams.ts'
@@ -32,11 +32,15 @@ const documents = formers.map((former, index) => (index % 3 === 0 ? { ...former,
 const directions = BACKENDS.flatMap((makes) => BACKENDS.map((reads) => [makes, reads] as const))
 
 describe.each(directions)('what is made on %s', (makes, reads) => {
-  const both = async (): Promise<readonly [Modules, Modules]> => [await modulesOn(makes), await modulesOn(reads)]
+  let made: Modules
+  let read: Modules
+  beforeAll(async () => {
+    made = await modulesOn(makes)
+    read = await modulesOn(reads)
+  })
 
   test.each<EncodingProfile>(['datacenter', 'hybrid', 'internet', 'v1'])(`is read on ${reads}: pages by %s`, async (profile) => {
     const chunks = workload()
-    const [made, read] = await both()
     const encoder = made.hde.createCodec({ profile: () => profile }).encoder(options)
     const decoder = read.hde.createCodec({ profile: () => profile }).decoder(options)
     const arrived: StateChunk[] = []
@@ -46,21 +50,18 @@ describe.each(directions)('what is made on %s', (makes, reads) => {
   })
 
   test.each<DeltaLevel>(['fast', 'balanced', 'small'])(`is read on ${reads}: delta streams of level %s`, async (level) => {
-    const [made, read] = await both()
     const stream = await gathered(made.hde.createDeltaEncoder({ level }).encode(newer, { base: made.hde.bytesBase(older) }))
     expect(stream.length).toBeLessThan(newer.length / 4)
     expect((await gathered(read.hde.createDeltaDecoder().decode(stream, { base: read.hde.bytesBase(older) }))).equals(newer)).toBe(true)
   })
 
   test(`is read on ${reads}: documents`, async () => {
-    const [made, read] = await both()
     for (const previous of [formers, formers.map(() => undefined)]) {
       expect(await read.hde.decodeDocuments(await made.hde.encodeDocuments(documents, previous), previous)).toEqual(documents)
     }
   })
 
   test(`is read on ${reads}: v1 packets, whole and as deltas`, async () => {
-    const [made, read] = await both()
     const id = made.hde.v1MemoryBaselineId('w')
     const baseline = (asked: string): Uint8Array | undefined => (asked === id ? older : undefined)
     for (const sent of [await made.hde.encodeV1Packet(newer), await made.hde.encodeV1Packet(newer, { baseline: { id, bytes: older } })]) {
@@ -69,7 +70,6 @@ describe.each(directions)('what is made on %s', (makes, reads) => {
   })
 
   test(`is read on ${reads}: codecs and kernels`, async () => {
-    const [made, read] = await both()
     const block = await made.codec.lz4Compress(newer, { prefix: older })
     expect(Buffer.compare(await read.codec.lz4Decompress(block, { lengthBytes: newer.length, prefix: older }), newer)).toBe(0)
     const prefix = Buffer.concat([Uint8Array.of(0x37, 0xa4, 0x30, 0xec), older])

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkLinearizable, explore, keyValueModel } from '../src/index.ts'
+import { checkLinearizable, explore, IS_WHOLE, keyValueModel } from '../src/index.ts'
 import { type Mistake, runRegister } from './quorum-register.ts'
 
 function check(seed: number, mistake?: Mistake): void {
@@ -8,7 +8,8 @@ function check(seed: number, mistake?: Mistake): void {
 }
 
 test('a correct protocol is correct in any weather, and gets on when it is calm', () => {
-  expect(explore({ run: check, seeds: 50 })).toEqual({ runs: 50 })
+  const seeds = IS_WHOLE ? 50 : 20
+  expect(explore({ run: check, seeds })).toEqual({ runs: seeds })
 })
 
 test.each<Mistake>(['answers before its sync', 'reads without writing back', 'asks two of five'])(

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { configurationFrom, NO_MEMBERS, stateOf } from '../raft/configuration.ts'
@@ -64,7 +65,7 @@ test('any bytes are one message, which has no other form, or are refused with a 
       }
       expect(encodeMessage(decoded.envelope, decoded.message)).toEqual(bytes)
     }),
-    { numRuns: 3000 },
+    { numRuns: IS_WHOLE ? 3000 : 1000 },
   )
 })
 

@@ -74,7 +74,10 @@ test(`a state of ${STATE_MIB} MiB gets to a member that lacks the log, over a li
   }
   const before = heldBytes()
   let mostBytes = before
-  const look = setInterval(() => (mostBytes = Math.max(mostBytes, heldBytes())), 250)
+  const look = setInterval(() => {
+    // A collection takes long, and is not needed while the buffers are within the limit together with their garbage.
+    if (process.memoryUsage().arrayBuffers - before >= HELD_MIB * 2 ** 20) mostBytes = Math.max(mostBytes, heldBytes())
+  }, 250)
   onTestFinished(() => clearInterval(look))
   for (let n = 0; n < 30; n += 1) await one.log.propose(text(`${n}`), { id: `${n}`, version: 1 })
   // This waits until the snapshot has replaced the log.

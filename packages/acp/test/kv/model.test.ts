@@ -1,4 +1,5 @@
 // Compares the store under random commands with the simplest possible one, which copies everything for each revision.
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Command, Condition, Operation } from '../../src/kv/command.js'
@@ -229,7 +230,7 @@ test('does what a naive store does, also after it went through a snapshot; two m
       expect(store.state.revisions.bytes).toBe(undisturbed.state.revisions.bytes)
       expect((await snapshotOf(store)).equals(await snapshotOf(undisturbed))).toBe(true)
     }),
-    { numRuns: 100 },
+    { numRuns: IS_WHOLE ? 100 : 40 },
   )
 })
 
@@ -255,7 +256,7 @@ test('hostile commands and queries are refused with a code, and change nothing',
       expect(store.apply({ index: 1, epoch: 1, version: 1, timeMs: 1, command: noise }).length).toBeGreaterThan(0)
       expect(store.query(noise).length).toBeGreaterThan(0)
     }),
-    { numRuns: 2000 },
+    { numRuns: IS_WHOLE ? 2000 : 800 },
   )
 })
 

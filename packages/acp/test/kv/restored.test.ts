@@ -1,4 +1,5 @@
 // A store that was read from a snapshot keeps its keys packed, and a snapshot is found while it is read. Neither may show.
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KV_DEFAULTS } from '../../src/kv/access.js'
@@ -59,7 +60,7 @@ test('a restored store reads and writes like one that never stopped', () => {
       expect(seen).toEqual(expected)
       expect(bytesOf(writeSnapshot(copy)).equals(bytesOf(writeSnapshot(original)))).toBe(true)
     }),
-    { numRuns: 40 },
+    { numRuns: IS_WHOLE ? 40 : 20 },
   )
 })
 
@@ -76,7 +77,7 @@ test('a snapshot or a backup has the state at its start, whatever is written and
       apply(state, meanwhile)
       expect(bytesOf(frames).equals(expected)).toBe(true)
     }),
-    { numRuns: 40 },
+    { numRuns: IS_WHOLE ? 40 : 20 },
   )
 })
 

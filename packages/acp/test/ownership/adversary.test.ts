@@ -1,5 +1,5 @@
 // Random faults in a real group, in virtual time: links break, members are killed, and transfers are taken back or cancelled.
-import { ManualClock } from '@dwcp/sim'
+import { IS_WHOLE, ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { Keeper } from './keeper.ts'
 import { GroupLab, MEMBERS } from './lab.ts'
@@ -7,7 +7,7 @@ import { seeded } from './seeded.ts'
 import { Stage } from './stage.ts'
 
 const FIRST = Number(process.env['DWCP_SEED'] ?? 1)
-const SEEDS = Number(process.env['DWCP_SEEDS'] ?? 6)
+const SEEDS = Number(process.env['DWCP_SEEDS'] ?? (IS_WHOLE ? 6 : 3))
 const STEPS = 120
 
 test.each(Array.from({ length: SEEDS }, (_, at) => FIRST + at))('two never run it, whatever happens: seed %i', async (seed) => {

@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import { ManualClock, settled } from '@dwcp/sim'
+import { IS_WHOLE, ManualClock, settled } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type GroupOwnership, ownershipOf } from '../../src/ownership/group-ownership.ts'
 import { type Fate, MemoryGroup } from '../kv/memory-group.ts'
@@ -101,7 +101,7 @@ test('what the log refuses or does not answer is said again, and done once', asy
 })
 
 const FIRST = Number(process.env['DWCP_SEED'] ?? 1)
-const SEEDS = Number(process.env['DWCP_SEEDS'] ?? 30)
+const SEEDS = Number(process.env['DWCP_SEEDS'] ?? (IS_WHOLE ? 30 : 12))
 
 test('two never run it, however late anything comes', async () => {
   for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {

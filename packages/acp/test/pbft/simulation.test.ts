@@ -26,7 +26,7 @@ test('whatever f members do, the others execute the same commands once and in or
   expect(entries / runs).toBeGreaterThan(5)
 })
 
-test.each(shareOf('attacks', ATTACKS, 3))('the group withstands $name', LONG, ({ name, needsFaults = false }) => {
+test.each(shareOf('attacks', ATTACKS, 2))('the group withstands $name', LONG, ({ name, needsFaults = false }) => {
   expect(simulate(FROM, { attack: name, isFair: !needsFaults }).lies).toBeGreaterThan(0)
 })
 

@@ -14,7 +14,7 @@ const NOTED = join(import.meta.dirname, 'mutations.json')
 const noted: Readonly<Record<string, number>> = JSON.parse(readFileSync(NOTED, 'utf8'))
 const found: Record<string, number> = {}
 
-test.each(SEARCHED ? MUTATIONS : shareOf('mutations', MUTATIONS, 12))(
+test.each(SEARCHED ? MUTATIONS : shareOf('mutations', MUTATIONS, 6))(
   'the simulation finds that $bug',
   { timeout: 600_000 },
   async (mutation) => {

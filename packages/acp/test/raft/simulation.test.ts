@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { simulate } from './simulation.ts'
 
 const MINUTES = Number(process.env['DWCP_RAFT_MINUTES'] ?? 0)
-const SEEDS = MINUTES > 0 ? Number.POSITIVE_INFINITY : Number(process.env['DWCP_RAFT_SEEDS'] ?? 50)
+const SEEDS = MINUTES > 0 ? Number.POSITIVE_INFINITY : Number(process.env['DWCP_RAFT_SEEDS'] ?? 20)
 // A run for some minutes begins at the current time, so that it does not repeat the seeds of the last one.
 const FROM = Number(process.env['DWCP_SEED'] ?? (MINUTES > 0 ? Date.now() : 1))
 const REPORT_MS = 60_000

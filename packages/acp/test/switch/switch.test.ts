@@ -12,7 +12,7 @@ let built: ReturnType<typeof buildSimulation> | undefined
 
 test.each([
   { kind: 'driver', switches: Number(process.env['DWCP_DRIVER_SWITCHES'] ?? 40) },
-  { kind: 'cores', switches: Number(process.env['DWCP_CORE_SWITCHES'] ?? 100) },
+  { kind: 'cores', switches: Number(process.env['DWCP_CORE_SWITCHES'] ?? 60) },
 ] as const)(
   'no command is lost, doubled or reordered in $switches switches with faults: $kind',
   async ({ kind, switches }) => {

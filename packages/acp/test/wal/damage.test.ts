@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { LogState } from '../../src/wal/log-state.ts'
 import { openWal } from '../../src/wal/open-wal.ts'
@@ -46,7 +47,7 @@ const stateOf = ({ ballot, entries }: Known): State => ({ ballot: new TextDecode
 /**
  * At every so many offsets, the files are really opened, and twice, because lost data must stay reported. At the others they are only read.
  */
-const OPEN_EVERY = 29
+const OPEN_EVERY = IS_WHOLE ? 29 : 71
 
 async function recoverFiles(directory: string): Promise<readonly Known[]> {
   await using wal = await open(directory)

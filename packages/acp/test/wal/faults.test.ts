@@ -4,6 +4,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { IS_WHOLE } from '@dwcp/sim'
 import { build } from 'tsup'
 import { expect, onTestFinished, test } from 'vitest'
 import type { DiskStep } from '../../src/wal/disk.ts'
@@ -179,7 +180,7 @@ test('a process that is killed at any time has written all that it said it had',
     },
   })
   const said = new Map<string, number>()
-  for (let round = 0; round < 5; round += 1) {
+  for (let round = 0; round < (IS_WHOLE ? 5 : 3); round += 1) {
     const child = fork(join(folder, 'child.mjs'), [directory], { execArgv: [] })
     let left = 1 + Math.floor(Math.random() * 300)
     child.on('message', ([group, index]: [string, number]) => {

@@ -1,6 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createMemoryWal, type MemoryWalDisk } from '../../src/wal/memory-wal.ts'
@@ -96,7 +97,7 @@ test('is what a log in memory is, over segments that come and go', async () => {
         await rm(directory, { recursive: true })
       }
     }),
-    { numRuns: 40 },
+    { numRuns: IS_WHOLE ? 40 : 20 },
   )
 })
 
@@ -131,6 +132,6 @@ test('with a damaged byte anywhere, says nothing that is wrong', async () => {
         await rm(directory, { recursive: true })
       }
     }),
-    { numRuns: 60 },
+    { numRuns: IS_WHOLE ? 60 : 20 },
   )
 })

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { packOf } from '../../test/packs.ts'
@@ -133,7 +134,7 @@ test('random bytes are either decoded or refused with an error code', () => {
         }
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: IS_WHOLE ? 2000 : 600 },
   )
 })
 

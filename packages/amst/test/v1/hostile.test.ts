@@ -3,6 +3,7 @@ import { readdir } from 'node:fs/promises'
 import type { Socket, TcpNetConnectOpts } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { Writable } from 'node:stream'
+import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { listenV1, sendV1, type V1Server } from '../../src/index.ts'
 import { until } from '../pair.ts'
@@ -345,14 +346,16 @@ test('an onProgress that throws ends its transfer and nothing else', async () =>
   await other
 })
 
-test('500 transfers leave no descriptor behind', async () => {
+const TRANSFERS = IS_WHOLE ? 500 : 100
+
+test(`${TRANSFERS} transfers leave no descriptor behind`, async () => {
   const server = await listening()
   const descriptors = async (): Promise<number> => (await readdir('/proc/self/fd')).length
   const carryOne = (): Promise<unknown> => Promise.all([sendV1(server.address, OBJECT, { plaintext: true, connections: 4 }), taken(server)])
   await carryOne()
   const before = await descriptors()
-  for (let n = 0; n < 500; n += 1) await carryOne()
+  for (let n = 0; n < TRANSFERS; n += 1) await carryOne()
   let after = await descriptors()
   while (after > before) after = await descriptors()
-  expect(server.stats()).toMatchObject({ connections: 0, transfersOpen: 0, transfersStored: 501 })
+  expect(server.stats()).toMatchObject({ connections: 0, transfersOpen: 0, transfersStored: TRANSFERS + 1 })
 })

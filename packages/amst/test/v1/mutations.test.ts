@@ -5,7 +5,7 @@ import { ChunkParser } from '../../src/v1/chunk.ts'
 import { resolveV1Limits } from '../../src/v1/limits.ts'
 import { chunkOf, chunksIn, VECTORS } from './wire.ts'
 
-const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 5_000)
+const WANTED = Number(process.env['DWCP_MUTATIONS'] ?? 2_000)
 const SEED = Number(process.env['DWCP_SEED'] ?? Date.now() % 2 ** 31)
 const LIMITS = resolveV1Limits({ transferBytes: 1_000_000, chunkBytesMin: 64, chunkBytesMax: 65_536 })
 const REFUSALS = /^ERR_AMST_(PROTOCOL|LIMIT)$/

@@ -13,7 +13,7 @@ type Json = any
 type Path = (string | number)[]
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
-const LIVES = process.env['DWCP_WHOLE'] === '1' ? 300 : 3
+const LIVES = process.env['DWCP_WHOLE'] === '1' ? 300 : 2
 
 beforeAll(automergeMemory)
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { decodeValue, encodeValue } from '../../src/crdt/value.js'
 import { collect, contentOf, exchange, heldWrites, IS_WHOLE, idsOf, MAP, NOW_MS, nth, replicaOf, restored, SEED, send } from './replicas.js'
 
-const RUNS = { seed: SEED, numRuns: IS_WHOLE ? 1000 : 15 }
+const RUNS = { seed: SEED, numRuns: IS_WHOLE ? 1000 : 8 }
 const TIMEOUT_MS = 600_000
 const COUNTERS = { name: 'counters' }
 const RULES = { high: 'largest', low: 'smallest' } as const

@@ -1,3 +1,4 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeOf, noise, prose } from '../../test/support.ts'
@@ -62,6 +63,7 @@ test('an object that is held whole, or nearly, costs little more than its digest
 })
 
 test('any edits of any versions come back whole', async () => {
+  const base = prose(7, 100_000)
   const edit = fc.record({ at: fc.nat(99_999), remove: fc.nat(3000), insert: fc.nat(3000), seed: fc.nat() })
   await fc.assert(
     fc.asyncProperty(
@@ -69,7 +71,6 @@ test('any edits of any versions come back whole', async () => {
       fc.constantFrom('content', 'pages'),
       fc.constantFrom('blake3', 'xxh3-128'),
       async (edits, chunks, digest) => {
-        const base = prose(7, 100_000)
         let object: Buffer = Buffer.from(base)
         for (const { at, remove, insert, seed } of edits)
           object = Buffer.concat([object.subarray(0, at), noise(seed, insert), object.subarray(at + remove)])
@@ -79,7 +80,7 @@ test('any edits of any versions come back whole', async () => {
         expect((await sent(object, decoder, { chunks, digest })).bytes.equals(object)).toBe(true)
       },
     ),
-    { numRuns: 40 },
+    { numRuns: IS_WHOLE ? 40 : 20 },
   )
 })
 

@@ -6,6 +6,7 @@ import { Readable } from 'node:stream'
 import { isDwcpError } from '@dwcp/interface'
 import { codecBackend } from '@dwcp/native-rdma/codec'
 import { deltaBackend } from '@dwcp/native-rdma/delta'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codeOf, noise } from '../../test/support.ts'
@@ -186,6 +187,7 @@ test('mutated streams give an error of this package, never other bytes', async (
   const target = newer.subarray(100_000, 160_000)
   const base = bytesBase(older.subarray(0, 60_000))
   const stream = await encode(target, base)
+  const mutants = IS_WHOLE ? 1_500 : 450
   let refused = 0
   await fc.assert(
     fc.asyncProperty(
@@ -202,9 +204,9 @@ test('mutated streams give an error of this package, never other bytes', async (
         }
       },
     ),
-    { numRuns: 1_500 },
+    { numRuns: mutants },
   )
-  expect(refused).toBeGreaterThan(1_000)
+  expect(refused).toBeGreaterThan((2 * mutants) / 3)
 })
 
 test('a stream tells what it is made of', async () => {

@@ -1,5 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { dictionaryBackend } from '@dwcp/native-rdma/codec'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -125,7 +126,7 @@ describe('documents', () => {
     const dictionary = digest === undefined ? undefined : dictionaries.get(digest)
     expect(dictionary).toBeDefined()
     const theirs = store()
-    for (let round = 0; round < 100; round += 1) {
+    for (let round = 0; round < (IS_WHOLE ? 100 : 40); round += 1) {
       const mutant = Uint8Array.from(dictionary ?? [])
       for (let count = 0; count < 3; count += 1) mutant[below(mutant.length)] = below(256)
       theirs.use('spoilt', theirs.add(mutant))
@@ -205,7 +206,7 @@ test('mutated objects are refused or right', async () => {
   const dictionaries = canTrain ? await trained('objects') : store()
   const object = bytesOf(documents[560] ?? null)
   const frame = await encodeObject(object, { dictionaries, kind: 'objects' })
-  for (let round = 0; round < 3_000; round += 1) {
+  for (let round = 0; round < (IS_WHOLE ? 3_000 : 600); round += 1) {
     const mutant = Uint8Array.from(frame)
     for (let count = below(3); count >= 0; count -= 1) mutant[below(mutant.length)] = below(256)
     const given = below(8) === 0 ? mutant.subarray(0, below(mutant.length)) : mutant

@@ -1,4 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ChangeValue, decodeChanges, encodeChanges } from '../index.ts'
@@ -66,7 +67,7 @@ test('any values come back, in their order', async () => {
     fc.asyncProperty(fc.array(value, { maxLength: 6 }), async (changes) => {
       expect(await decodeChanges(await encodeChanges(changes))).toEqual(changes)
     }),
-    { numRuns: 400 },
+    { numRuns: IS_WHOLE ? 400 : 200 },
   )
 })
 
@@ -85,7 +86,7 @@ test('what no change can hold is refused', async () => {
 test('mutated batches of changes are refused or right', async () => {
   const changes = history(20)
   const bytes = await encodeChanges(changes)
-  for (let round = 0; round < 2_000; round += 1) {
+  for (let round = 0; round < (IS_WHOLE ? 2_000 : 400); round += 1) {
     const mutant = Uint8Array.from(bytes)
     for (let count = below(3); count >= 0; count -= 1) mutant[below(mutant.length)] = below(256)
     const given = below(8) === 0 ? mutant.subarray(0, below(mutant.length)) : mutant

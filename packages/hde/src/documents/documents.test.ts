@@ -1,4 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeOf } from '../../test/support.ts'
@@ -84,7 +85,7 @@ test('any batch comes back as JSON would give it', async () => {
       const after = pairs.map(([older, newer, similar, more]) => (similar && older !== undefined ? moved(older, more) : newer))
       expect(JSON.stringify(await decodeDocuments(await encodeDocuments(after, before), before))).toBe(JSON.stringify(after))
     }),
-    { numRuns: 500 },
+    { numRuns: IS_WHOLE ? 500 : 200 },
   )
 })
 
@@ -113,7 +114,7 @@ test('mutated batches give an error of this package, never other documents', asy
         }
       },
     ),
-    { numRuns: 1_000 },
+    { numRuns: IS_WHOLE ? 1_000 : 250 },
   )
 })
 
@@ -178,7 +179,7 @@ describe('documents as bytes', () => {
         const frame = await encodeDocumentBytes(after, before, { form: 'msgpack' })
         expect(await decodeDocumentBytes(frame, before, { form: 'msgpack' })).toEqual(after)
       }),
-      { numRuns: 300 },
+      { numRuns: IS_WHOLE ? 300 : 150 },
     )
   })
 

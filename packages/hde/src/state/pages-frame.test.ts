@@ -1,5 +1,6 @@
 import { ByteWriter } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readerOf } from '../reader-of.js'
@@ -75,7 +76,7 @@ test('random bytes are refused with a typed error or describe pages within all b
         if (!isDwcpError(error, 'ERR_HDE_CORRUPT') && !isDwcpError(error, 'ERR_HDE_LIMIT')) throw error
       }
     }),
-    { numRuns: 20_000 },
+    { numRuns: IS_WHOLE ? 20_000 : 5_000 },
   )
 })
 

@@ -38,7 +38,6 @@ function crashingFiles(atCall: number): StoreFiles & { calls(): number; settle()
         },
         async sync() {
           step()
-          await file.sync()
           unsynced.delete(path)
         },
       }
@@ -53,14 +52,12 @@ function crashingFiles(atCall: number): StoreFiles & { calls(): number; settle()
     },
     lock: diskFiles.lock,
     list: diskFiles.list,
-    async syncDirectory(path) {
-      step()
-      await diskFiles.syncDirectory(path)
-    },
+    syncDirectory: async () => step(),
   }
 }
 
 const BOUND = { bytes: 400_000 }
+const another = noise(999, 50_000)
 const common = noise(50, 60_000)
 const objects = Array.from({ length: 7 }, (_, index) => Buffer.concat([noise(index, 40_000), common, noise(100 + index, 40_000)]))
 
@@ -106,7 +103,7 @@ test('stopped at any call to the file system, it opens with whole objects only, 
       const bytes = await base?.read(0, base.lengthBytes)
       expect([call, objects.some((object) => bytes !== undefined && Buffer.compare(object, bytes) === 0)]).toEqual([call, true])
     }
-    await store.put(noise(999, 50_000))
+    await store.put(another)
     expect(store.stats()).toMatchObject({ damaged: 0 })
   }
 })

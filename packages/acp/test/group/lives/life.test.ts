@@ -1,7 +1,8 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { live } from './life.ts'
 
-const SEEDS = Number(process.env['DWCP_LIFE_SEEDS'] ?? 15)
+const SEEDS = Number(process.env['DWCP_LIFE_SEEDS'] ?? (IS_WHOLE ? 15 : 8))
 const FROM = Number(process.env['DWCP_SEED'] ?? 1)
 
 test('members that end and come back while their disks are busy have all that was answered', { timeout: 600_000 }, async () => {

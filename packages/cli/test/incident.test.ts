@@ -99,12 +99,7 @@ test('a node that stands still is named, and does not hide the others', async ()
   mkdirSync(join(home, 'paused'))
   const paused = createServer((socket) => socket.resume()).listen(join(home, 'paused', 'control.sock'))
   await once(paused, 'listening')
-  const timeout = AbortSignal.timeout.bind(AbortSignal)
-  const spy = vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => timeout(ms / 10))
-  onTestFinished(() => {
-    spy.mockRestore()
-    paused.close()
-  })
+  onTestFinished(() => void paused.close())
   expect(await on('paused', 'ps', '--dir', join(home, 'a'))).toMatchObject({
     status: 1,
     stdout: expect.stringMatching(/^a .*\n {2}no workloads/),

@@ -33,7 +33,7 @@ const WRITE_EVERY_MS = 100
 const RECORDS_PER_BATCH = 500
 /** A prime, so that the writes visit all records and neighbours in time lie far apart in memory. */
 const STRIDE = 7919
-const VOCABULARY_WORDS = 5000
+const VOCABULARY = Array.from({ length: 5000 }, (_, index) => (Math.imul(index, 2654435761) >>> 4).toString(36))
 
 /** Writes records of about 1 KiB into the guest's Redis. They are the same each time. @beta */
 export async function fillGuest(port: number, records: number, onProgress?: (done: number) => void): Promise<void> {
@@ -118,7 +118,7 @@ async function inBatches(count: number, step: (index: number) => Promise<unknown
 function recordOf(seed: number): string {
   const random = seededRandom(seed)
   const below = (limit: number): number => Math.floor(random() * limit)
-  const word = (): string => (Math.imul(Math.floor(VOCABULARY_WORDS ** random()), 2654435761) >>> 4).toString(36)
+  const word = (): string => VOCABULARY[Math.floor(VOCABULARY.length ** random())] ?? ''
   const token = (): string => below(2 ** 32).toString(16) + below(2 ** 32).toString(16)
   const items = Array.from({ length: 4 }, () => ({ sku: token(), price: below(10_000) }))
   const note = Array.from({ length: 100 }, word).join(' ')

@@ -160,7 +160,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
   })
 
   test('that writes too fast is throttled, and then refused with figures', async () => {
-    const [a, b] = await pair()
+    const [a, b] = await pair({ isRestless: true })
     await a.run()
     intercept(b, (chunk) => (chunk.kind === 'pages' ? delay(40, chunk) : chunk))
     const statuses = new Set<string>()

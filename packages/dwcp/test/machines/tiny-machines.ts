@@ -16,17 +16,24 @@ export const host: MachineHost = await inspectHost()
 export const qemuImg = async (...words: string[]): Promise<string> => (await promisify(execFile)('qemu-img', words)).stdout
 const MEMORY_BYTES = (16 << 20) + 8192
 
-/** Writes a rising number into one page after the other from 1 to 5 MiB, for ever. */
-function firmware(): Buffer {
-  const code = [
-    'fa 2e0f01168000 0f20c0 0c01 0f22c0 b80800 8ed8', // protected mode, with all memory as the data segment
-    '66bb00001000', // top: ebx = 1 MiB
+/** Writes a rising number into one page after the other from 1 to 5 MiB, at each tick of a timer or without a rest. */
+function firmware(isRestless: boolean): Buffer {
+  const start = [
+    'fa 2e0f01168000 0f20c0 0c01 0f22c0 bb0800 8edb 24fe 0f22c0', // real mode, with all memory as the data segment
+    '66b91b000000 0f32 80e4f7 0f30', // no APIC, so that the PIC reaches the processor
+    'b011e620 b008e621 b004e621 b003e621 b0fee621', // the PIC passes only the timer, as interrupt 8, and needs no acknowledgement
+    'b034e643 b09ce640 b02ee640', // the timer ticks 100 times a second
+    '66c7062000a00000f0 bc0010 fbf4', // interrupt 8 goes to top; sleep
+  ]
+  const tick = [
+    'bc0010 66bb00001000', // top: drop the return address; ebx = 1 MiB
     '6640 67668903 6681c300100000', // next: [ebx] = ++eax; ebx += 4096
-    '66b900010000 67e2fd', // wait
-    '6681fb00005000 72e1 ebd9', // to next below 5 MiB, or else to top
+    '6681fb00005000 72ea', // to next below 5 MiB
+    isRestless ? 'ebdf' : 'fbf4', // to top, or sleep
   ]
   const rom = Buffer.alloc(65536)
-  rom.write(code.join('').replaceAll(' ', ''), 'hex')
+  rom.write(start.join('').replaceAll(' ', ''), 'hex')
+  rom.write(tick.join('').replaceAll(' ', ''), 0xa0, 'hex')
   rom.write('0f0090000f00', 0x80, 'hex')
   rom.write('ffff00000093cf00', 0x98, 'hex')
   rom.write('e90d00', 0xfff0, 'hex')
@@ -56,14 +63,16 @@ export interface Site {
 interface SiteOptions {
   readonly definition?: Record<string, unknown> & { args?: string[] }
   readonly node?: Partial<NodeOptions>
+  /** Whether the guest writes as fast as it can, which takes a whole core. */
+  readonly isRestless?: boolean
 }
 
 /** A node whose definition `vm` is that guest. The test talks to its QEMU through a monitor of its own, as a user could. */
-export async function openSite(id: string, { definition = {}, node: options }: SiteOptions = {}): Promise<Site> {
+export async function openSite(id: string, { definition = {}, node: options, isRestless = false }: SiteOptions = {}): Promise<Site> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-vm-'))
   const [definitions, machines] = [join(root, 'definitions'), join(root, `a name, with a comma${', and long'.repeat(10)}`)]
   await mkdir(definitions)
-  await writeFile(join(definitions, 'rom'), firmware())
+  await writeFile(join(definitions, 'rom'), firmware(isRestless))
   const define = ({ args = [], ...keys }: NonNullable<SiteOptions['definition']>) => {
     const all = ['-nodefaults', '-bios', 'rom', '-qmp', 'unix:user.sock,server=on,wait=off', ...args]
     return writeFile(

@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 
 const core = fileURLToPath(new URL('..', import.meta.url))
@@ -28,9 +29,9 @@ test('the program of the README runs again in the same directories, also after i
     const killed = program.replace(/^for .*$/m, die)
     expect(killed).toContain(die)
     const good = { ended: 0, said: expect.stringMatching(/^2 on b, /) }
-    expect(await runs(program)).toEqual(good)
-    expect(await runs(program)).toEqual(good)
+    if (IS_WHOLE) expect(await runs(program)).toEqual(good)
     expect((await runs(killed)).ended).toBe('SIGKILL')
+    expect(await runs(program)).toEqual(good)
     expect(await runs(program)).toEqual(good)
   } finally {
     await rm(root, { recursive: true })

@@ -26,7 +26,7 @@ describe('a node that is told to end in the middle of a migration', () => {
       open.push(fleet)
       await Promise.all([fleet.start('a'), fleet.start('b')])
       const [leaver, other] = side === 'source' ? ['a', 'b'] : ['b', 'a']
-      for (const { phase, delayMs } of shareOf(side, MOMENTS, 2)) {
+      for (const { phase, delayMs } of shareOf(side, MOMENTS, 1)) {
         const workload = `${phase}-${delayMs}`
         const [leaving, staying] = [fleet.node(leaver), fleet.node(other)]
         await fleet.node('a').call('run', { workload, program: 'hash-chain', seed: 1 })

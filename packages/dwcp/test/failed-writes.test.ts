@@ -8,7 +8,8 @@ let fleet: NodeFleet
 let nodes: { readonly source: NodeProcess; readonly target: NodeProcess }
 beforeEach(async () => {
   fleet = await NodeFleet.open({ execArgv: ['--import', new URL('./write-faults.mjs', import.meta.url).href], peers: ['a', 'b'] })
-  nodes = { source: await fleet.start('a'), target: await fleet.start('b') }
+  const [source, target] = await Promise.all([fleet.start('a'), fleet.start('b')])
+  nodes = { source, target }
 })
 afterEach(() => fleet[Symbol.asyncDispose]())
 
@@ -18,7 +19,7 @@ const migrate = (workload: string): Promise<unknown> => nodes.source.call('migra
 describe.each(['source', 'target'] as const)('a disk that fails at the %s of a migration', (side) => {
   test('once, at any write, leaves the workload running in one place, and the next one moves', { timeout: 60_000 }, async () => {
     // A migration writes two records on each side, and syncs each of them.
-    for (const at of [1, 2, 3, 4]) {
+    for (const at of shareOf(`failed write at the ${side}`, [1, 2, 3, 4], 2)) {
       const workload = `w${at}`
       await run(workload)
       await nodes[side].call('fail', { at, count: 1, code: at % 2 === 1 ? 'ENOSPC' : 'EIO' })

@@ -74,7 +74,7 @@ describe('an outcome in doubt', () => {
     ['the source after it wrote that it moved, the target before it wrote that it runs', { at: 4, how: 'after' }, { at: 3, how: 'before' }],
     ['the source after it wrote that it moved, the target after it wrote that it runs', { at: 4, how: 'after' }, { at: 4, how: 'after' }],
   ]
-  test.each(shareOf('in doubt', both, 2))(
+  test.each(shareOf('in doubt', both, 1))(
     'is settled when both sides were killed: %s',
     { timeout: 120_000 },
     async (_name, source, target) => {

@@ -57,7 +57,7 @@ describe('a node killed at any write of its journal in a migration', () => {
       expect(hasMoved(...(await settled(fleet, 'undisturbed', 'a', 'b')))).toBe(true)
       const writes = await nodes[side].call('writes', undefined)
       expect(writes).toEqual(['write', 'datasync', 'write', 'datasync'])
-      for (const { at, how, name } of shareOf(side, faults(writes), 2)) {
+      for (const { at, how, name } of shareOf(side, faults(writes), 1)) {
         await migrate(name, at, how)
         const seen = await settled(fleet, name, 'a', 'b')
         expect(expected(side, at, how)(...seen), `killed ${name}: ${JSON.stringify(seen)}`).toBe(true)
@@ -89,7 +89,7 @@ describe('a node killed at any write of its start', () => {
     a = await fleet.start('a')
     const writes = await a.call('writes', undefined)
     expect(writes).toEqual(expect.arrayContaining(['rename', 'write', 'datasync', 'sync']))
-    for (const { at, how, name } of shareOf('start', faults(writes), 3)) {
+    for (const { at, how, name } of shareOf('start', faults(writes), 1)) {
       await run(`here-${name}`)
       const before = await known()
       await killed()

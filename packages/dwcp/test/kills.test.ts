@@ -31,7 +31,7 @@ const PLANS: readonly Plan[] = [
   { victim: 'neither', moment: 'any', spreadMs: 0 },
 ]
 /** The number of rounds, one after the other. The seed decides which plans they follow. */
-const ROUNDS = Number(process.env['DWCP_KILLS'] ?? Math.ceil(PLANS.length / 4))
+const ROUNDS = Number(process.env['DWCP_KILLS'] ?? 5)
 
 const open: AsyncDisposable[] = []
 afterEach(async () => {

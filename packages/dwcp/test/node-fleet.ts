@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { reservePort } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { type AnsweringProcess, startProcess } from '@dwcp/sim/process'
 import type { MigrationPhase, WorkloadStatus } from '../src/index.ts'
 
@@ -145,7 +145,11 @@ export class NodeFleet implements AsyncDisposable {
   }
 
   async #place(nodes: readonly string[]): Promise<void> {
-    for (const each of nodes) if (!this.#ports.has(each)) this.#ports.set(each, await reservePort())
+    for (const each of nodes.filter((id) => !this.#ports.has(id))) {
+      const port = await reservePort()
+      // A node that starts at the same time may have placed it meanwhile.
+      if (!this.#ports.has(each)) this.#ports.set(each, port)
+    }
   }
 
   node(id: string): NodeProcess {
@@ -169,7 +173,7 @@ export class NodeFleet implements AsyncDisposable {
       const seen = await look()
       if (holds(seen)) return seen
       if (performance.now() > deadlineMs) throw new Error(`${what} has not come within ${timeoutMs} ms: ${JSON.stringify(seen)}`)
-      await wait(10)
+      await wait(25)
     }
   }
 
@@ -181,13 +185,13 @@ export class NodeFleet implements AsyncDisposable {
     await rm(this.root, { recursive: true, force: true })
   }
 
-  /** Returns a process that has loaded its code already, which takes about 0.3 s, and starts the next one. */
+  /** Returns a process that has loaded its code, which takes about 0.3 s. The long form has many restarts, and prepares the next one. */
   async #takeSpare(): Promise<NodeProcess> {
     const taken = this.#spare ?? this.#fork()
     // Nodes that start at the same time must not get the same process.
     this.#spare = undefined
     const spare = await taken
-    this.#spare ??= this.#fork()
+    if (IS_WHOLE) this.#spare ??= this.#fork()
     return spare
   }
 

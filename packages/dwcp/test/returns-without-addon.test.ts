@@ -1,3 +1,4 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, expect, test, vi } from 'vitest'
 import { thereAndBack } from './there-and-back.ts'
 
@@ -5,7 +6,7 @@ import { thereAndBack } from './there-and-back.ts'
 vi.hoisted(() => void vi.stubEnv('DWCP_NATIVE', 'off').resetModules())
 afterAll(() => void vi.unstubAllEnvs().resetModules())
 
-test.each(['plaintext', 'tls'] as const)(
+test.each<'plaintext' | 'tls'>(IS_WHOLE ? ['plaintext', 'tls'] : ['tls'])(
   'without the addon a workload goes there and back whole: %s',
   { timeout: 120_000 },
   async (security) => {

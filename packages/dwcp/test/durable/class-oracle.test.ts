@@ -29,6 +29,8 @@ const WAYS: Record<string, Way> = {
   call3: 'call',
 }
 const LONG_RUN = Number(process.env['DWCP_CLASS_FAULTS'] ?? 0)
+/** How long a client rests between its calls. */
+const REST_MS = LONG_RUN > 0 ? 20 : 200
 const PATIENCE_MS = 150_000
 const workload = 'ledger'
 
@@ -142,7 +144,7 @@ class Oracle {
   async #raise(name: string, key: string, way: Way, url: string): Promise<void> {
     this.#progress.set(name, 0)
     const ledger = await this.connect()
-    for (let told = 0; !this.#isOver; await wait(20)) {
+    for (let told = 0; !this.#isOver; await wait(REST_MS)) {
       const count = await ledger.raise(key, way, url)
       if (key === 'shared') expect(this.#shared.size, `${count} was given twice`).toBeLessThan(this.#shared.add(count).size)
       else expect(count, `a call was lost or repeated: ${name}`).toBe(told + 1)

@@ -3,7 +3,7 @@ import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHostingMemoryDriver } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
-import { reservePort } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
@@ -98,7 +98,7 @@ test('a workload that waits for a keeper names it to its clients, and goes on wh
   await counter.raise()
 })
 
-test.for(['voter', 'learner'])('a %s that was removed says so in its log and its status', async (role) => {
+test.for(IS_WHOLE ? ['voter', 'learner'] : ['voter'])('a %s that was removed says so in its log and its status', async (role) => {
   const { nodes, all } = await openGroup()
   const leader = await vi.waitUntil(() => all.find(({ group }) => group.status().role === 'leader'), { timeout: 30_000 })
   const [removed = leader] = all.filter((node) => node !== leader)

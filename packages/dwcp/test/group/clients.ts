@@ -1,10 +1,13 @@
-import { History, type KeyValueInput, type KeyValueOutput } from '@dwcp/sim'
+import { setTimeout as wait } from 'node:timers/promises'
+import { History, IS_WHOLE, type KeyValueInput, type KeyValueOutput } from '@dwcp/sim'
 import type { Chance } from '../chance.ts'
 import { ENDED, type GroupFleet } from './fleet.ts'
 
 const KEYS_AT_ONCE = 3
 /** How long a client waits for an answer before it goes on with another request. */
 const PATIENCE_MS = 1000
+/** The longest rest of a client between its requests. In the long form it has none, and keeps all cores busy. */
+const REST_MS = 40
 /**
  * How many unknown outcomes a key may have before a new key takes its place: each makes the later answers on the key more expensive to
  * check.
@@ -67,7 +70,8 @@ export class Clients {
   async #client(name: string): Promise<void> {
     while (!this.#isOver) {
       const isAnswered = await this.ask(name, this.#chance.pick(this.#fleet.ids), this.#next())
-      if (!isAnswered) await new Promise((resolve) => setTimeout(resolve, 10))
+      if (!IS_WHOLE) await wait(this.#chance.fraction() * REST_MS)
+      else if (!isAnswered) await wait(10)
     }
   }
 

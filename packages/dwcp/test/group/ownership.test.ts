@@ -1,5 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises'
-import { shareOf } from '@dwcp/sim'
+import { IS_WHOLE, shareOf } from '@dwcp/sim'
 import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Blow, NodeFleet } from '../node-fleet.ts'
@@ -126,15 +126,19 @@ for (const [cut, who] of shareOf('cuts', CUTS, 1)) {
   })
 }
 
-test('a source learns from the group that its target runs the workload, though it cannot ask it', { timeout: 60_000 }, async () => {
-  const fleet = await openGroup()
-  const wires = await fleet.wire([['a', 'b']])
-  await start(fleet)
-  await fleet.node('a').call('run', { workload: 'w', program: 'hash-chain', seed: 1 })
-  const blow = { pid: wires.pid, signal: 'SIGUSR2', name: 'cut', phase: 'transferring', delayMs: 0 } as const
-  expect(await fleet.node('a').call('migrate', { workload: 'w', to: 'b', blow })).toMatchObject({ epoch: 2 })
-  expect(await fleet.status('b', 'w')).toMatchObject({ state: 'running', epoch: 2 })
-})
+test.runIf(IS_WHOLE)(
+  'a source learns from the group that its target runs the workload, though it cannot ask it',
+  { timeout: 60_000 },
+  async () => {
+    const fleet = await openGroup()
+    const wires = await fleet.wire([['a', 'b']])
+    await start(fleet)
+    await fleet.node('a').call('run', { workload: 'w', program: 'hash-chain', seed: 1 })
+    const blow = { pid: wires.pid, signal: 'SIGUSR2', name: 'cut', phase: 'transferring', delayMs: 0 } as const
+    expect(await fleet.node('a').call('migrate', { workload: 'w', to: 'b', blow })).toMatchObject({ epoch: 2 })
+    expect(await fleet.status('b', 'w')).toMatchObject({ state: 'running', epoch: 2 })
+  },
+)
 
 test('a source takes back what its target has not begun to run when it dies, and does not wait for its return', {
   timeout: 60_000,
@@ -147,7 +151,7 @@ test('a source takes back what its target has not begun to run when it dies, and
   expect(await fleet.status('a', 'w')).toMatchObject({ state: 'running', epoch: 3 })
 })
 
-test('what a dead node ran can begin elsewhere once somebody says that it is dead', { timeout: 120_000 }, async () => {
+test.runIf(IS_WHOLE)('what a dead node ran can begin elsewhere once somebody says that it is dead', { timeout: 120_000 }, async () => {
   const fleet = await openGroup()
   await start(fleet)
   const workload = { workload: 'w', program: 'hash-chain', seed: 1 }

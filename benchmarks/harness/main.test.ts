@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { reported } from './report.ts'
 import { keptResults } from './results.ts'
@@ -8,6 +9,10 @@ import { keptResults } from './results.ts'
 const main = fileURLToPath(new URL('../dist/harness/main.js', import.meta.url))
 const bench = (...args: string[]): Promise<{ stdout: string; stderr: string }> =>
   promisify(execFile)(process.execPath, [main, ...args], { maxBuffer: 2 ** 24 })
+
+let secondCase: ReturnType<typeof bench> | undefined
+const runSecondCase = (): ReturnType<typeof bench> => (secondCase ??= bench('encoding', '--short', '--case', 'second', '--json', '-'))
+const keptBefore = await keptResults()
 
 test('the suites are listed with their purpose', async () => {
   const { stdout } = await bench('--list')
@@ -24,7 +29,7 @@ test('an unknown suite and a wrong number are refused', async () => {
 })
 
 test('one case of a suite runs alone, and a case that is not there is refused', async () => {
-  const { stdout } = await bench('encoding', '--short', '--case', 'second', '--json', '-')
+  const { stdout } = await runSecondCase()
   expect(JSON.parse(stdout)).toMatchObject([
     { command: 'pnpm bench encoding --short --case second', data: { 'second version, synthetic': {} } },
   ])
@@ -36,8 +41,7 @@ test('one case of a suite runs alone, and a case that is not there is refused', 
 })
 
 test('a short run prints rows, machine and data as JSON and keeps no result', async () => {
-  const before = await keptResults()
-  const { stdout } = await bench('encoding', '--short', '--json', '-')
+  const { stdout } = await (IS_WHOLE ? bench('encoding', '--short', '--json', '-') : runSecondCase())
   const results: unknown = JSON.parse(stdout)
   expect(results).toMatchObject([
     {
@@ -57,7 +61,7 @@ test('a short run prints rows, machine and data as JSON and keeps no result', as
       ]),
     },
   ])
-  expect(await keptResults()).toEqual(before)
+  expect(await keptResults()).toEqual(keptBefore)
 })
 
 test('saved results are printed as tables', async () => {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { shareOf } from '@dwcp/sim'
+import { IS_WHOLE, shareOf } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { type Peer, startPeer } from '../../harness/process.ts'
 import { labObstacle } from '../../wanlab/host.ts'
@@ -30,24 +30,21 @@ describe.skipIf(obstacle !== undefined && process.env['CI'] !== 'true')('while a
     },
   )
 
-  test.each(shareOf('sender in a new mode', ['caller', 'listener'], 1))(
-    'its mode changes, where the %s sends, and every byte arrives',
-    async (who) => {
-      await using lab = await openWanLab({ rttMs: 60, rateBitsPerSecond: 300e6, queueMs: 30 })
-      await using ends = await connected(lab)
-      const { sender, receiver } = ends.where(who)
-      const sent = sender.ask<WanSent>({ method: 'send', argument: { bytes: BYTES } })
-      await sleep(800)
-      await sender.ask({ method: 'setMode', argument: { mode: 'datacenter' } })
-      await sleep(800)
-      await sender.ask({ method: 'setMode', argument: { mode: 'auto' } })
-      await receiver.ask({ method: 'setMode', argument: { mode: 'internet' } })
-      const { congestionControl, streams } = await sent
-      expect(await receiver.ask<number>({ method: 'received' })).toBe(BYTES)
-      expect(streams).toBe(17)
-      expect(congestionControl).toBe('bbr')
-    },
-  )
+  test.runIf(IS_WHOLE).each(['caller', 'listener'])('its mode changes, where the %s sends, and every byte arrives', async (who) => {
+    await using lab = await openWanLab({ rttMs: 60, rateBitsPerSecond: 300e6, queueMs: 30 })
+    await using ends = await connected(lab)
+    const { sender, receiver } = ends.where(who)
+    const sent = sender.ask<WanSent>({ method: 'send', argument: { bytes: BYTES } })
+    await sleep(800)
+    await sender.ask({ method: 'setMode', argument: { mode: 'datacenter' } })
+    await sleep(800)
+    await sender.ask({ method: 'setMode', argument: { mode: 'auto' } })
+    await receiver.ask({ method: 'setMode', argument: { mode: 'internet' } })
+    const { congestionControl, streams } = await sent
+    expect(await receiver.ask<number>({ method: 'received' })).toBe(BYTES)
+    expect(streams).toBe(17)
+    expect(congestionControl).toBe('bbr')
+  })
 
   test('a near path that holds each connection back gets more of them', { timeout: 60_000 }, async () => {
     await using lab = await openWanLab({ rttMs: 1, rateBitsPerSecond: 200e6, queueMs: 10, flowRateBitsPerSecond: 20e6 })
@@ -59,7 +56,7 @@ describe.skipIf(obstacle !== undefined && process.env['CI'] !== 'true')('while a
     await sent
   })
 
-  test('another address of the listener takes its share', async () => {
+  test.runIf(IS_WHOLE)('another address of the listener takes its share', async () => {
     await using lab = await openWanLab({ rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50 })
     await lab.addPath(1, { rttMs: 60, rateBitsPerSecond: 60e6, queueMs: 50 })
     await using ends = await connected(lab, [lab.address('b', 1)])

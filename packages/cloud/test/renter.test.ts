@@ -185,16 +185,18 @@ test('the bill charges each tenant for what its workloads reserve, and for as lo
   expect(usd().map((now, index) => now - (before[index] ?? 0))).toEqual([0.075, 0.15, 0.075].map((amount) => expect.closeTo(amount, 3)))
 })
 
+const KILLS = IS_WHOLE ? 100 : 40
+
 // With two renters, both believe that they are the one, as during a take-over.
 test.for(Array.from({ length: IS_WHOLE ? 40 : 2 }, (_, index) => [index + 1, 1 + (index % 2)] as const))(
-  '100 kills of the loop leak and double no machine (seed %i, %i renters)',
+  `${KILLS} kills of the loop leak and double no machine (seed %i, %i renters)`,
   async ([seed, renters]) => {
     const world = new World(seed, renters)
     const { random } = world
     world.addStranger('by-hand')
     world.apply(pool({ idle: '30s' }))
     world.faults = { kill: 0.12, lose: 0.2, refuse: 0.1, hang: 0.1 }
-    while (world.kills < 100) {
+    while (world.kills < KILLS) {
       const name = `w${random.below(6)}`
       if (world.note(`specs/workload/${name}`)) world.delete('workload', name)
       else world.apply(workload(name, 1 + random.below(4), { replicas: random.below(2) }))

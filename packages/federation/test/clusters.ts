@@ -11,7 +11,7 @@ import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, vi } from 'vitest'
 import { type Federation, startFederation } from '../src/index.ts'
 
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 10 })
+export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 40 })
 
 export interface Member {
   readonly node: DwcpNode
@@ -42,11 +42,11 @@ export class Clusters {
   readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-federation-'))
   /** Is added to the time of day of the loop and the federation. */
   skippedMs = 0
-  /** The ticks of the loop and the pauses of the catalogue are a tenth as long. */
+  /** The ticks of the loop and the pauses of the catalogue are a fifth as long. */
   readonly clock: Clock = {
     ...systemClock,
     nowMs: () => Date.now() + this.skippedMs,
-    after: (delayMs, callback) => systemClock.after(delayMs === 250 || delayMs === 500 ? delayMs / 10 : delayMs, callback),
+    after: (delayMs, callback) => systemClock.after(delayMs === 250 || delayMs === 500 ? delayMs / 5 : delayMs, callback),
   }
   readonly #clusters = new Map<Cluster, { readonly ids: readonly string[]; readonly options: ClusterOptions }>()
   readonly #cut = new Set<string>()

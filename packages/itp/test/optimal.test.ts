@@ -1,4 +1,5 @@
 import { seededRandom } from '@dwcp/base'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { createPlacer, type UtilisationPolicy } from '../src/index.js'
 import { allocationBound, placeOptimally } from '../src/optimal.js'
@@ -22,7 +23,7 @@ test('every policy is near the optimum of small clusters, and none beyond it', a
   const policies: readonly UtilisationPolicy[] = ['first-fit', 'best-fit', 'dot-product', 'fgd', 'fgd-coarse', 'learned']
   const reached = new Map(policies.map((policy) => [policy, 0]))
   let best = 0
-  for (let cluster = 0; cluster < 6; cluster += 1) {
+  for (let cluster = 0; cluster < (IS_WHOLE ? 6 : 2); cluster += 1) {
     const nodes = Array.from({ length: 4 }, (_, at) =>
       node(`${at}`, { gpus: Array.from({ length: 2 }, () => gpu(at === 0 ? 'A100' : 'T4')) }),
     )

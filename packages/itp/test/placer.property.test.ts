@@ -1,4 +1,5 @@
 import type { FleetNode, FleetTask } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
@@ -119,7 +120,7 @@ test('no constraint is ever broken, whatever counts', () => {
           for (const other of running.values())
             if (other !== one && other.task.service === 'web') expect(zoneOf(other)).not.toBe(zoneOf(one))
     }),
-    { numRuns: 300 },
+    { numRuns: IS_WHOLE ? 300 : 100 },
   )
 })
 
@@ -139,7 +140,7 @@ test('the same fleet and tasks give the same places, and an explanation adds up 
         for (const { score } of at.runnersUp) expect(score).toBeLessThanOrEqual(at.score + 1e-9)
       }
     }),
-    { numRuns: 200 },
+    { numRuns: IS_WHOLE ? 200 : 60 },
   )
 })
 
@@ -160,7 +161,7 @@ test('without the node that was chosen, no better one is found', () => {
       // The score of a task with a service may rise, because other tasks of the service may have been removed.
       if ('node' in second && wants.service === undefined) expect(second.score).toBeLessThanOrEqual(first.score + 1e-9)
     }),
-    { numRuns: 300 },
+    { numRuns: IS_WHOLE ? 300 : 100 },
   )
 })
 
@@ -177,7 +178,7 @@ test('in any order of the nodes, each task gets the same score, and the same nod
       const tie = one.findIndex(({ node: id }, at) => id !== other[at]?.node)
       for (const [at, { score }] of (tie < 0 ? one : one.slice(0, tie + 1)).entries()) expect(other[at]?.score).toBeCloseTo(score, 9)
     }),
-    { numRuns: 200 },
+    { numRuns: IS_WHOLE ? 200 : 60 },
   )
 })
 

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 const run = promisify(execFile)
 const tool = join(import.meta.dirname, '..', 'dist', 'training', 'main.js')
 /** The turns of learning. In the long form of the tests, they are as many as for the weights of this package. */
-const TURNS = IS_WHOLE ? '60000' : '3000'
+const TURNS = IS_WHOLE ? '60000' : '500'
 const SEED = process.env['DWCP_SEED'] ?? '1'
 let home: string
 

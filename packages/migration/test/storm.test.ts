@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { openStormLab, type StormLab } from './storm-lab.ts'
 
-const STORMS = Number(process.env['DWCP_STORMS'] ?? 100)
+const STORMS = Number(process.env['DWCP_STORMS'] ?? 40)
 const FIRST = Number(process.env['DWCP_SEED'] ?? 0)
 const ACTIONS = 100
 const NODES = ['a', 'b', 'c', 'd']

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import asc from 'assemblyscript/asc'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { createWasmDriver } from '../src/index.ts'
 import { move } from './carry.ts'
@@ -31,11 +31,12 @@ test('the module written by hand runs, and its hidden global moves', async () =>
   await workload.close()
 })
 
-test('the AssemblyScript example compiles as the page says, and goes on counting after a move', async () => {
+test.runIf(IS_WHOLE)('the AssemblyScript example compiles as the page says, and goes on counting after a move', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-abi-'))
   try {
     await writeFile(join(folder, 'echo.ts'), block('ts'))
     const arguments_ = ['echo.ts', '-O3', '--runtime', 'incremental', '--use', 'abort=echo/abort', '-o', 'echo.wasm', '--baseDir', folder]
+    const { default: asc } = await import('assemblyscript/asc')
     const { error } = await asc.main(arguments_, {})
     expect(error).toBeNull()
     const driver = createWasmDriver()

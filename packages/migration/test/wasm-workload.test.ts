@@ -1,4 +1,5 @@
 import { isDwcpError, type StateChunk } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
 import {
   createWasmDriver,
@@ -15,6 +16,7 @@ import { assemble, i32Const, importedFunction } from './assembler.ts'
 import { controlOf, exportAll, grantFor, kept, move, streamOf } from './carry.ts'
 
 const MIB = 1 << 20
+const MOVES = IS_WHOLE ? 30 : 16
 const END = 0x0b
 /** Logs nothing but that it runs, and never ends its slice. */
 const SPIN = assemble({
@@ -145,7 +147,7 @@ describe('a workload that moves', () => {
     expect(inputs.map(({ slice }) => slice)).toEqual(inputs.map((_, index) => index))
   })
 
-  test('thirty moves there and back leave no worker and no memory behind', async () => {
+  test(`${MOVES} moves there and back leave no worker and no memory behind`, async () => {
     const driver = createWasmDriver()
     let workload: WasmWorkload = await driver.run({ id: 'back-and-forth', module: await loadWorkload('hash-chain') })
     await workload.start()
@@ -154,7 +156,7 @@ describe('a workload that moves', () => {
     const before = resources()
     const verifier = new HashChainVerifier()
     let rssAfterFive = 0
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < MOVES; i++) {
       workload = await move(workload, driver, 1)
       if (i === 5) rssAfterFive = process.memoryUsage.rss()
     }

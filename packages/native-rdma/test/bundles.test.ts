@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { IS_WHOLE } from '@dwcp/sim'
 import { build } from 'tsup'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { codecBackend, trackDirtyPages } from '../src/index.ts'
@@ -10,6 +11,7 @@ import { codecBackend, trackDirtyPages } from '../src/index.ts'
 // dist.
 const folder = join(import.meta.dirname, `../node_modules/.dwcp-bundles-${process.pid}`)
 const entries = ['index', 'codec', 'hash', 'socket', 'stream', 'memory'] as const
+const TERMINATIONS = IS_WHOLE ? 20 : 5
 
 beforeAll(async () => {
   await build({
@@ -129,13 +131,13 @@ test('a worker terminated in the middle of codec jobs takes nothing down with it
       }
       for (let chain = 0; chain < 8; chain += 1) go()\`
     let terminated = 0
-    for (; terminated < 12; terminated += 1) {
+    for (; terminated < ${TERMINATIONS}; terminated += 1) {
       const worker = new Worker(script, { eval: true, execArgv: [] })
       await once(worker, 'message')
       await worker.terminate()
     }
     console.log(terminated)`)
-  expect(result).toBe(12)
+  expect(result).toBe(TERMINATIONS)
 })
 
 test('a worker terminated in the middle of streams takes nothing down with it', async () => {
@@ -161,13 +163,13 @@ test('a worker terminated in the middle of streams takes nothing down with it', 
         }
       })\`
     let terminated = 0
-    for (; terminated < 8; terminated += 1) {
+    for (; terminated < ${TERMINATIONS}; terminated += 1) {
       const worker = new Worker(script, { eval: true, execArgv: [] })
       await once(worker, 'message')
       await worker.terminate()
     }
     console.log(terminated)`)
-  expect(result).toBe(8)
+  expect(result).toBe(TERMINATIONS)
 })
 
 test('a worker terminated while the addon makes an array takes nothing down with it', async () => {
@@ -186,11 +188,11 @@ test('a worker terminated while the addon makes an array takes nothing down with
         tracker.collect()
       }\`
     let terminated = 0
-    for (; terminated < 20; terminated += 1) {
+    for (; terminated < ${TERMINATIONS}; terminated += 1) {
       const worker = new Worker(script, { eval: true, execArgv: [] })
       await once(worker, 'message')
       await worker.terminate()
     }
     console.log(terminated)`)
-  expect(result).toBe(20)
+  expect(result).toBe(TERMINATIONS)
 })

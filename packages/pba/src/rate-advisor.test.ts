@@ -70,7 +70,8 @@ test('of peers that come under ever new names, only the latest are known', () =>
   const { advisor } = advised()
   const isKnown = (link: LinkId): boolean => advisor.forecast(link, { horizonMs: 1000 }).source !== 'prior'
   expect(isKnown('b')).toBe(true)
-  for (let client = 0; client < 16_384; client += 1) advisor.observe(sample(`client ${client}`, 0))
+  // These samples say nothing of the rate, which spares each of them a run of the network.
+  for (let client = 0; client < 16_384; client += 1) advisor.observe({ ...sample(`client ${client}`, 0), limitedBy: 'sender' })
   expect(isKnown('b')).toBe(false)
   expect(isKnown('client 16383')).toBe(true)
 })

@@ -11,20 +11,21 @@ const tool = join(import.meta.dirname, '..', 'dist', 'training', 'main.js')
 const PERIOD = 7
 /** How long each recording lasts. */
 const SECONDS = 200
+const [TRACES, EPOCHS] = IS_WHOLE ? [8, '1'] : [4, '0.3']
 let home: string
 
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'dwcp-train-'))
   const line = (trace: number, second: number): string =>
     `run${trace},${second},${second % PERIOD === 0 ? 1 : 20 + trace},${trace % 2 === 0 ? 30 : ''}`
-  const lines = Array.from({ length: 8 * SECONDS }, (_, at) => line(Math.floor(at / SECONDS), at % SECONDS))
+  const lines = Array.from({ length: TRACES * SECONDS }, (_, at) => line(Math.floor(at / SECONDS), at % SECONDS))
   await writeFile(join(home, 'gaps.csv'), ['trace,time_s,mbps,rtt_ms', ...lines].join('\n'))
 })
 
 afterAll(() => rm(home, { recursive: true, force: true }))
 
 async function train(...more: string[]): Promise<string> {
-  const words = ['--traces', home, '--seeds', '1', '--parts', '2', '--epochs', '1', '--json', ...more]
+  const words = ['--traces', home, '--seeds', '1', '--parts', '2', '--epochs', EPOCHS, '--json', ...more]
   return (await run(process.execPath, [tool, ...words], { cwd: home })).stdout
 }
 

@@ -1,4 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { lz4Codecs, pageDeltas, seeded, stateLike, zstdCodecs } from '../../test/implementations.ts'
@@ -130,11 +131,13 @@ describe.each(pageDeltas)('page deltas applied by $name', ({ apply }) => {
     expect(await refuses(Buffer.concat([delta, Buffer.alloc(1)]))).toBe('refused')
   })
 
-  test.each(pageDeltas)('survive 3,000 mutants of one of $name', async ({ encode }) => {
+  const MUTANTS = IS_WHOLE ? 3000 : 900
+
+  test.each(pageDeltas)(`survive ${MUTANTS} mutants of one of $name`, async ({ encode }) => {
     const delta = await encode(now, old, PAGE_BYTES, 3)
     const next = seeded(3)
     let refused = 0
-    for (let count = 0; count < 3000; count += 1) {
+    for (let count = 0; count < MUTANTS; count += 1) {
       const mutant = delta.slice()
       for (let left = (next() % 3) + 1; left > 0; left -= 1) {
         const at = next() % 2 === 0 ? next() % Math.min(40, mutant.length) : next() % mutant.length
@@ -142,7 +145,7 @@ describe.each(pageDeltas)('page deltas applied by $name', ({ apply }) => {
       }
       if ((await refuses(mutant)) === 'refused') refused += 1
     }
-    expect(refused).toBeGreaterThan(500)
+    expect(refused).toBeGreaterThan(MUTANTS / 6)
   })
 
   test('refuse to name pages that are not there, twice, or in no order', async () => {

@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { TlsCredentials } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { DIRECT } from '../src/carriers/direct-carrier.ts'
@@ -30,13 +31,17 @@ const BLOCK = randomBytes(1_000_000)
 const eventually = <T>(look: () => T) => expect.poll(look, { timeout: 20_000, interval: 5 })
 
 /** Sends numbered blocks for as long as `goesOn` says, and compares what arrived with what was sent. */
-async function transfer(from: Session, to: Session, goesOn: (blocks: number) => boolean = (blocks) => blocks < 8): Promise<void> {
+async function transfer(
+  from: Session,
+  to: Session,
+  goesOn: (blocks: number) => boolean | Promise<boolean> = (blocks) => blocks < 8,
+): Promise<void> {
   const [sent, received] = [createHash('sha1'), createHash('sha1')]
   using _receiver = to.receiveObject('blocks', async ({ stream }) => {
     for await (const chunk of stream) received.update(chunk)
   })
   async function* numbered(): AsyncGenerator<Uint8Array> {
-    for (let blocks = 0; goesOn(blocks); blocks += 1) {
+    for (let blocks = 0; await goesOn(blocks); blocks += 1) {
       const block = Buffer.concat([Buffer.from(String(blocks)), BLOCK])
       sent.update(block)
       yield block
@@ -93,7 +98,8 @@ describe.each(USABLE)('a session over %s', (kind) => {
     })
     expect(tcpBytes(a) - before).toBeGreaterThan(5_000_000)
     expect(a.stats()).toMatchObject({ streamsLost: 1, carrierProblems: { [kind]: expect.any(String) } })
-    await transfer(a, b, () => a.stats().carrier !== kind)
+    // The next attempt comes after a while, in which blocks go slowly.
+    await transfer(a, b, () => sleep(50, a.stats().carrier !== kind))
   })
 
   test('leaves a carrier alone that is no longer allowed', async () => {

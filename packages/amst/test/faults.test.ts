@@ -4,6 +4,7 @@ import { connect as connectTcp } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, listen } from '../src/index.ts'
 import { createAuthority } from './certificates.ts'
@@ -160,7 +161,7 @@ test('callers that send garbage or half a hello are cut in time, and the listene
   expect(session.peer.nodeId).toBe('b')
 })
 
-const SESSIONS = Number(process.env['DWCP_SESSIONS'] ?? 300)
+const SESSIONS = Number(process.env['DWCP_SESSIONS'] ?? (IS_WHOLE ? 300 : 100))
 
 test(`${SESSIONS} sessions opened, used and closed leave no descriptor behind, and no memory`, {
   timeout: 30_000 + SESSIONS * 60,
@@ -169,14 +170,19 @@ test(`${SESSIONS} sessions opened, used and closed leave no descriptor behind, a
   const tls = { a: await authority.credentials('a'), b: await authority.credentials('b') }
   const servers = [await listen({ nodeId: 'b', plaintext: true }), await listen({ nodeId: 'b', tls: tls.b })] as const
   onTestFinished(async () => void (await Promise.all(servers.map((server) => server.close()))))
+  const ends: WeakRef<object>[] = []
   for (const server of servers)
     void (async () => {
-      for await (const session of server) void (async () => void (await (await firstOf(session)).saveTo({ write: () => undefined })))()
+      for await (const session of server) {
+        ends.push(new WeakRef(session))
+        void (async () => void (await (await firstOf(session)).saveTo({ write: () => undefined })))()
+      }
     })()
   const bytes = randomBytes(10_000)
   const useOnce = async (isSealed: boolean): Promise<void> => {
     const security = isSealed ? { tls: tls.a } : { plaintext: true }
     const session = await connect(servers[isSealed ? 1 : 0].address, { nodeId: 'a', ...security, streams: 3 })
+    ends.push(new WeakRef(session))
     await session.send(bytes)
     await session.close()
   }
@@ -196,6 +202,12 @@ test(`${SESSIONS} sessions opened, used and closed leave no descriptor behind, a
   while ((await descriptors()) > before) await sleep(20)
   // Minima are compared, because garbage comes and goes. Some growth is allowed, because V8 compiles code for a while.
   expect(Math.min(...heap.slice(2)) - Math.min(...heap.slice(0, 2))).toBeLessThan(6 << 20)
+  const keptEnds = (): number => {
+    collectGarbage()
+    return ends.filter((end) => end.deref() !== undefined).length
+  }
+  // The loops that accept sessions still hold their last ones.
+  await expect.poll(keptEnds, { interval: 500 }).toBeLessThan(10)
 })
 
 /** Collects garbage without starting the whole process with --expose-gc. */

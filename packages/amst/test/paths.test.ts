@@ -33,15 +33,19 @@ const hostsOf = (session: Session): Readonly<Record<string, number>> => {
   return counts
 }
 
+const OBJECT = randomBytes(30_000_000)
+
 async function carry(from: Session, to: Session): Promise<void> {
-  const bytes = randomBytes(30_000_000)
-  const sending = from.send(bytes)
-  const parts: Uint8Array[] = []
+  const sending = from.send(OBJECT)
+  let [at, wrongParts] = [0, 0]
   const transfer = await firstOf(to)
-  for await (const part of transfer.stream) parts.push(part)
+  for await (const part of transfer.stream) {
+    if (!OBJECT.subarray(at, at + part.length).equals(part)) wrongParts += 1
+    at += part.length
+  }
   transfer.complete()
   await sending
-  expect(Buffer.concat(parts).equals(bytes)).toBe(true)
+  expect([at, wrongParts]).toEqual([OBJECT.length, 0])
 }
 
 describe.each(['plaintext', 'TLS 1.3'])('a listener with another address, over %s', (security) => {

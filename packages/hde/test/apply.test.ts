@@ -1,3 +1,4 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
@@ -63,7 +64,7 @@ describe.each(BACKENDS)('on %s', (backend) => {
           for (const side of [encoder, decoder, other]) side.close()
         },
       ),
-      { numRuns: 20 },
+      { numRuns: IS_WHOLE ? 20 : 10 },
     )
   })
 

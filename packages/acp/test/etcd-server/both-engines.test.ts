@@ -1,6 +1,7 @@
 // The API's promises, tested for the store in a log and over a real etcd. Revisions start at different numbers in etcd, so tests count them
 // from the one before the test.
 import { isDwcpError, systemClock } from '@dwcp/interface'
+import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Condition } from '../../src/kv/command.js'
@@ -74,7 +75,7 @@ test.skipIf(!isInstalled)('random transactions have the same outcome over both',
         expect(got).toEqual(expected)
       }
     }),
-    { numRuns: 60 },
+    { numRuns: IS_WHOLE ? 60 : 30 },
   )
 })
 

@@ -1,3 +1,4 @@
+import { IS_WHOLE } from '@dwcp/sim'
 import { beforeAll, expect, test } from 'vitest'
 import { bytesBase, createDeltaDecoder, createDeltaEncoder, type DeltaBase, inspectDelta } from '../index.js'
 import { WINDOW_BYTES } from './bounds.js'
@@ -67,8 +68,9 @@ test('content that has moved is no image of a memory', async () => {
 
 test('a damaged one is refused wherever it is cut or changed', async () => {
   const decode = (bytes: Uint8Array): Promise<Buffer> => joined(createDeltaDecoder().decode(bytes, { base: bytesBase(older) }))
-  for (let step = 0; step < 12; step += 1) {
-    const at = Math.floor((step * (delta.length - 1)) / 11)
+  const steps = IS_WHOLE ? 12 : 6
+  for (let step = 0; step < steps; step += 1) {
+    const at = Math.floor((step * (delta.length - 1)) / (steps - 1))
     const changed = Buffer.from(delta)
     changed[at] = (changed[at] ?? 0) ^ 0x10
     await expect(decode(changed), `changed at ${at}`).rejects.toMatchObject({ code: expect.stringMatching(/^ERR_HDE_/) })

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { watch } from 'node:fs'
-import { chmod, lstat, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdtemp, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 
 let home: string
@@ -103,6 +103,16 @@ test('what fails leaves nothing behind, and nothing is replaced unasked', async 
   const { status, stderr } = await run('delta', 'encode', newer, '-o', older)
   expect([status, stderr]).toEqual([2, expect.stringContaining('--force')])
   expect((await readFile(older)).equals(content)).toBe(true)
+})
+
+test('a delta is closed again if the output is refused', async () => {
+  const delta = join(home, 'unread.delta')
+  await run('delta', 'encode', newer, '-o', delta)
+  await using file = await open(delta)
+  // The spy keeps the stream, which the garbage collector would otherwise close.
+  using streams = vi.spyOn(Object.getPrototypeOf(file), 'createReadStream')
+  expect((await run('delta', 'decode', delta, '-o', older)).status).toBe(2)
+  await expect.poll(() => streams.mock.results.map(({ value }) => value.closed)).toEqual([true])
 })
 
 test('an output may have the longest name there is, and one that is replaced keeps its permissions and the links to it', async () => {

@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises'
-import { writeWholeFile } from '@dwcp/base'
+import type { Readable } from 'node:stream'
+import { disposable, writeWholeFile } from '@dwcp/base'
 import {
   createDeltaDecoder,
   createDeltaEncoder,
@@ -81,6 +82,8 @@ export async function decodeFile(path: string, { base: paths, output: outputPath
     display.amount(progress.rawBytes, progress.targetBytes)
   }
   const frames = await openParts(path)
+  // If the output is refused, nobody reads the file, and so nothing else closes it.
+  using _frames = path === STANDARD_STREAM ? undefined : disposable(() => frames.destroy())
   await writeWhole(outputPath, createDeltaDecoder().decode(frames, { base, signal, onProgress }), force)
   display.end()
   const totalMs = performance.now() - startedMs
@@ -126,7 +129,7 @@ async function writeWhole(path: string, parts: AsyncIterable<Uint8Array>, force 
   await writeWholeFile(requireUtf8(path), parts, { force, refuse: usageError })
 }
 
-async function openParts(path: string): Promise<AsyncIterable<Uint8Array>> {
+async function openParts(path: string): Promise<Readable> {
   return path === STANDARD_STREAM ? process.stdin : (await open(requireUtf8(path))).createReadStream({ highWaterMark: READ_BYTES })
 }
 

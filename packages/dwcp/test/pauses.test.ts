@@ -11,7 +11,7 @@ import { Witness } from './witness.ts'
 const STANDSTILL_MS = 3_000
 
 describe.concurrent('a process that stands still for 3 s in the middle of a migration and goes on', () => {
-  for (const side of ['source', 'target'] as const) {
+  for (const side of shareOf('paused sides', ['source', 'target'] as const, 1)) {
     for (const phase of shareOf(side, ['copying', 'stopped', 'transferring', 'starting'] as const, 1)) {
       test(`as the ${side}, from ${phase} on: costs time and nothing else`, { timeout: 120_000 }, async ({ expect, onTestFinished }) => {
         const fleet = await NodeFleet.open()

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { setTimeout as wait } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
+import { IS_WHOLE } from '@dwcp/sim'
 import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient, kv, loadWorkload, type WorkloadClient } from '../../src/index.ts'
@@ -65,7 +66,7 @@ test(`requests are carried out once and in order through moves, lost answers and
   await nodes[0]?.run(await loadWorkload('kv'), { id: workload })
   const options = { nodes: relays.map(({ address }) => address), id: 'shared', resendMs: 20 }
   const running = load([await stage.client([], options), await stage.client([], options)], below)
-  for (let round = 0; round < 4; round++) {
+  for (let round = 0; round < (IS_WHOLE ? 4 : 2); round++) {
     await running.advance()
     const [from, to] = round % 2 === 0 ? nodes : nodes.toReversed()
     const losing = wait(below(60)).then(() => Promise.all(relays.map((relay) => relay.loseAnswers())))
@@ -84,7 +85,7 @@ test(`requests are carried out once and in order through moves, lost answers and
   await durable.finish()
 })
 
-test.runIf(process.env['DWCP_WHOLE'] === '1')(`… and through kills and take-overs (seed ${SEED})`, { timeout: 900_000 }, async () => {
+test.runIf(IS_WHOLE)(`… and through kills and take-overs (seed ${SEED})`, { timeout: 900_000 }, async () => {
   const random = seededRandom(SEED)
   const below = (bound: number): number => Math.floor(random() * bound)
   const members = ['a', 'b', 'c']

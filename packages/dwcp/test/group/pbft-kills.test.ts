@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type Chance, openChance } from '../chance.ts'
 import type { Clients } from './clients.ts'
@@ -33,36 +34,43 @@ async function strike(fleet: GroupFleet, chance: Chance, fault: (typeof FAULTS)[
   }
 }
 
-test('four processes that are killed, paused and cut off while they switch protocols keep one store', {
-  timeout: SECONDS * 1000 + 120_000,
-}, async () => {
-  await using bundle = await bundleMember()
-  const chance = openChance()
-  const pbft = generateKeyPairSync('ed25519', {
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  })
-  const fleet = await GroupFleet.open(bundle.program, IDS, { pbft })
-  await fleet.relayLinks()
-  const nextFault = chance.deck(FAULTS)
-  const reached = new Set<string>()
-  const switchProtocol = async (): Promise<string> => {
-    const id = chance.pick(IDS)
-    const protocol = (await fleet.status(id))?.protocol === 'pbft' ? 'raft' : 'pbft'
-    // A fault may interrupt the switch, which then takes place or not.
-    const answer = await fleet.member(id).ask({ kind: 'switch', protocol }).catch(String)
-    if (answer !== undefined) return `unsure switch to ${protocol} (${typeof answer === 'string' ? answer : 'killed'})`
-    reached.add(protocol)
-    return `switch to ${protocol}`
-  }
-  const cause = async (clients: Clients): Promise<string> => {
-    // The group must have recovered from the last fault, or the history would be mostly empty.
-    await expect.poll(() => clients.answers, { timeout: 60_000 }).toBeGreaterThan(clients.answers + 50)
-    const [fault, isSwitching, delayMs] = [nextFault(), chance.fraction() < 0.5, chance.fraction() * 200]
-    // A switch needs all members, so faults often spoil it. The first one in each direction is left alone, which keeps a short run short.
-    const before = reached.size < 2 && (await switchProtocol())
-    const [during] = await Promise.all([!before && isSwitching && switchProtocol(), wait(delayMs).then(() => strike(fleet, chance, fault))])
-    return [before, fault, during].filter(Boolean).join(' and ')
-  }
-  await checkUnderFaults(fleet, chance, cause, () => reached.size === 2)
-})
+test.runIf(IS_WHOLE)(
+  'four processes that are killed, paused and cut off while they switch protocols keep one store',
+  {
+    timeout: SECONDS * 1000 + 120_000,
+  },
+  async () => {
+    await using bundle = await bundleMember()
+    const chance = openChance()
+    const pbft = generateKeyPairSync('ed25519', {
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    })
+    const fleet = await GroupFleet.open(bundle.program, IDS, { pbft })
+    await fleet.relayLinks()
+    const nextFault = chance.deck(FAULTS)
+    const reached = new Set<string>()
+    const switchProtocol = async (): Promise<string> => {
+      const id = chance.pick(IDS)
+      const protocol = (await fleet.status(id))?.protocol === 'pbft' ? 'raft' : 'pbft'
+      // A fault may interrupt the switch, which then takes place or not.
+      const answer = await fleet.member(id).ask({ kind: 'switch', protocol }).catch(String)
+      if (answer !== undefined) return `unsure switch to ${protocol} (${typeof answer === 'string' ? answer : 'killed'})`
+      reached.add(protocol)
+      return `switch to ${protocol}`
+    }
+    const cause = async (clients: Clients): Promise<string> => {
+      // The group must have recovered from the last fault, or the history would be mostly empty.
+      await expect.poll(() => clients.answers, { timeout: 60_000 }).toBeGreaterThan(clients.answers + 50)
+      const [fault, isSwitching, delayMs] = [nextFault(), chance.fraction() < 0.5, chance.fraction() * 200]
+      // A switch needs all members, so faults often spoil it. The first one in each direction is left alone, which keeps a short run short.
+      const before = reached.size < 2 && (await switchProtocol())
+      const [during] = await Promise.all([
+        !before && isSwitching && switchProtocol(),
+        wait(delayMs).then(() => strike(fleet, chance, fault)),
+      ])
+      return [before, fault, during].filter(Boolean).join(' and ')
+    }
+    await checkUnderFaults(fleet, chance, cause, () => reached.size === 2)
+  },
+)

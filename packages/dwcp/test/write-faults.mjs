@@ -16,9 +16,9 @@ const die = () => process.kill(process.pid, 'SIGKILL')
 
 function counted(name, act, half) {
   return async function (...parameters) {
-    // Only the journal's directory counts. The shared state is written at moments that gossip chooses.
+    // Only the journal counts. The shared state and the addresses of peers are written at moments that the network chooses.
     const path = this?.fd >= 0 ? readlinkSync(`/proc/self/fd/${this.fd}`) : String(parameters[0])
-    if (!/\/(ownership|journal)(\/|$)/.test(path)) return act.apply(this, parameters)
+    if (!/\/(ownership|journal)(\/|$)/.test(path) || path.includes('addresses.json')) return act.apply(this, parameters)
     const mine = ++done
     names.push(name)
     const isFailing = failure !== undefined && mine >= failure.at && mine < failure.at + failure.count

@@ -100,7 +100,10 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   const stored = (await (await control.store).range({ prefix: 'dwcp/' })).entries.map(({ value }) => Buffer.from(value).toString()).join()
   expect([stored.includes(name), stored.includes(token)]).toEqual([true, false])
 
+  // Without the pause, the vote could be taken away again before the call has seen that it was given.
+  await control.setPaused(true)
   await node.group.reconfigure({ add: [one] })
+  await control.setPaused(false)
   await eventually(() => expect(node.group.status().members).toMatchObject({ incoming: ['a'], outgoing: [] }))
 
   // A move from one spot machine to the other leaves a copy behind, which must not take the place of the one on a.
@@ -115,7 +118,7 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   // The last machine has the only other copy of x, so it stays until x needs none.
   await eventually(() => expect([...members.keys()]).toEqual(['a', other]))
   expect(Buffer.from(kv.decode((await node.request('x', kv.get('key'))).payload).value ?? []).toString()).toBe('kept')
-  await control.delete('x')
+  await control.delete('x', { wait: true })
   await eventually(async () => expect((await cost()).machines).toEqual([]))
   using trust = await openTrustStore(identity)
   expect([[...members.keys()], node.group.status().members.learners, trust.list().members.length]).toEqual([['a'], [], 1])

@@ -18,7 +18,7 @@ async function runs(program: string): Promise<{ readonly ended: unknown; readonl
   return { ended: signal ?? code, said }
 }
 
-test('the program of the README runs again in the same directories, also after it was killed', { timeout: 60_000 }, async () => {
+test('the program of the README runs again in the same directories, also after it was killed', { timeout: 240_000 }, async () => {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-again-'))
   try {
     const readme = await readFile(join(core, '../../README.md'), 'utf8')

@@ -1,5 +1,4 @@
-// Computes the line coverage of each package, from what vitest saw in its own processes and what ran in the threads and processes that
-// tests start.
+// Computes the line coverage of each package, from what vitest saw in its own processes and what ran in the processes that tests start.
 import { join, sep } from 'node:path'
 import { packages } from './workspace.mjs'
 

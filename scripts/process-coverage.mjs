@@ -1,5 +1,5 @@
-// Finds the lines that ran outside vitest's own processes. Worker threads and child processes that the tests start run the built files, and
-// V8 reports what ran there (see vitest.setup.ts). Source maps lead from there back to the sources.
+// Finds the lines that ran outside vitest's own processes. The processes that tests start run the built files, and V8 reports what ran there
+// (see vitest.setup.ts). Source maps lead from there back to the sources.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { SourceMap } from 'node:module'
 import { dirname, join, resolve, sep } from 'node:path'

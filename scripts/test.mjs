@@ -9,7 +9,7 @@ import { linesRunElsewhere } from './process-coverage.mjs'
 import { slowestFiles } from './slowest-files.mjs'
 import { offlineEnv, readJson, root, show } from './workspace.mjs'
 
-/** How long a run may take on two cores. A longer one prints a warning. */
+/** How long a run may take on two cores. A longer one prints a warning, unless it is of the long forms. */
 const LIMIT_MINUTES = 12
 
 const startMs = performance.now()
@@ -57,7 +57,7 @@ const { passed, failed, reasons, skipped } = count(report)
 console.log(slowestFiles(report.testResults))
 const minutes = (performance.now() - startMs) / 60_000
 console.log(`the cores were idle for ${((idleMs() - idleMsAtStart) / 1000).toFixed(0)} of ${(minutes * 60).toFixed(0)} s`)
-if (isWhole && minutes > LIMIT_MINUTES)
+if (isWhole && process.env['DWCP_WHOLE'] !== '1' && minutes > LIMIT_MINUTES)
   console.log(`warning: the tests took ${minutes.toFixed(1)} minutes, and ${LIMIT_MINUTES} are the limit: make the slowest files quicker`)
 console.log(`DWCP_SEED=${seed} draws the same faults and mutants again`)
 for (const name of skipped) console.log(`skipped: ${name}`)

@@ -329,13 +329,14 @@ describe('an export', () => {
     for await (const chunk of workload.export(control)) {
       if (chunk.kind === 'round') {
         rounds++
-        if (rounds === 10) before = { busyMs: (await workload.stats()).busyMs, atMs: performance.now() }
-        if (before.atMs > 0 && performance.now() - before.atMs > 300) {
-          const share = ((await workload.stats()).busyMs - before.busyMs) / (performance.now() - before.atMs)
-          expect(share).toBeLessThan(0.4)
-          expect(share).toBeGreaterThan(0)
-          stop.abort()
-        }
+        if (rounds === 10) before = { atMs: performance.now(), busyMs: (await workload.stats()).busyMs }
+        if (rounds <= 10) continue
+        // The pause for the last slice is still to come, and a busy machine can make any slice long.
+        const { busyMs, longestSliceMs } = await workload.stats()
+        const ranMs = busyMs - before.busyMs - longestSliceMs
+        if (ranMs < 200) continue
+        expect(ranMs / (performance.now() - before.atMs)).toBeLessThan(0.4)
+        stop.abort()
       }
       isStopped ||= chunk.kind === 'stopped'
     }

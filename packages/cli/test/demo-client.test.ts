@@ -2,8 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { connectClient, type DwcpNode, startNode } from '@dwcp/core'
 import { loadWorkload } from '@dwcp/core/samples'
+import { reservePort } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type ControlCaller, createCaller } from '../src/control/call.ts'
 import { runClientProcess } from '../src/demo/client-process.ts'
@@ -77,6 +79,14 @@ test('talks to every workload, counts, and proves all of their state', async () 
   expect(whole.latencyMs.p50).toBeGreaterThan(0)
   caller.close()
   await ended
+})
+
+test('the client gives up a request at once when the demo is gone', async () => {
+  const [input, output] = [new PassThrough(), new PassThrough()]
+  const args = { nodes: [`127.0.0.1:${await reservePort()}`], plaintext: true, order: planWorkloads({ workload: 'kv' })[0]?.order }
+  input.end(`${JSON.stringify({ id: 1, op: 'begin', args })}\n`)
+  const [answer] = await Promise.all([text(output), runClientProcess({ input, output })])
+  expect(JSON.parse(answer)).toMatchObject({ id: 1, error: { code: 'ERR_CLI_INTERRUPTED' } })
 })
 
 test('a plan refuses amounts out of range and has what was asked for, the main workload first', () => {

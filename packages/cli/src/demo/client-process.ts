@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { Readable, Writable } from 'node:stream'
+import { finished, type Readable, type Writable } from 'node:stream'
 import { type ControlArguments, type ControlHandler, serveControl } from '@dwcp/base'
 import { connectClient, type WorkloadClient } from '@dwcp/core'
 import { hasFields } from '../control/call.js'
@@ -71,8 +71,9 @@ export async function runClientProcess(stream: { readonly input: Readable; reado
     verify: (args, { emit }) => found(args).verify(throttleProgress(emit)),
     end: async () => Tally.together(await Promise.all([...clients.values()].map((client) => client.end()))),
   }
+  // The serving ends only after its operations, and those would wait for the answers of nodes that are gone too.
+  finished(stream.input, { writable: false }, () => demoEnded.abort(cliError('ERR_CLI_INTERRUPTED', 'the demo has ended')))
   await serveControl(stream, handlers)
-  demoEnded.abort(cliError('ERR_CLI_INTERRUPTED', 'the demo has ended'))
   for (const connection of connections) await connection.close()
 }
 

@@ -3,14 +3,14 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { IS_WHOLE, reservePort } from '@dwcp/sim'
+import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasChromium, launchChromium } from './chromium.ts'
 
 const START = join(import.meta.dirname, '..', '..', '..', 'examples', 'board', 'start.mjs')
 const WAIT = { timeout: 60_000 }
 
-test.runIf(IS_WHOLE && hasChromium)('the page of the example goes on after kill -9 of its node', { timeout: 180_000 }, async () => {
+test.skipIf(!hasChromium)('the page of the example goes on after kill -9 of its node', { timeout: 180_000 }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-board-'))
   const example = spawn(process.execPath, [START, '--dir', directory, '--node-port', String(await reservePort())], {
     stdio: ['ignore', 'pipe', 'inherit'],

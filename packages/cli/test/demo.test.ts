@@ -82,7 +82,7 @@ test('demo tells a person the same, without colours where no terminal is', { tim
   expect(stdout).not.toContain('\u001B')
 })
 
-test.runIf(IS_WHOLE)('demo --burst rents a process for a workload, and gives it back', { timeout: 120_000 }, async () => {
+test('demo --burst rents a process for a workload, and gives it back', { timeout: 120_000 }, async () => {
   const { status, stdout } = await run('demo', '--burst')
   expect(stdout).toMatch(/order burst-\w+: shop\/report finds no room, and small .* shop +0\.0500 .*give back.*and no machine is left/s)
   expect([status, await readdir(tmpdir())]).toEqual([0, []])
@@ -141,7 +141,7 @@ test('amounts out of range are refused before anything starts', async () => {
   await expect(runDemo({ signal: AbortSignal.abort(new Error('too late')) })).rejects.toThrow('too late')
 })
 
-test.runIf(IS_WHOLE)('--link runs in the WAN lab where that can be, and says why where it cannot', { timeout: 60_000 }, async () => {
+test('--link runs in the WAN lab where that can be, and says why where it cannot', { timeout: 60_000 }, async () => {
   const result = await run(
     'demo',
     '--link',

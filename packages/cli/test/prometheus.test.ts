@@ -5,14 +5,13 @@ import { join } from 'node:path'
 import { kv } from '@dwcp/core'
 import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
-import { IS_WHOLE, reservePort } from '@dwcp/sim'
+import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { run } from './command-line.ts'
 import { LONG, openHome, startIn } from './durable-nodes.ts'
 
 const isInstalled = spawnSync('promtool', ['--version']).status === 0
 if (!isInstalled) console.warn('\nNOT TESTED WITH PROMETHEUS: apt-get install prometheus\n')
-const isExpected = isInstalled || process.env['CI'] === 'true'
 
 const WAIT = { timeout: 60_000, interval: 200 }
 const DAY_MS = 86_400_000
@@ -52,7 +51,7 @@ async function startPrometheus(home: string, targets: readonly string[], rules: 
   }
 }
 
-test.runIf(IS_WHOLE && isExpected)('Prometheus answers the dashboard, and raises the alerts', LONG, async () => {
+test.skipIf(!isInstalled && process.env['CI'] !== 'true')('Prometheus answers the dashboard, and raises the alerts', LONG, async () => {
   const home = await openHome()
   const promtool = (input: string, ...words: readonly string[]) => spawnSync('promtool', ['check', ...words], { input, encoding: 'utf8' })
   const rules = (await run('telemetry', 'rules')).stdout

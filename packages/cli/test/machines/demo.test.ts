@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { IS_WHOLE, shareOf } from '@dwcp/sim'
+import { shareOf } from '@dwcp/sim'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { MachineDemoReport } from '../../src/demo/machine-demo.ts'
 import { buildGuest } from '../../src/guest.ts'
@@ -28,7 +28,7 @@ function commandsIn(folder: string): readonly string[] {
   })
 }
 
-test.runIf(IS_WHOLE && canRunGuest)('demo --vm moves a guest there and back, proves it, and leaves nothing behind', PATIENT, async () => {
+test.skipIf(!canRunGuest)('demo --vm moves a Linux guest there and back, proves it, and leaves nothing behind', PATIENT, async () => {
   const result = await run('demo', '--vm', '--json', '--downtime', '5s')
   expect({ status: result.status, stderr: result.stderr }).toEqual({ status: 0, stderr: '' })
   const report = lastObject(result) as unknown as MachineDemoReport

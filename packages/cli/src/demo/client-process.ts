@@ -71,7 +71,7 @@ export async function runClientProcess(stream: { readonly input: Readable; reado
     verify: (args, { emit }) => found(args).verify(throttleProgress(emit)),
     end: async () => Tally.together(await Promise.all([...clients.values()].map((client) => client.end()))),
   }
-  // The serving ends only after its operations, and those would wait for the answers of nodes that are gone too.
+  // `serveControl` waits for open operations, so their requests must be aborted first: the nodes end with the demo and never answer.
   finished(stream.input, { writable: false }, () => demoEnded.abort(cliError('ERR_CLI_INTERRUPTED', 'the demo has ended')))
   await serveControl(stream, handlers)
   for (const connection of connections) await connection.close()

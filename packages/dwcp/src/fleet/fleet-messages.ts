@@ -34,8 +34,10 @@ export interface NodeMetadata {
   readonly kinds?: readonly string[]
   /** Which orders for flags it has, and which of its components behave as in v1. A node without this knows neither `flags` nor `trace`. */
   readonly flags?: { readonly digest: string; readonly v1: number }
-  /** Whether it keeps a workload stopped that is being handed over to another cluster. */
+  /** Tells nodes of 3.0.0 what `level` tells later ones: that it keeps a workload stopped during a hand-over. */
   readonly holds?: boolean
+  /** How many features it knows. Only `supports` reads this. */
+  readonly level?: number
   /** For people only: nothing is decided by it. */
   readonly version?: string
 }
@@ -131,6 +133,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     kinds: v.exactOptional(v.array(Name)),
     flags: v.exactOptional(v.object({ digest: v.string(), v1: Amount })),
     holds: v.exactOptional(v.boolean()),
+    level: v.exactOptional(Amount),
     version: v.exactOptional(Name),
   }),
 )

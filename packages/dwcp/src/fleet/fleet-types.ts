@@ -2,6 +2,7 @@ import type { Address, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain,
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { Feature } from './features.js'
 
 /** What a node offers to workloads, or what a workload reserves. */
 export interface NodeResources {
@@ -120,6 +121,8 @@ export interface NodeFleet {
   workloads(): readonly FleetWorkload[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
+  /** Whether a node's version understands a feature. It is false for a node of which nothing is known. */
+  supports(node: NodeId, feature: Feature): boolean
   /** Reports changes until the node closes. Rejects with the signal's reason. */
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<FleetChange>
   /**

@@ -7,6 +7,7 @@ import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
+import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload } from './fleet-types.js'
 
@@ -137,6 +138,10 @@ export class FleetView implements Disposable {
   metadata(node: NodeId): NodeMetadata | undefined {
     const member = this.#parts.membership.member(node)
     return node === this.#self ? this.#parts.ownMetadata() : member && parseMetadata(member.metadata)
+  }
+
+  supports(node: NodeId, feature: Feature): boolean {
+    return supports(this.metadata(node), feature)
   }
 
   /** Reports that the record of that key has changed. */

@@ -31,8 +31,7 @@ export function backupAccess(
       if (grant === undefined || grant.ended !== undefined) return false
       const { owner } = grant
       if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
-      // The version that began to announce its flags is the first that knows this call.
-      if (owner !== id && fleet.view.metadata(owner)?.flags === undefined)
+      if (!fleet.view.supports(owner, 'checkpoints'))
         throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
       return fleet.checkpoints.fetch(owner, workload, sink, signal)
     },

@@ -11,10 +11,7 @@ import type { Runtime } from './runtime.js'
 export function handOverAccess(runtime: Runtime, fleet: FleetParts): HandOverAccess {
   return {
     holdKey: (workload) => HOLD_PREFIX + workload,
-    obeysHolds(member) {
-      const metadata = fleet.view.metadata(member)
-      return metadata && metadata.holds === true
-    },
+    obeysHolds: (member) => fleet.view.metadata(member) && fleet.view.supports(member, 'holds'),
     carryWith(carry, overflow) {
       fleet.scheduler.federation = { carry, overflow }
       return disposable(() => void (fleet.scheduler.federation = undefined))

@@ -6,6 +6,7 @@ import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
+import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
@@ -139,7 +140,17 @@ export function metadataOf({ flags, group, kinds, options, room }: NodeContext):
   const hasJoined = (options.join ?? []).length > 0
   const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
   const obeyed = { digest: flags.digest, v1: v1Mask(flags.status.flags, options.id) }
-  return { capacity, free: room.free(), labels, kinds: kinds.names, ...roles, flags: obeyed, holds: true, ...ownBuild() }
+  return {
+    capacity,
+    free: room.free(),
+    labels,
+    kinds: kinds.names,
+    ...roles,
+    flags: obeyed,
+    holds: true,
+    level: FEATURE_LEVEL,
+    ...ownBuild(),
+  }
 }
 
 function workloadsHere(

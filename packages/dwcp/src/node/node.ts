@@ -100,6 +100,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       changes: (options) => view.changes.listen(checkListening(options)),
       ...orders,
       setDraining,
+      supports: (member, feature) => view.supports(member, feature),
     },
     operations: {
       list: () => operations.list(),

@@ -289,7 +289,7 @@ export class Scheduler {
         if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
         throw error
       })
-    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: view.metadata(node)?.kinds === undefined, signal }, call))
+    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: !view.supports(node, 'images'), signal }, call))
     await this.awaitNews(workload, node)
     const address = network.peers.lookup(node)[0]
     return { id: workload, state: 'running', epoch, owner: node, ...withoutUndefined({ address, kind: needs.kind }) }
@@ -343,7 +343,7 @@ export class Scheduler {
     }
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
-      if (trace !== undefined && view.isAlive(target) && view.metadata(target)?.flags !== undefined)
+      if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))
         await calls.call(target, { kind: 'trace', workload: workload.id, trace }, options.signal).catch(() => undefined)
       return migrator.migrate(workload, target, {
         ...options,

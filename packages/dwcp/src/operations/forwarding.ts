@@ -31,8 +31,7 @@ export async function forwardOrHandle(
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {
     const request = await forwarding.request(args, context, owner)
-    // The version that began to announce its kinds is the first that takes these orders.
-    if (request.kind !== 'migrate' && fleet.view.metadata(owner)?.kinds === undefined) {
+    if (request.kind !== 'migrate' && !fleet.view.supports(owner, 'forwarded-orders')) {
       const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it, or give the order there`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }

@@ -1,0 +1,33 @@
+/**
+ * What nodes of some version do not understand. A node announces how many of these it knows, as its level, because its membership record
+ * has no room for names. So a new feature is appended, and a released one is never moved or removed.
+ */
+const FEATURES = [
+  // It takes `end`, `revive` and `upgrade` from other nodes.
+  'forwarded-orders',
+  // It starts a workload from an image that was sent beforehand.
+  'images',
+  // It takes the context of a migration's trace.
+  'traces',
+  // It sends checkpoints for a backup.
+  'checkpoints',
+  // It describes its links and its certificate for an audit.
+  'security-reports',
+  // It keeps a workload stopped that is being handed over to another cluster. This is the last feature of 3.0.0.
+  'holds',
+  // It announces its level.
+  'levels',
+] as const
+
+/** Something that a node understands from some version on. */
+export type Feature = (typeof FEATURES)[number]
+
+/** The level that this version announces. */
+export const FEATURE_LEVEL: number = FEATURES.length
+
+/** Whether the node that has announced `metadata` understands a feature. A node that has announced nothing understands none. */
+export function supports(metadata: { readonly holds?: boolean; readonly level?: number } | undefined, feature: Feature): boolean {
+  // Of the versions without a level, only 3.0.0 announces `holds`.
+  const level = metadata?.level ?? (metadata?.holds === true ? FEATURES.indexOf('levels') : 0)
+  return FEATURES.indexOf(feature) < level
+}

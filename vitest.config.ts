@@ -5,6 +5,9 @@ import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 /** Tests that measure times or rates of the machine: they run one at a time, when all others are done. */
 const ALONE = '**/*.alone.test.ts'
 
+/** Tests that start many processes or virtual machines. They have a command of their own, `test:scenarios`. */
+const SCENARIOS = '**/*.scenario.test.ts'
+
 /** These have commands of their own, `test:manual` and `check:deps`, so that `npm test` keeps its time. */
 const MANUAL = ['scripts/manual.test.ts', 'scripts/examples.test.ts']
 const GATES = ['scripts/deps.test.ts', 'scripts/core-types.test.ts']
@@ -40,9 +43,10 @@ export default defineConfig({
           ...shared,
           name: 'packages',
           include: ['packages/*/{src,test,training}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ALONE],
+          exclude: [...configDefaults.exclude, ALONE, SCENARIOS],
         },
       },
+      { ssr, test: { ...shared, name: 'scenarios', include: [`{packages/*/test,benchmarks/suites}/${SCENARIOS}`] } },
       { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES] } },
       { test: { ...scripts, name: 'manual', include: MANUAL } },
       { test: { ...scripts, name: 'gates', include: GATES } },

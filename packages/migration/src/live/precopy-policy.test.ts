@@ -70,6 +70,19 @@ describe('the round policy', () => {
     expect(second.downtimeMsPredicted).toBeLessThan(20)
   })
 
+  test.each([
+    { path: 'a fast path on a busy host', firstWireBytes: 60 * MIB, roundBytes: 100 << 10, action: 'stop' },
+    { path: 'the same with a tiny round', firstWireBytes: 60 * MIB, roundBytes: 8 << 10, action: 'stop' },
+    { path: 'a slow path whose target had the first pass', firstWireBytes: 500 << 10, roundBytes: 100 << 10, action: 'continue' },
+  ])('pays the fixed cost of a small round once, and its bytes each: $path', ({ firstWireBytes, roundBytes, action }) => {
+    const decide = createPrecopyPolicy({ ...OPTIONS, downtimeMs: 300, fixedPauseMs: 30 })
+    const facts = { dirtyBytesPerSecond: 37 << 10, rttMs: 1, slowerRatio: 1 }
+    decide({ ...facts, remainingBytes: 300 << 10, roundBytes: 60 * MIB, roundWireBytes: firstWireBytes, roundMs: 1_000 })
+    const small = { ...facts, remainingBytes: 283 << 10, roundMs: 200 }
+    decide({ ...small, roundBytes: 70 << 10, roundMs: 900 })
+    expect(decide({ ...small, roundBytes }).action).toBe(action)
+  })
+
   test('where the path may become slower, goes on while less is left each time and waits a while for a better moment, and neither slows the workload down for that nor gives up', () => {
     const stops = (slowerRatio: number): number => {
       const decide = createPrecopyPolicy(OPTIONS)

@@ -8,6 +8,8 @@ export interface RoundMeasurements {
   /** State that this round sent, without pages of zeros, and the time until the target had all of it. */
   readonly roundBytes: number
   readonly roundMs: number
+  /** What those bytes were encoded to. @defaultValue `roundBytes` */
+  readonly roundWireBytes?: number
   readonly rttMs: number
   /** By which factor the path is slower than expected in one case of ten. 1 if there is no forecast. */
   readonly slowerRatio: number
@@ -34,6 +36,8 @@ const FIXED_DOWNTIME_MS = 3
 const FURTHER_ROUND_TRIPS = 1
 /** A round with fewer bytes measures the latency of the path and not its rate. */
 const MEASURABLE_BYTES = 64 * 1024
+/** A round with fewer bytes may consist mostly of costs that every round has, such as waiting for a busy host. */
+const LARGE_ROUND_BYTES = 4 * 1024 * 1024
 /** A round converges if it leaves at most this share of what the round before it left. */
 const CONVERGING_RATIO = 0.8
 /** The shares of its running time that the workload gives up, one step after the other. */
@@ -59,7 +63,7 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
   for (const name of ['downtimeMs', 'maxRounds'] as const) checkNumber(name, options[name], { min: 0, max: Number.POSITIVE_INFINITY })
   const { fixedPauseMs = FIXED_DOWNTIME_MS } = options
   let rounds = 0
-  let msPerByte = 0
+  const predictCarryMs = createCarryModel(options.fixedPauseMs ?? 0)
   let extra = 0
   let patient = 0
   let step = 0
@@ -67,14 +71,7 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
   let stalled = 0
   return (facts) => {
     rounds++
-    const measurable = facts.roundBytes >= MEASURABLE_BYTES
-    // A workload that is slow to stop also spends time on each round that does not depend on its bytes.
-    const overheadMs = Math.min(options.fixedPauseMs ?? 0, facts.roundMs / 2)
-    if (measurable) msPerByte = Math.max(0, facts.roundMs - facts.rttMs - overheadMs) / facts.roundBytes
-    // A round of few bytes says nothing about the rate. A last round of as few bytes takes as long as it did.
-    const carryMs = measurable
-      ? facts.rttMs + facts.remainingBytes * msPerByte
-      : facts.roundMs + Math.max(0, facts.remainingBytes - MEASURABLE_BYTES) * (msPerByte || facts.roundMs / MEASURABLE_BYTES)
+    const carryMs = predictCarryMs(facts)
     const downtimeMsPredicted = fixedPauseMs + carryMs
     const fits = downtimeMsPredicted <= options.downtimeMs
     const latencyMs = fixedPauseMs + (1 + FURTHER_ROUND_TRIPS) * facts.rttMs
@@ -109,6 +106,28 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
       return { action: 'give-up', downtimeMsPredicted, reason: explain(facts, downtimeMsPredicted, options, rounds) }
     }
     return { action: 'continue', downtimeMsPredicted, throttleRatio: THROTTLE_STEPS[step] ?? 0 }
+  }
+}
+
+/**
+ * Predicts after each round how long it would take to carry what is left. As many bytes as the round had take as long as it did. Further
+ * ones cost what they did in the last large round, since the fixed cost of a round is paid once.
+ */
+function createCarryModel(fixedPauseMs: number): (facts: RoundMeasurements) => number {
+  let msPerByte = 0
+  let large: { readonly msPerByte: number; readonly wireRatio: number } | undefined
+  return ({ remainingBytes, roundBytes, roundMs, roundWireBytes = roundBytes, rttMs }) => {
+    const isMeasurable = roundBytes >= MEASURABLE_BYTES
+    // A workload that is slow to stop also spends time on each round that does not depend on its bytes.
+    const overheadMs = Math.min(fixedPauseMs, roundMs / 2)
+    if (isMeasurable) msPerByte = Math.max(0, roundMs - rttMs - overheadMs) / roundBytes
+    const wireRatio = Math.max(1, roundWireBytes) / Math.max(1, roundBytes)
+    if (roundBytes >= LARGE_ROUND_BYTES) large = { msPerByte, wireRatio }
+    // The large round may have been quick only because the target had most of its pages.
+    const largeMsPerByte = large ? large.msPerByte * Math.max(1, wireRatio / large.wireRatio) : Number.POSITIVE_INFINITY
+    const furtherMsPerByte = Math.min(largeMsPerByte, msPerByte || roundMs / MEASURABLE_BYTES)
+    const furtherMs = Math.max(0, remainingBytes - Math.max(roundBytes, MEASURABLE_BYTES)) * furtherMsPerByte
+    return (isMeasurable ? rttMs + Math.min(remainingBytes, roundBytes) * msPerByte : roundMs) + furtherMs
   }
 }
 

@@ -198,6 +198,7 @@ export class StateSender {
       remainingBytes,
       dirtyBytesPerSecond: chunk.dirtyBytesPerSecond,
       roundBytes: this.#roundRawBytes - this.#roundZeroBytes,
+      roundWireBytes: this.#wireBytes - this.#earlierWireBytes,
       roundMs: drainedMs - this.#roundStartedMs,
       ...this.#parts.link.forecast(),
     })

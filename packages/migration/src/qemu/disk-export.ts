@@ -17,7 +17,6 @@ const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent
 
 export const DISK_SOCKET = 'disks.sock'
 const CHUNK_BYTES = 1 << 20
-const STATUS_BYTES = 1 << 30
 
 /**
  * Reads the disks of a running guest in passes, each with what was written since the one before began. It reads through QEMU's NBD server
@@ -87,8 +86,8 @@ export class DiskExport {
     }
     let nextPage = 0
     for (let describedBytes = 0; describedBytes < sizeBytes; ) {
-      const asked = { offsetBytes: describedBytes, lengthBytes: Math.min(STATUS_BYTES, sizeBytes - describedBytes) }
-      for (const { flags, lengthBytes, offsetBytes } of await client.extents(asked)) {
+      const asked = { offsetBytes: describedBytes, lengthBytes: sizeBytes - describedBytes }
+      for (const { flags, lengthBytes, offsetBytes } of await client.extents(asked, selection === WRITTEN)) {
         describedBytes = Math.min(sizeBytes, offsetBytes + lengthBytes)
         if (!selection.isSent(flags)) continue
         const endPage = Math.ceil(describedBytes / PAGE_BYTES)

@@ -12,21 +12,35 @@ export interface DiskRange {
   readonly lengthBytes: number
 }
 
+/** A part of a disk with the flags that a context gives it. */
+interface Extent extends DiskRange {
+  readonly flags: number
+}
+
 const COMMAND = { read: 0, write: 1, flush: 3, writeZeroes: 6, blockStatus: 7 } as const
-const OPTION = { exportName: 1, structuredReply: 8, setMetaContext: 10 } as const
+const OPTION = { go: 7, structuredReply: 8, setMetaContext: 10, extendedHeaders: 11 } as const
 const FIXED_NEWSTYLE_WITHOUT_ZEROES = 3
 const OPTION_ACKNOWLEDGED = 1
 const REQUEST_MAGIC = 0x25609513
+const EXTENDED_REQUEST_MAGIC = 0x21e41c71
 const SIMPLE_REPLY_MAGIC = 0x67446698
 /** With this flag a read is answered in one chunk. */
 const DO_NOT_FRAGMENT = 4
+/** With extended headers, this flag says that the length is that of the bytes which follow. */
+const HAS_PAYLOAD = 32
 const CHUNK_IS_LAST = 1
 const CHUNK_IS_ERROR = 0x8000
+/** The longest range that a question without extended headers can name, in whole MiB. */
+const STEP_BYTES = 2 ** 32 - 2 ** 20
+/** So many questions about extents are sent together. */
+const STEPS_AT_ONCE = 64
 
 /** One connection to one disk. Wait for each call before the next. */
 export class NbdClient implements Disposable {
   readonly #socket: Socket
   readonly #input: SocketReader
+  /** Whether lengths have 64 bits, as from QEMU 8.2 on. */
+  #isExtended = false
 
   private constructor(socket: Socket) {
     this.#socket = socket
@@ -41,29 +55,52 @@ export class NbdClient implements Disposable {
     const contexts = new ByteWriter().u32(name.length).raw(Buffer.from(name)).u32(1).u32(context.length).raw(Buffer.from(context)).finish()
     const hello = new ByteWriter().u32(FIXED_NEWSTYLE_WITHOUT_ZEROES)
     const option = (type: number, data: Uint8Array): unknown => hello.raw(Buffer.from('IHAVEOPT')).u32(type).u32(data.length).raw(data)
+    option(OPTION.extendedHeaders, Buffer.alloc(0))
     option(OPTION.structuredReply, Buffer.alloc(0))
     option(OPTION.setMetaContext, contexts)
-    option(OPTION.exportName, Buffer.from(name))
+    option(OPTION.go, new ByteWriter().u32(name.length).raw(Buffer.from(name)).u16(0).finish())
     socket.write(hello.finish())
-    for (let acknowledged = 0; acknowledged < 2; ) {
+    for (let isDone = false; !isDone; ) {
       const reply = await input.read(20)
       const data = await input.read(reply.readUInt32BE(16))
-      if (reply.readInt32BE(12) < 0) throw new Error(`QEMU does not serve the disk: ${data.toString()}`)
-      if (reply.readInt32BE(12) === OPTION_ACKNOWLEDGED) acknowledged++
+      const [asked, answer] = [reply.readUInt32BE(8), reply.readInt32BE(12)]
+      if (asked === OPTION.extendedHeaders) client.#isExtended = answer === OPTION_ACKNOWLEDGED
+      // Each server refuses one of the first two options, and the context needs one of them.
+      if (asked === OPTION.extendedHeaders || asked === OPTION.structuredReply) continue
+      if (answer < 0) throw new Error(`QEMU does not serve the disk: ${data.toString()}`)
+      isDone = asked === OPTION.go && answer === OPTION_ACKNOWLEDGED
     }
-    await input.read(10)
     return client
   }
 
-  /** Describes the beginning of a range, or all of it, as parts with the flags of the context. */
-  async extents(range: DiskRange): Promise<readonly (DiskRange & { readonly flags: number })[]> {
-    this.#socket.write(request(COMMAND.blockStatus, range))
-    const extents: (DiskRange & { readonly flags: number })[] = []
-    await this.#replies(1, async (_, length) => {
-      const list = await this.#input.read(length)
-      for (let at = 4, { offsetBytes } = range; at < length; offsetBytes += list.readUInt32BE(at), at += 8)
-        extents.push({ offsetBytes, lengthBytes: list.readUInt32BE(at), flags: list.readUInt32BE(at + 4) })
-    })
+  /**
+   * Describes the beginning of a range, or all of it.
+   *
+   * @param isInMemory - Whether QEMU need not read the disk for the answer, so that one question may cover any length.
+   */
+  async extents({ offsetBytes, lengthBytes }: DiskRange, isInMemory: boolean): Promise<readonly Extent[]> {
+    const stepBytes = isInMemory && this.#isExtended ? lengthBytes : STEP_BYTES
+    const steps = Array.from({ length: Math.min(STEPS_AT_ONCE, Math.ceil(lengthBytes / stepBytes)) }, (_, index) => ({
+      offsetBytes: offsetBytes + index * stepBytes,
+      lengthBytes: Math.min(stepBytes, lengthBytes - index * stepBytes),
+    }))
+    this.#socket.write(Buffer.concat(steps.map((step, index) => this.#request(COMMAND.blockStatus, step, 0, index))))
+    const lists: Buffer[] = []
+    await this.#replies(steps.length, async (index, length) => void (lists[index] = await this.#input.read(length)))
+    const extents: Extent[] = []
+    const fieldBytes = this.#isExtended ? 8 : 4
+    let endBytes = offsetBytes
+    for (const [index, step] of steps.entries()) {
+      const list = lists[index]
+      // An answer may describe less than was asked. The later ones are then of no use.
+      if (list === undefined || endBytes !== step.offsetBytes) break
+      for (let at = fieldBytes; at < list.length; at += 2 * fieldBytes) {
+        const length = this.#isExtended ? Number(list.readBigUInt64BE(at)) : list.readUInt32BE(at)
+        extents.push({ offsetBytes: endBytes, lengthBytes: length, flags: list.readUInt32BE(at + 2 * fieldBytes - 4) })
+        endBytes += length
+      }
+    }
+    if (endBytes === offsetBytes) throw new Error('QEMU has described nothing of the disk')
     return extents
   }
 
@@ -72,7 +109,7 @@ export class NbdClient implements Disposable {
     let missingBytes = 0
     const requests = ranges.map((range) => {
       missingBytes += range.lengthBytes
-      return request(COMMAND.read, range, DO_NOT_FRAGMENT, missingBytes - range.lengthBytes)
+      return this.#request(COMMAND.read, range, DO_NOT_FRAGMENT, missingBytes - range.lengthBytes)
     })
     this.#socket.write(Buffer.concat(requests))
     await this.#replies(ranges.length, async (at, length) => {
@@ -87,7 +124,7 @@ export class NbdClient implements Disposable {
   write(ranges: readonly (DiskRange & { readonly bytes?: Uint8Array })[]): Promise<void> {
     this.#socket.cork()
     for (const range of ranges) {
-      this.#socket.write(request(range.bytes ? COMMAND.write : COMMAND.writeZeroes, range))
+      this.#socket.write(this.#request(range.bytes ? COMMAND.write : COMMAND.writeZeroes, range))
       if (range.bytes) this.#socket.write(range.bytes)
     }
     this.#socket.uncork()
@@ -95,7 +132,7 @@ export class NbdClient implements Disposable {
   }
 
   flush(): Promise<void> {
-    this.#socket.write(request(COMMAND.flush, { offsetBytes: 0, lengthBytes: 0 }))
+    this.#socket.write(this.#request(COMMAND.flush, { offsetBytes: 0, lengthBytes: 0 }))
     return this.#replies(1)
   }
 
@@ -108,16 +145,23 @@ export class NbdClient implements Disposable {
       const head = await this.#input.read(16)
       const isSimple = head.readUInt32BE() === SIMPLE_REPLY_MAGIC
       if (isSimple && head.readUInt32BE(4) !== 0) throw diskError(head.readUInt32BE(4))
-      const length = isSimple ? 0 : (await this.#input.read(4)).readUInt32BE()
+      const rest = isSimple ? undefined : await this.#input.read(this.#isExtended ? 16 : 4)
+      const length = rest?.readUInt32BE(rest.length - 4) ?? 0
       if (!isSimple && head.readUInt16BE(6) & CHUNK_IS_ERROR) throw diskError((await this.#input.read(length)).readUInt32BE())
       if (length > 0) await (readPayload?.(head.readUInt32BE(12), length) ?? this.#input.read(length))
       if (isSimple || head.readUInt16BE(4) & CHUNK_IS_LAST) left--
     }
   }
-}
 
-function request(type: number, { offsetBytes, lengthBytes }: DiskRange, flags = 0, cookie = 0): Uint8Array {
-  return new ByteWriter().u32(REQUEST_MAGIC).u16(flags).u16(type).u64(cookie).u64(offsetBytes).u32(lengthBytes).finishPooled()
+  #request(type: number, { offsetBytes, lengthBytes }: DiskRange, flags = 0, cookie = 0): Uint8Array {
+    const head = new ByteWriter().u32(this.#isExtended ? EXTENDED_REQUEST_MAGIC : REQUEST_MAGIC)
+    head
+      .u16(this.#isExtended && type === COMMAND.write ? HAS_PAYLOAD : flags)
+      .u16(type)
+      .u64(cookie)
+      .u64(offsetBytes)
+    return (this.#isExtended ? head.u64(lengthBytes) : head.u32(lengthBytes)).finishPooled()
+  }
 }
 
 /** The protocol has the error numbers of Linux. */

@@ -186,6 +186,7 @@ const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
     securityGroup: v.optional(Word),
     // The message must not repeat the text, which may be a private key.
     sshKey: v.optional(v.pipe(v.string('must be a text'), v.regex(/^ssh-\S+ .{1,2000}$/, 'must be a public key: ssh-ed25519 AAAA…'))),
+    securityType: v.optional(oneOf('Standard', 'TrustedLaunch')),
     jurisdiction: v.optional(Name),
     tenant: v.optional(TenantName),
     labels: v.optional(Labels),

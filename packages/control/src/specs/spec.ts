@@ -116,6 +116,8 @@ export interface PoolSite {
   readonly securityGroup?: string | undefined
   /** The public key of the administrator's account, without which Azure makes no machine. */
   readonly sshKey?: string | undefined
+  /** For Azure, which refuses an image of the type `TrustedLaunch` without it. @defaultValue what Azure chooses */
+  readonly securityType?: 'Standard' | 'TrustedLaunch' | undefined
 }
 
 /** A type of machine that a pool may rent. */

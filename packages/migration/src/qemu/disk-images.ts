@@ -1,9 +1,9 @@
-import { createReadStream, existsSync } from 'node:fs'
-import { rename, rm, stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { rename, rm } from 'node:fs/promises'
 import { messageOf } from '@dwcp/base'
-import { loadHash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
+import { digestOfFile } from './drives/file-content.js'
 import { machineError, sizeText } from './errors.js'
 import { runTool } from './host.js'
 import type { MachineFiles } from './machine-files.js'
@@ -12,9 +12,6 @@ const Image = v.object({ filename: v.string(), format: v.string(), 'virtual-size
 
 /** Copies an image into a disk that has just been created, and so holds only zeros. */
 const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '-O', 'qcow2']
-
-/** The digests of base images, each with the state of the file that it was computed for. */
-const digests = new Map<string, { readonly stamp: string; readonly digest: Promise<string> }>()
 
 /** Creates the disks that are missing. A disk that arrives gets its content from the source, so its `from` is not needed. */
 export async function createDisks(files: MachineFiles, definition: MachineDefinition, isIncoming: boolean): Promise<void> {
@@ -43,22 +40,6 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
 export async function digestOfBase(path: string, definition: MachineDefinition): Promise<string> {
   const files = (await chainOf(path, definition)).map(({ filename }) => filename)
   return (await Promise.all(files.map(digestOfFile))).join(' over ')
-}
-
-async function digestOfFile(path: string): Promise<string> {
-  const { ctimeMs, ino, size } = await stat(path)
-  const stamp = `${ino} ${size} ${ctimeMs}`
-  const known = digests.get(path)
-  if (known?.stamp === stamp) return known.digest
-  const read = async (): Promise<string> => {
-    const stream = (await loadHash()).stream()
-    for await (const bytes of createReadStream(path, { highWaterMark: 1 << 20 })) stream.update(bytes)
-    return `xxh3-128:${Buffer.from(stream.digest()).toString('hex')}`
-  }
-  const digest = read()
-  digests.set(path, { stamp, digest })
-  digest.catch(() => digests.delete(path))
-  return digest
 }
 
 async function chainOf(path: string, { file }: MachineDefinition): Promise<readonly v.InferOutput<typeof Image>[]> {

@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
+import { durableStampOf, type FileStamp } from './drives/file-content.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
+const DISK = /^disk-(0|[1-9]\d*)\.qcow2$/
+/** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
+const OWN_FILES: readonly RegExp[] = [/^(disk-\d+\.qcow2|\.dwcp-[\w-]+)\.part$/, /^(machine|bases)\.json$/, /^(console|qemu)\.log$/, /^(pid|\w+\.sock)$/]
 
 /**
  * Says that the disks in a directory may not be the machine's newest. Without this mark they are, and nothing overwrites them.
@@ -22,6 +26,10 @@ export interface DiskMark {
   readonly run?: string | undefined
   /** Whether the guest must be let run if it turns out to belong here. */
   readonly isToRun?: boolean | undefined
+  /** The files of a copy as they were when they held `state`, one for each disk. */
+  readonly stamps?: readonly FileStamp[] | undefined
+  /** Set while an arrival writes to a copy. */
+  readonly isArriving?: boolean | undefined
 }
 
 /** What a QEMU was started for. A later change of the definition's file does not apply to it. */
@@ -37,6 +45,8 @@ const Mark = v.object({
   state: v.optional(v.string()),
   run: v.optional(v.string()),
   isToRun: v.optional(v.boolean()),
+  stamps: v.optional(v.array(v.object({ written: v.string(), inode: v.string() }))),
+  isArriving: v.optional(v.boolean()),
 })
 const RecordSchema = v.object({
   version: v.literal(1),
@@ -66,7 +76,21 @@ export class MachineFiles {
 
   /** One is enough: its user may have deleted the first to get a new system, and kept the data. */
   get hasDisks(): boolean {
-    return existsSync(this.directory) && readdirSync(this.directory).some((name) => /^disk-\d+\.qcow2$/.test(name))
+    return this.diskIndexes().length > 0
+  }
+
+  /** The numbers of the disks that are here, whether a definition names them or not. */
+  diskIndexes(): readonly number[] {
+    const names = existsSync(this.directory) ? readdirSync(this.directory) : []
+    return names.flatMap((name) => DISK.exec(name)?.[1] ?? []).map(Number)
+  }
+
+  /** How many disks the last QEMU here was given. A disk beyond them has been taken out of the definition, and no move has carried it. */
+  definedDisks(): Promise<number> {
+    return this.readRecord().then(
+      ({ definition }) => definition.disks.length,
+      () => 0,
+    )
   }
 
   async create(): Promise<void> {
@@ -74,17 +98,27 @@ export class MachineFiles {
     await syncDirectory(dirname(this.directory))
   }
 
-  remove(): Promise<void> {
-    return rm(this.directory, { recursive: true, force: true })
+  /** Deletes the disks that the last QEMU here was given and the driver's other files, and the directory if nothing else is in it. */
+  async remove(): Promise<void> {
+    if (!existsSync(this.directory)) return
+    const count = await this.definedDisks()
+    for (const index of this.diskIndexes()) if (index < count) await rm(this.disk(index), { force: true })
+    // The record and the mark go last, since disks without them count as a machine's own.
+    await syncDirectory(this.directory)
+    for (const name of await readdir(this.directory))
+      if (OWN_FILES.some((own) => own.test(name))) await rm(join(this.directory, name), { force: true })
+    await rm(this.markFile, { force: true })
+    await rmdir(this.directory).catch((error: unknown) => {
+      if (codeOf(error) !== 'ENOTEMPTY') throw error
+    })
   }
 
   async readRecord(): Promise<MachineRecord> {
     return v.parse(RecordSchema, JSON.parse(String(await readFileLimited(join(this.directory, 'machine.json'), LIMIT))))
   }
 
-  /** This is not synced: it is of use only while its QEMU lives, which does not outlive the host. */
   writeRecord(record: MachineRecord): Promise<void> {
-    return writeFile(join(this.directory, 'machine.json'), JSON.stringify({ version: 1, ...record }))
+    return replaceFile(join(this.directory, 'machine.json'), (file) => file.writeFile(JSON.stringify({ version: 1, ...record })))
   }
 
   async readMark(): Promise<DiskMark | undefined> {
@@ -100,9 +134,16 @@ export class MachineFiles {
     return replaceFile(this.markFile, (file) => file.writeFile(JSON.stringify(mark)))
   }
 
+  /** Marks the disks as a copy that holds `state`, with the stamps by which a later change is noticed. No QEMU may have them open. */
+  async markAsCopy(state: string | undefined): Promise<void> {
+    const paths = Array.from({ length: await this.definedDisks() }, (_, index) => this.disk(index))
+    const stamps = paths.every((path) => existsSync(path)) ? await Promise.all(paths.map(durableStampOf)) : undefined
+    await this.writeMark({ disks: 'copy', state, stamps })
+  }
+
   /** Drops a machine that has not arrived. Disks that hold a known state stay, since the next arrival can build on them. */
   abandonArrival(state: string | undefined): Promise<void> {
-    return state === undefined ? this.remove() : this.writeMark({ disks: 'copy', state })
+    return state === undefined ? this.remove() : this.markAsCopy(state)
   }
 
   async removeMark(): Promise<void> {

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { freemem } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -18,12 +17,13 @@ import type { MachineDefinition } from './definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from './disk-bitmaps.js'
 import { createDisks } from './disk-images.js'
 import { DiskImport } from './disk-import.js'
+import { inspectOldCopy } from './drives/old-copy.js'
 import { machineError } from './errors.js'
 import { startGuest } from './guest-pause.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
-import type { MachineFiles, MachineRecord } from './machine-files.js'
+import { MachineFiles, type MachineRecord } from './machine-files.js'
 import type { MachineSite } from './machine-site.js'
-import { QemuProcess } from './qemu-process.js'
+import { type Launch, QemuProcess } from './qemu-process.js'
 import { readHardware, requireSameDefinition, requireSameHardware } from './requirements.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
 import { StreamWriter } from './stream/stream-writer.js'
@@ -120,7 +120,8 @@ export class MachineTarget implements HostingTarget {
     await this.discard()
   }
 
-  async #prepare({ regions, requires, version, workload: id }: WorkloadManifest): Promise<void> {
+  async #prepare(manifest: WorkloadManifest): Promise<void> {
+    const { requires, version, workload: id } = manifest
     if (version !== FORMAT_VERSION)
       throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `this node knows machines of version ${FORMAT_VERSION}, not ${version}: upgrade it`)
     const launch = await this.#site.plan(requires['definition'], requires)
@@ -128,30 +129,29 @@ export class MachineTarget implements HostingTarget {
     await requireSameDefinition(definition, requires)
     this.#claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
-    const mark = await files.readMark()
     const run = requires['run']
     if (run === undefined) throw invalid('it does not name its run')
-    // A crash can leave the outcome of a move unmarked. If that same run now comes from another node, it went on there.
-    if (files.hasDisks && mark?.disks !== 'copy' && mark?.run !== run) {
-      const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
-      throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
-    }
-    const hasAll = files.hasDisks && definition.disks.every((_, index) => existsSync(files.disk(index)))
-    if (hasAll && isDigest(mark?.state) && `room ${mark.state}` in requires) this.former = mark.state
-    await requireRoom(this.#site.directory, definition, Number(requires[`room ${this.former ?? 'whole'}`]))
-    this.#files = files
-    if (this.former === undefined) await files.remove()
-    await files.create()
-    await files.writeMark({ disks: 'copy', state: this.former })
+    const copy = await inspectOldCopy(files, id, run)
+    const former = copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
+    const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
+    await requireRoom(this.#site.directory, definition, Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
     const record = { id, run, definition }
-    await Promise.all([files.writeRecord(record), createDisks(files, definition, true)])
+    if (former === undefined) {
+      // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
+      if (copy !== undefined) await tryBeside(files, record, launch, manifest)
+      this.#files = files
+      await createForArrival(files, record)
+    }
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
     // An old disk names the base that it was made over, which may be another file by now.
-    if (this.former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
-    const hardware = await readHardware(qemu.qmp, definition)
-    requireSameHardware(hardware, requires, definition)
-    const memory = memoryOf(regions, definition, hardware.memoryBytes)
+    if (former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
+    const memory = await requireSameMachine(qemu, definition, manifest)
+    if (former !== undefined) {
+      this.former = former
+      this.#files = files
+      await Promise.all([files.writeMark({ disks: 'copy', state: former, isArriving: true }), files.writeRecord(record)])
+    }
     await qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true })
     await qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` })
     this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
@@ -223,6 +223,39 @@ export class MachineTarget implements HostingTarget {
   }
 }
 
+/** Replaces what a directory holds of a machine by empty disks. */
+async function createForArrival(files: MachineFiles, record: MachineRecord): Promise<void> {
+  await files.remove()
+  await files.create()
+  await Promise.all([files.writeMark({ disks: 'copy', isArriving: true }), files.writeRecord(record)])
+  await createDisks(files, record.definition, true)
+}
+
+/** Makes the checks that need a QEMU in a directory of their own. A node that crashes meanwhile finds an arrival there, and drops it. */
+async function tryBeside({ directory }: MachineFiles, record: MachineRecord, launch: Launch, manifest: WorkloadManifest): Promise<void> {
+  const files = new MachineFiles(`${directory}.trial`)
+  let qemu: QemuProcess | undefined
+  try {
+    await createForArrival(files, record)
+    qemu = await QemuProcess.launch(files, launch)
+    await requireSameMachine(qemu, record.definition, manifest)
+  } finally {
+    await qemu?.end()
+    await files.remove()
+  }
+}
+
+/** Compares what a waiting QEMU would give the guest with what it has on the source. @returns the region of the memory */
+async function requireSameMachine(
+  qemu: QemuProcess,
+  definition: MachineDefinition,
+  { regions, requires }: WorkloadManifest,
+): Promise<Region> {
+  const hardware = await readHardware(qemu.qmp, definition)
+  requireSameHardware(hardware, requires, definition)
+  return memoryOf(regions, definition, hardware.memoryBytes)
+}
+
 /** Returns the region of the memory, if all regions are those of the definition. */
 function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownMemoryBytes: number): Region {
   const [memory, ...others] = regions
@@ -238,14 +271,10 @@ async function requireRoom(directory: string, { memory, name }: MachineDefinitio
   const { bavail, bsize } = await statfs(directory)
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
   const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
-  if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)}, and ${mib(bavail * bsize)} are free in ${directory}`)
+  if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`)
   // QEMU inherits the cgroup of its node.
   const freeBytes = Math.min(freemem(), ...memoryLimits('/').map((limit) => limit.freeBytes))
   if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
-}
-
-function isDigest(text: string | undefined): text is Digest {
-  return text?.includes(':') === true
 }
 
 function invalid(reason: string): DwcpError {

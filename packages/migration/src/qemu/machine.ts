@@ -151,7 +151,7 @@ export class Machine implements HostedWorkload {
       await this.#qemu.end()
       if (!this.#files.hasDisks) return this.#files.remove()
       // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
-      if ((await this.#files.readMark()) !== undefined) await this.#files.writeMark({ disks: 'copy', state: this.#leftAs })
+      if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(this.#leftAs)
     })
   }
 

@@ -1,6 +1,7 @@
 import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { ReportedProblem } from '../node/health-types.js'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
@@ -50,11 +51,8 @@ export type FleetRecord =
   | { readonly warnings: readonly Warning[] }
   | { readonly members: readonly NodeId[] }
 
-/** Something that is wrong with a node itself. */
-export interface Warning {
-  readonly kind: string
-  readonly message: string
-}
+/** Something that a node has found wrong with itself, or that a package above it has reported. */
+export type Warning = ReportedProblem
 
 /** On whose behalf an order is forwarded. */
 export interface Origin {
@@ -181,7 +179,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     }),
   }),
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
-  v.object({ warnings: v.array(v.object({ kind: Name, message: v.string() })) }),
+  v.object({ warnings: v.array(v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) })) }),
   v.object({ members: v.array(Name) }),
 ])
 

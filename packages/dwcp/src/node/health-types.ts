@@ -2,7 +2,7 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 
 /** Something that an operator must act on. */
 export interface Problem {
-  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address` or `membership`. Later versions may add more. */
+  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, or the kind of a {@link ReportedProblem}. */
   readonly kind: string
   /** What is wrong, as a sentence that names the node and the workload. */
   readonly message: string
@@ -36,3 +36,17 @@ export interface Health {
   /** Empty if all is well. */
   readonly problems: readonly Problem[]
 }
+
+/** A problem that a package or an application reports with `node.reportProblems`. */
+export interface ReportedProblem {
+  /** One lower-case word, such as `backup`. It becomes a label of the metric `dwcp_problems`, so use few. */
+  readonly kind: string
+  /** What is wrong and what to do, in at most 512 characters. The node logs each new message, so leave out figures that keep changing. */
+  readonly message: string
+  readonly workload?: WorkloadId
+  /** Whether it concerns the whole group. It is then listed without the node's name, and once if several nodes have the same message. */
+  readonly isShared?: boolean
+}
+
+/** Gives the problems that hold now. It is called every second, so it must be quick. */
+export type FindProblems = () => readonly ReportedProblem[]

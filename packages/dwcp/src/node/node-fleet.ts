@@ -187,7 +187,7 @@ function durableOf({ durable, reason }: WorkloadStatus, program: string | undefi
 
 function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {
   const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
-  return [...warningsOf(problems), ...warnings.list()].map(({ kind, message }) => ({ kind, message: message.slice(0, TEXT_LENGTH_MAX) }))
+  return [...warningsOf(problems), ...warnings.list()].map((one) => ({ ...one, message: one.message.slice(0, TEXT_LENGTH_MAX) }))
 }
 
 /** A leader sends nothing to a member that it has removed, so that one learns of it only from what the leader publishes. */

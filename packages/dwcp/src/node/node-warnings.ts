@@ -1,18 +1,23 @@
-import { credentialWarnings } from '@dwcp/base'
+import { checkFunction, credentialWarnings, disposable, messageOf } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { Network } from '../links/network.js'
+import type { FindProblems } from './health-types.js'
 import type { NodeOptions } from './node-options.js'
 
 export interface NodeWarnings extends Disposable {
   list(): readonly Warning[]
   /** Takes the function that says why this node is not in its group, and looks at once. */
   askOfMembership(whyOutside: () => string | undefined): void
+  /** Adds a source of warnings until the result is disposed, and looks at once. */
+  add(find: FindProblems): Disposable
 }
 
 const LOOK_MS = 10_000
-/** The end of a warning is noticed sooner. */
+/** The interval while there is a warning, so that its end is noticed soon, and while there is an added source. */
 const LOOK_AGAIN_MS = 1000
+/** How many problems of one kind a source may list. The node sends them all to each other node. */
+const PER_KIND_MAX = 16
 
 /** Logs each warning when it begins to hold, and when it is over. */
 export function watchWarnings(
@@ -21,31 +26,71 @@ export function watchWarnings(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): NodeWarnings {
   let whyOutside: (() => string | undefined) | undefined
-  const find = (): readonly Warning[] => [
-    ...credentialWarnings(options, clock.nowMs()),
-    ...warningsOf({ address: network.doubt(), membership: whyOutside?.() }),
-  ]
+  const sources = new Set<{ readonly find: FindProblems }>()
+  let credentials = { warnings: credentialWarnings(options, clock.nowMs()), atMs: clock.monotonicMs() }
+  const find = (): readonly Warning[] => {
+    // Parsing the certificates is the costly part of a look.
+    if (credentials.warnings.length > 0 || sources.size === 0 || clock.monotonicMs() - credentials.atMs >= LOOK_MS)
+      credentials = { warnings: credentialWarnings(options, clock.nowMs()), atMs: clock.monotonicMs() }
+    return [
+      ...credentials.warnings,
+      ...warningsOf({ address: network.doubt(), membership: whyOutside?.() }),
+      ...[...sources].flatMap((source) => ask(source.find)),
+    ]
+  }
   let logged: readonly Warning[] = []
   let timer: Disposable | undefined
+  let isDisposed = false
   const look = (): void => {
+    if (isDisposed) return
     const warnings = find()
-    for (const { kind, message } of warnings) if (!logged.some((one) => one.message === message)) logger.warn({ kind }, message)
-    for (const { kind } of logged) if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is in order again`)
+    for (const warning of warnings) if (!logged.some((one) => isSame(one, warning))) logger.warn({ kind: warning.kind }, warning.message)
+    for (const kind of new Set(logged.map((one) => one.kind)))
+      if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is in order again`)
     logged = warnings
     timer?.[Symbol.dispose]()
-    timer = clock.after(warnings.length > 0 ? LOOK_AGAIN_MS : LOOK_MS, look)
+    timer = clock.after(warnings.length + sources.size > 0 ? LOOK_AGAIN_MS : LOOK_MS, look)
   }
   look()
   return {
     list: () => logged,
-    askOfMembership(ask) {
-      whyOutside = ask
+    askOfMembership(given) {
+      whyOutside = given
       look()
     },
-    [Symbol.dispose]: () => timer?.[Symbol.dispose](),
+    add(given) {
+      checkFunction('find', given)
+      const source = { find: given }
+      sources.add(source)
+      look()
+      return disposable(() => void (sources.delete(source) && look()))
+    },
+    [Symbol.dispose]() {
+      isDisposed = true
+      timer?.[Symbol.dispose]()
+    },
   }
 }
 
 /** Makes a warning of each kind that has a message. */
 export const warningsOf = (messages: Readonly<Record<string, string | undefined>>): readonly Warning[] =>
   Object.entries(messages).flatMap(([kind, message]) => (message === undefined ? [] : [{ kind, message }]))
+
+/** A source that throws is a problem itself, since it may hide others. */
+function ask(find: FindProblems): readonly Warning[] {
+  try {
+    const found = find()
+    return [...new Set(found.map(({ kind }) => kind))].flatMap((kind) => {
+      const all = found.filter((one) => one.kind === kind)
+      const more = all.length - PER_KIND_MAX
+      const rest = { kind, message: `there are ${more} more problems of the kind ${kind}`, ...(all[0]?.isShared && { isShared: true }) }
+      return more > 0 ? [...all.slice(0, PER_KIND_MAX), rest] : all
+    })
+  } catch (error) {
+    return [{ kind: 'check', message: `a check of its health has failed: ${messageOf(error)}` }]
+  }
+}
+
+/** The message about a workload may have figures that change, and is logged only once. */
+const isSame = (one: Warning, other: Warning): boolean =>
+  one.kind === other.kind && (one.workload === undefined ? one.message === other.message : one.workload === other.workload)

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { credentialsOf, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../node/health-types.js'
@@ -39,10 +40,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
-    ...fleet.view
-      .warnings()
-      .filter((one) => inScope(one.node))
-      .map((one) => ({ ...one, message: `${one.node}: ${one.message}` })),
+    ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node))),
   ]
   return { ...withoutUndefined({ group }), down, problems }
 }
@@ -108,6 +106,11 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
   const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
   const why = voters.length === 0 ? 'no member has added this node' : `${count}${leader === undefined ? ', and nobody leads' : ''}`
   return [{ kind: 'majority', message: `the group has no majority: ${why}` }, ...silent]
+}
+
+function warningProblems(warnings: readonly (Warning & { readonly node: NodeId })[]): readonly Problem[] {
+  const problems = warnings.map(({ isShared, node, ...one }) => (isShared ? one : { ...one, node, message: `${node}: ${one.message}` }))
+  return [...new Map(problems.map((problem) => [`${problem.kind} ${problem.message}`, problem])).values()]
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {

@@ -11,7 +11,7 @@ export function warnAboutMissingAddon(): void {
 }
 
 /** The warning, or undefined if the addon is loaded, even if some of its parts are not available here. */
-export function missingAddonText({ kind, reason }: Backend): string | undefined {
-  if (kind === 'native' || !reason.startsWith('no addon: ')) return undefined
+export function missingAddonText({ isAddonMissing, reason }: Backend): string | undefined {
+  if (!isAddonMissing) return undefined
   return `${reason}. JavaScript serves, slower: "dwcp doctor" says what to do`
 }

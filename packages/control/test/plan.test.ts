@@ -1,3 +1,4 @@
+import { encodeEnding } from '@dwcp/interface'
 import { createWorld, explore, type SimNode, weather } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import {
@@ -138,6 +139,9 @@ test('the first shard ends last, and a workload that was lost with its node has 
   const memos = new Map([['w', { revision: 1, epoch: 0, attempts: 5, attemptedMs: 0 }]])
   const ends = ['"b" was declared dead by "a"', 'lost: the process that ran it ended', 'failed: unreachable']
   expect(ends.flatMap((ended) => planOf(stored, { w: on('b', { ended }) }, memos))).toEqual(['start w a', 'start w a', 'give up w b'])
+  // An operator's reason neither finishes a workload nor counts as its failure.
+  for (const reason of ['finished', 'failed: by hand', 'for a test'])
+    expect(planOf(stored, { w: on('b', { ended: encodeEnding('ordered', reason) }) }, memos)).toEqual(['start w a'])
 })
 
 test('a voter is replaced only when its spec allows it and it has been gone for that long', () => {
@@ -190,7 +194,7 @@ function simulate(seed: number): void {
 
   for (const id of HOSTS)
     world.add(id, (host) => {
-      for (const [name, grant] of grants) if (grant.node === id) grants.set(name, { ...grant, ended: 'lost' })
+      for (const [name, grant] of grants) if (grant.node === id) grants.set(name, { ...grant, ended: 'lost: its node was killed' })
       copies.get(id)?.clear()
       return {
         tick: () => host.send('loop', { kind: 'report', copies: new Map(copies.get(id)) }),

@@ -50,7 +50,7 @@ test('names: a tenant is declared only over free names, and deleted only when it
   for (const name of ['db', 'none'])
     await fails(bank.apply(machine('bank/vm', name)), 'ERR_CONTROL_SPEC', `bank has no ${name} in "machines"`)
   await shop.apply(machine('shop/vm', 'db'))
-  await eventually(async () => expect((await shop.records()).at(-1)?.error).toBe('that node has no such definition'))
+  await eventually(async () => expect((await shop.records()).at(-1)?.error).toBe('that node has no such definition, or cannot use it'))
   await shop.delete('shop/vm', { wait: true })
   await fails(control.apply([{ kind: 'tenant', name: 'bank', machines: ['db'] }]), 'ERR_CONTROL_SPEC', 'belongs to shop')
 

@@ -119,6 +119,7 @@ export type {
   Digest,
   DriverCapabilities,
   EncoderStats,
+  EndCause,
   Evidence,
   ExportControl,
   ExportSteering,

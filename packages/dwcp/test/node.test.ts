@@ -199,8 +199,16 @@ describe('a node', () => {
     const a = await node('a')
     await a.run(await loadWorkload('kv'), { id: 'w' })
     await a.end('w', 'no longer needed')
-    expect(a.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'no longer needed' }])
+    expect(a.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'no longer needed', cause: 'ordered' }])
     expect((await a.run(await loadWorkload('kv'), { id: 'w' })).state).toBe('running')
+  })
+
+  test.each(['finished', 'lost: x', 'it was handed over to the cluster paris'])('takes the reason "%s" for no cause', async (reason) => {
+    const a = await node('a')
+    await a.run(await loadWorkload('kv'), { id: 'w' })
+    await a.end('w', reason)
+    expect(a.workloads()).toMatchObject([{ state: 'ended', cause: 'ordered', reason: `ended by its operator: ${reason}` }])
+    await expect(a.request('w', new Uint8Array(1))).rejects.toMatchObject({ code: 'ERR_CORE_WORKLOAD_ENDED' })
   })
 
   test('says after a restart that what it ran is lost, and never runs it again', async () => {
@@ -208,7 +216,7 @@ describe('a node', () => {
     await first.run(await loadWorkload('kv'), { id: 'w' })
     await first.close()
     const second = await node('a')
-    expect(second.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'ended with its node' }])
+    expect(second.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'ended with its node', cause: 'node-closed' }])
     expect(second.workload('w')).toBeUndefined()
   })
 

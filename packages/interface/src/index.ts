@@ -3,6 +3,7 @@ export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAUL
 export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'
 export { decodeText } from './decode-text.js'
+export { decodeEnding, type EndCause, type Ending, encodeEnding, LOST_WITH_PROCESS } from './ending.js'
 export { DwcpError, type DwcpErrorOptions, isDwcpError } from './errors.js'
 export type {
   FleetLink,
@@ -42,6 +43,7 @@ export type {
 export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } from './log.js'
 export { type Logger, silentLogger } from './logger.js'
 export type { MachineOrder, MachineProvider, RentedMachine } from './machine-provider.js'
+export { type OlderMessages, olderMessages } from './older-messages.js'
 export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'

@@ -10,7 +10,7 @@ export interface Grant {
   readonly owner: NodeId
   /** Whether the owner has declared that it runs (or ran) the workload under this epoch. */
   readonly active: boolean
-  /** The reason why the workload has ended. Absent while it has not. */
+  /** The reason why the workload has ended, of which `decodeEnding` gives the cause. Absent while it has not. */
   readonly ended?: string
   /** The nodes whose disks have all that the workload has answered, including the owner. Only a durable workload of a group has them. */
   readonly keepers?: readonly NodeId[]
@@ -58,7 +58,7 @@ export interface Ownership {
    * then on only the owner can give the workload away.
    */
   activate(grant: Grant): Promise<Grant>
-  /** Records that the workload has ended or that its state is lost. No node runs it again. */
+  /** Records that the workload has ended or that its state is lost. No node runs it again. `encodeEnding` makes the reason. */
   end(grant: Grant, reason: string): Promise<void>
   /** Watches a grant. It ends after a `lost`, upon which the workload must be stopped at once. */
   hold(grant: Grant, options?: { readonly signal?: AbortSignal }): AsyncIterable<GrantChange>

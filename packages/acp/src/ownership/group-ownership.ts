@@ -14,8 +14,10 @@ import {
   type Clock,
   type DurableOwnership,
   DwcpError,
+  encodeEnding,
   type Grant,
   type GrantChange,
+  LOST_WITH_PROCESS,
   type NodeId,
   type ReplicatedLog,
   systemClock,
@@ -253,7 +255,7 @@ class AgreedOwnership implements GroupOwnership {
   async declareNodeDead(node: NodeId, { signal }: { readonly signal?: AbortSignal } = {}): Promise<number> {
     checkString('node', node)
     if (node === this.#self) throw new RangeError(`"${node}" is this node, which is not dead`)
-    return this.#endWorkloadsOf(node, `"${node}" was declared dead by "${this.#self}"`, signal)
+    return this.#endWorkloadsOf(node, encodeEnding('node-dead', `"${node}" was declared dead by "${this.#self}"`), signal)
   }
 
   endEverythingOfDeadNode(node: NodeId, options?: { readonly signal?: AbortSignal }): Promise<number> {
@@ -261,7 +263,7 @@ class AgreedOwnership implements GroupOwnership {
   }
 
   endFormerRun({ signal }: { readonly signal?: AbortSignal } = {}): Promise<number> {
-    return this.#endWorkloadsOf(this.#self, 'lost: the process that ran it ended', signal)
+    return this.#endWorkloadsOf(this.#self, LOST_WITH_PROCESS, signal)
   }
 
   async #endWorkloadsOf(node: NodeId, reason: string, signal: AbortSignal | undefined): Promise<number> {

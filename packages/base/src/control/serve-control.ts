@@ -35,7 +35,7 @@ export type ControlLine = { readonly id: number; readonly op: string; readonly a
 export type ControlReply =
   | { readonly id: number; readonly event: object }
   | { readonly id: number; readonly result: unknown }
-  | { readonly id: number; readonly error: ErrorRecord }
+  | { readonly id: number; readonly error: ErrorRecord & { readonly isUnknownOperation?: true } }
 
 /** Events are dropped while more unsent bytes than this are waiting. Results are never dropped. */
 const MAX_UNSENT_BYTES = 256 * 1024
@@ -58,8 +58,10 @@ export async function serveControl(
   const begin = (id: number, op: string, args: ControlArguments): void => {
     const handlers = typeof offered === 'function' ? offered() : offered
     const handler = Object.hasOwn(handlers, op) ? handlers[op] : undefined
-    if (handler === undefined)
-      throw controlError('ERR_CLI_CONTROL', `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`)
+    if (handler === undefined) {
+      const message = `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`
+      return send({ id, error: { code: 'ERR_CLI_CONTROL', message, isUnknownOperation: true } })
+    }
     if (open.has(id)) throw controlError('ERR_CLI_CONTROL', `operation ${id} is under way already; number each one anew`)
     if (open.size >= maxOpen) throw controlError('ERR_CLI_CONTROL', `${maxOpen} operations are under way; wait for one to end`)
     const controller = new AbortController()

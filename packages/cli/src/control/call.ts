@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { asError, type ControlArguments, isRecord, onAbort, readJsonLines } from '@dwcp/base'
-import { DwcpError, isDwcpError } from '@dwcp/interface'
+import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
 
 export interface CallOptions {
@@ -32,7 +32,9 @@ interface PendingCall {
 }
 
 /** Whether a node has refused a call because it lacks the operation, as one of a former version may. */
-export const isUnknownOperation = (error: unknown): boolean => isDwcpError(error) && error.message.includes('there is no operation "')
+export const isUnknownOperation = (error: unknown): boolean =>
+  isDwcpError(error) &&
+  (error.details['isUnknownOperation'] === true || error.code === 'ERR_GATEWAY_NOT_FOUND' || olderMessages.lacksOperation(error.message))
 
 export function createCaller(stream: { readonly input: Readable; readonly output: Writable }, peer: string): ControlCaller {
   const { input, output } = stream
@@ -82,8 +84,10 @@ export function createCaller(stream: { readonly input: Readable; readonly output
   }
 }
 
-function errorFrom({ code, message }: Readonly<Record<string, unknown>>): Error {
-  return new DwcpError(typeof code === 'string' ? code : 'ERR_UNKNOWN', typeof message === 'string' ? message : 'no reason was given')
+function errorFrom({ code, message, ...details }: Readonly<Record<string, unknown>>): Error {
+  return new DwcpError(typeof code === 'string' ? code : 'ERR_UNKNOWN', typeof message === 'string' ? message : 'no reason was given', {
+    details,
+  })
 }
 
 /** Recognises an answer of another process by some of its fields. @throws `ERR_CLI_CONTROL` if it comes from another version */

@@ -60,13 +60,16 @@ export function checkTracking(): Finding {
       tracker.close()
     }
   } catch (error) {
-    return warning(`by comparing with a copy: ${messageOf(error)}`, `slower and twice the memory; ${trackingRemedy(messageOf(error))}`)
+    return warning(
+      `by comparing with a copy: ${messageOf(error)}`,
+      `slower and twice the memory; ${trackingRemedy(messageOf(error), socketBackend().isAddonMissing)}`,
+    )
   }
 }
 
 /** Says how to get userfaultfd, given the reason why there is none. */
-export function trackingRemedy(reason: string): string {
-  if (reason.includes('no addon')) return `userfaultfd needs Linux 6.7 and the addon (${INSTALL})`
+export function trackingRemedy(reason: string, isAddonMissing = false): string {
+  if (isAddonMissing) return `userfaultfd needs Linux 6.7 and the addon (${INSTALL})`
   if (!reason.includes('userfaultfd is refused')) return 'userfaultfd needs Linux 6.7 with pages of 4 KiB, and /proc'
   return 'allow the system call userfaultfd in the seccomp profile of the container (the default one of Docker lacks it), or in SystemCallFilter of the unit'
 }

@@ -41,12 +41,12 @@ async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSig
   }
 }
 
-function levelOf({ durable, reason, state }: WorkloadStatus): LogLevel {
+function levelOf({ cause, durable, reason, state }: WorkloadStatus): LogLevel {
   if (durable?.condition === 'failed') return 'error'
   // Each hand-over between clusters pauses its workload, with a reason. The federation warns if that lasts.
   const isUnwell =
     (state === 'settling' && reason === undefined) || durable?.condition === 'held up' || durable?.condition === 'short of copies'
-  return isUnwell || (state === 'ended' && reason?.startsWith('lost: ')) ? 'warn' : 'info'
+  return isUnwell || cause === 'lost' ? 'warn' : 'info'
 }
 
 async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {

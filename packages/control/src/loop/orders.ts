@@ -34,11 +34,19 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   await node.ownership.current(name)
 }
 
-/** A tenant reads why an order has failed. These errors tell which workloads and machines a node has, and how full it is. */
+/** What a tenant reads in place of the errors that tell which workloads and machines a node has, and how full it is. */
+const FOR_TENANTS: Readonly<Record<string, string>> = {
+  ERR_CORE_UNKNOWN_WORKLOAD: 'it is no longer on that node',
+  ERR_CORE_NO_ROOM: 'that node has no place for it',
+  ERR_MACHINE_DEFINITION: 'that node has no such definition, or cannot use it',
+  // These two repeat the words of the target, which may be any of the above.
+  ERR_CONTROL_HAND_OVER: 'that cluster has not taken it',
+  ERR_MIGRATION_REFUSED: 'that node has refused to take it',
+}
+
+/** Throws the error of an order in the form that its tenant may read. */
 export function throwForTenant(error: unknown): never {
-  if (isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD')) throw new DwcpError(error.code, 'it is no longer on that node')
-  if (isDwcpError(error) && error.message.includes('there is no definition '))
-    throw new DwcpError(error.code, 'that node has no such definition')
-  if (!isDwcpError(error) || !error.message.includes('there is no place for ')) throw error
-  throw new DwcpError(error.code, 'that node has no place for it', { retryable: error.retryable })
+  if (!isDwcpError(error)) throw error
+  const message = FOR_TENANTS[String(error.details['peerCode'])] ?? FOR_TENANTS[error.code]
+  throw message === undefined ? error : new DwcpError(error.code, message, { retryable: error.retryable })
 }

@@ -1,5 +1,6 @@
 import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
+import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
 import { type PeerChoice, rankPeers, whyMakeRoom } from './overflow.js'
@@ -28,8 +29,8 @@ const PATIENCE_MS = 5000
 const TARGET_FULL_RATIO = 0.9
 /** The new node of a workload has measured it by then. */
 const MEASURED_MS = 15_000
-/** With these reasons a workload has ended by no fault of its own. */
-const BLAMELESS = /^(lost|ended (with its node|by its operator)|its spec)| was declared dead /
+/** The ends that are the workload's own fault. Each counts as a failed attempt. */
+const FAULTS: readonly EndCause[] = ['exited', 'failed', 'not-started']
 
 /** A declared workload that has an owner. */
 interface Placed {
@@ -164,12 +165,12 @@ class Planner {
     const memo = this.#memo(workload)
     const { ended, epoch = 0, node = '' } = this.#observed.workloads.get(name) ?? {}
     // What ended before the loop's last start says nothing about that start.
-    const end = epoch > (memo.epoch ?? epoch) ? ended : undefined
+    const end = epoch > (memo.epoch ?? epoch) && ended !== undefined ? decodeEnding(ended) : undefined
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
-    if (end === 'finished')
+    if (end?.cause === 'finished')
       return this.#act({ action: 'finish', subject: name, node, why: 'its program has finished', memo: { ...memo, isFinished: true } })
-    const attempt = end === undefined || BLAMELESS.test(end) ? {} : this.#attempt(workload, end)
+    const attempt = end !== undefined && FAULTS.includes(end.cause) ? this.#attempt(workload, end.reason) : {}
     if (attempt === undefined) return
     const claim = this.#claim(workload, 1)
     const room = bestRoom(this.#rooms.values(), claim)

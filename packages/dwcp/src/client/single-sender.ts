@@ -1,4 +1,4 @@
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, olderMessages, type WorkloadId } from '@dwcp/interface'
 import { laneName } from '@dwcp/migration'
 import type { Result } from '../workloads/batch-types.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type SingleResult, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
@@ -80,6 +80,5 @@ export function resultOf(reply: SingleResult, { sequence, ownSequence }: OpenReq
   if (reply.kind === 'answer') return { ...reply, sequence }
   if (reply.code === 'ERR_WORKLOAD_BUSY') return { kind: 'returned', sequence }
   // These versions have no field for the number.
-  const newest = / after (\d+);[^;]*$/.exec(reply.message)?.[1]
-  return { ...reply, sequence, newest: newest === undefined ? undefined : Number(newest) }
+  return { ...reply, sequence, newest: olderMessages.newestRequest(reply.message) }
 }

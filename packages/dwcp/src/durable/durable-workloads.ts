@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { openWal } from '@dwcp/acp'
 import { Deferred, disposable, KeyedSerialQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
   type CheckpointSummary,
@@ -341,7 +341,7 @@ export class DurableWorkloads implements AsyncDisposable {
     const { ownership } = this.#parts
     return this.#untilKnown(async () => {
       const grant = await ownership.current(id)
-      if (this.#isOwn(grant) && !grant.active && !this.stored(id)) await ownership.end(grant, `could not begin: ${why}`)
+      if (this.#isOwn(grant) && !grant.active && !this.stored(id)) await ownership.end(grant, encodeEnding('not-started', why))
     })
   }
 

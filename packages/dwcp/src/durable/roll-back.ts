@@ -1,7 +1,6 @@
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, LOST_WITH_PROCESS, type WorkloadId } from '@dwcp/interface'
 import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration'
 import type { StoredWorkload } from '@dwcp/migration/durable'
-import { LOST } from '../workloads/crash-recovery.js'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 
@@ -38,7 +37,7 @@ export class RollBack {
       await journal.write(record)
       return setAside(id)
     }
-    if (found.state === 'ended' && found.reason === LOST) {
+    if (found.state === 'ended' && found.reason === LOST_WITH_PROCESS) {
       const { reason: _, epoch, ...carried } = found
       // The epoch is new, because the number of offers in the old one is forgotten.
       await journal.write({ ...carried, state: 'held', epoch: epoch + 1, active: true, attempts: 0 })

@@ -1,9 +1,9 @@
 import { disposable } from '@dwcp/base'
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { nameTaken } from '../workloads/free-name.js'
-import { ForeignArrival, HOLD_PREFIX, handedOverReason } from '../workloads/handed-over.js'
+import { ForeignArrival, HOLD_PREFIX } from '../workloads/handed-over.js'
 import type { ArrivalOptions, Departure, HandOverAccess } from './hand-over-types.js'
 import type { FleetParts } from './node-fleet.js'
 import type { Runtime } from './runtime.js'
@@ -24,7 +24,8 @@ export function handOverAccess(runtime: Runtime, fleet: FleetParts): HandOverAcc
       if (ended !== undefined || keepers === undefined) return true
       const durable = await runtime.durable.open()
       const here = durable.owned(workload) && durable.loaded.get(workload)
-      const reason = cluster === undefined ? 'its hand-over to this cluster was given up' : handedOverReason(cluster)
+      const reason =
+        cluster === undefined ? encodeEnding('ordered', 'its hand-over to this cluster was given up') : encodeEnding('handed-over', cluster)
       if (here?.position?.life === life) await durable.end(workload, reason, here)
       return here !== undefined
     },

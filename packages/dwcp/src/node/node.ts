@@ -1,7 +1,7 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
-import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
@@ -144,7 +144,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       if (table.isDurable(workload)) requireDurable(workload, 'durable')
       else scheduler.localWorkload(workload)
-      const [count, endFirst] = [countOf(workload), () => table.end(workload, reason)]
+      const [count, endFirst] = [countOf(workload), () => table.end(workload, encodeEnding('ordered', reason))]
       await (count === 1 || isLaterShard(workload) ? endFirst() : shards.end(workload, count, { reason, endFirst }))
     },
     async revive(workload) {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { isRecord, messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, olderMessages, type WorkloadId } from '@dwcp/interface'
 import type { Placer } from '@dwcp/itp'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
@@ -365,7 +365,7 @@ export class Scheduler {
 }
 
 /** The reason of a refusal, without the words with which {@link noRoom} has introduced it. */
-const reasonIn = ({ message }: DwcpError, node: NodeId): string => {
-  const start = message.indexOf(` (${node}: `)
-  return message.startsWith('there is no place for ') && start >= 0 ? message.slice(start + node.length + 4, -1) : message
+const reasonIn = ({ details: { refused }, message }: DwcpError, node: NodeId): string => {
+  const why = isRecord(refused) ? refused[node] : undefined
+  return typeof why === 'string' ? why : olderMessages.whyNoRoom(message, node)
 }

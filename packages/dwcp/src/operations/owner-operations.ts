@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
@@ -86,7 +86,12 @@ export const OWNER_OPERATIONS: Operations = {
     args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {
-      request: async ({ workload, reason }) => ({ kind: 'end', workload, ...withoutUndefined({ reason }) }),
+      // An older owner stores the reason as it comes.
+      request: async ({ workload, reason }) => ({
+        kind: 'end',
+        workload,
+        ...withoutUndefined({ reason: reason && encodeEnding('ordered', reason) }),
+      }),
       isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
     },
     async handle({ workload, reason }, { fleet, node }) {

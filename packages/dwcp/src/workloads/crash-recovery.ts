@@ -1,5 +1,13 @@
 import { sleep, unlessLate } from '@dwcp/base'
-import { type Clock, isDwcpError, type Logger, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import {
+  type Clock,
+  isDwcpError,
+  LOST_WITH_PROCESS,
+  type Logger,
+  type NodeId,
+  type OwnershipLedger,
+  type WorkloadId,
+} from '@dwcp/interface'
 import type { Journal, OwnershipRecord } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { PausedCopies } from './paused-copies.js'
@@ -13,11 +21,6 @@ export interface CrashRecovery extends Disposable {
 
 /** How long a new workload waits for what peers know of the former one with its name. */
 const NAME_TIMEOUT_MS = 2_000
-
-export const LOST = 'lost: the process that ran it ended'
-
-/** Ownership records have no field for a loss, in journals and in a group's log. All versions begin its reason like this. */
-export const isLoss = (reason: string): boolean => reason.startsWith('lost: ')
 
 /**
  * Records the end of the workloads that an earlier process of this node ran: they were in its memory, and are lost. This resolves when
@@ -41,7 +44,7 @@ export async function recoverFromCrash(parts: {
   const endIfHeld = async ({ workload, lineage, epoch }: OwnershipRecord): Promise<void> => {
     const now = journal.get(workload)
     if (now?.state !== 'held' || now.lineage !== lineage || now.epoch !== epoch) return
-    await ownership.end({ workload, epoch, owner: self, active: now.active }, LOST)
+    await ownership.end({ workload, epoch, owner: self, active: now.active }, LOST_WITH_PROCESS)
   }
   const isSettled = async (workload: WorkloadId): Promise<boolean> => {
     try {

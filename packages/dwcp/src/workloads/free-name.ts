@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { Migrator, Whereabouts } from '@dwcp/migration'
 
 /**
@@ -29,7 +29,7 @@ export async function freeName(
   // The workload was given back to this node, whose process ended before it could take it.
   const isLost = now.owner === self
   if (now.ended === undefined && !isLost) throw nameTaken(workload, `it is on ${now.owner}; end it there`)
-  await ownership.end(given, now.ended ?? `lost: ${given.owner} gave it back to a process that had ended`)
+  await ownership.end(given, now.ended ?? encodeEnding('lost', `${given.owner} gave it back to a process that had ended`))
 }
 
 export function nameTaken(workload: WorkloadId, why: string, cause?: unknown): DwcpError {

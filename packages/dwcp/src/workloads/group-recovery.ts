@@ -1,9 +1,8 @@
 // What a member of a group does in the place of `endFormerRun` if some of its workloads have outlived its earlier process. That command
 // would end those too, so the others are ended one by one, with commands that members of all versions know.
 import { sleep } from '@dwcp/base'
-import { type Clock, type Grant, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import { type Clock, type Grant, isDwcpError, LOST_WITH_PROCESS, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
-import { LOST } from './crash-recovery.js'
 
 const isPlain = ({ ended, keepers }: Grant): boolean => ended === undefined && keepers === undefined
 
@@ -14,7 +13,8 @@ export async function endLostWorkloads(
   survivors: readonly WorkloadId[],
 ): Promise<void> {
   for (const grant of await ownership.grants())
-    if (isPlain(grant) && grant.owner === self && grant.active && !survivors.includes(grant.workload)) await ownership.end(grant, LOST)
+    if (isPlain(grant) && grant.owner === self && grant.active && !survivors.includes(grant.workload))
+      await ownership.end(grant, LOST_WITH_PROCESS)
 }
 
 interface HandoverParts {
@@ -38,7 +38,7 @@ export async function endAbandonedHandovers({ self, ownership, isKept, onChange,
       const now = ownership.known(workload)
       if (now === undefined || !isPlain(now) || now.active || now.epoch > epoch + 1) return onChange(workload)
       if (now.owner === self && !(await isKept(workload)) && ownership.known(workload)?.active === false)
-        await ownership.end(now, LOST).catch((error: unknown) => {
+        await ownership.end(now, LOST_WITH_PROCESS).catch((error: unknown) => {
           if (!isDwcpError(error)) throw error
         })
       await sleep(clock, RETRY_MS, closing)

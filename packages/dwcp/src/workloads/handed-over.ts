@@ -1,18 +1,14 @@
 // What is left of a workload that another cluster has taken.
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, decodeEnding, type WorkloadId } from '@dwcp/interface'
 
 export const HOLD_PREFIX = 'dwcp/holds/'
 /** A target with this prefix is another cluster. */
 export const CLUSTER_PREFIX = 'cluster:'
-const REASON = 'it was handed over to the cluster '
-
-/** The reason with which the workload ends here. Clients of former versions show it. */
-export const handedOverReason = (cluster: string): string => REASON + cluster
 
 /** Undefined unless the workload has ended here because it was handed over. */
 export function handedOverError(workload: WorkloadId, reason: string): DwcpError | undefined {
-  if (!reason.startsWith(REASON)) return undefined
-  const cluster = reason.slice(REASON.length)
+  const { cause, detail: cluster } = decodeEnding(reason)
+  if (cause !== 'handed-over') return undefined
   return new DwcpError('ERR_CORE_HANDED_OVER', `workload ${workload} runs in the cluster ${cluster} now: ask there`, {
     details: { workload, cluster },
   })

@@ -1,8 +1,7 @@
 import { withoutUndefined } from '@dwcp/base'
-import type { Address, Grant, NodeId, Ownership, WorkloadId } from '@dwcp/interface'
+import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface'
 import { setBounded } from '../links/bounded-map.js'
 import type { Caller } from './caller.js'
-import { isLoss } from './crash-recovery.js'
 import { type Fate, MAX_STANDBYS } from './request-messages.js'
 
 export interface WorkloadLocation {
@@ -91,7 +90,7 @@ export class Whereabouts {
     const grant = await ownership.current(workload)
     if (grant === undefined) return { state: 'unknown', isAgreed }
     if (grant.ended === undefined) return undefined
-    return { state: isLoss(grant.ended) ? 'lost' : 'ended', reason: grant.ended.slice(0, 4096), isAgreed }
+    return { state: decodeEnding(grant.ended).cause === 'lost' ? 'lost' : 'ended', reason: grant.ended.slice(0, 4096), isAgreed }
   }
 
   /** Tells a client the standbys of a durable workload, and later where it has moved. */

@@ -3,6 +3,9 @@ import {
   type Address,
   type Clock,
   DwcpError,
+  decodeEnding,
+  type EndCause,
+  encodeEnding,
   type Grant,
   type HostedEnd,
   type HostedWorkload,
@@ -27,7 +30,7 @@ import type { WorkloadLocation } from './whereabouts.js'
  *   group does not know yet. It runs nowhere until that is settled. A workload that has outlived an earlier process is also settling
  *   until its owner is known, and is left as it was meanwhile.
  * - `moved`: it is on `owner`. A member of a group also knows workloads that were never here.
- * - `ended`: it has finished, was closed, has failed or was lost with its process. `reason` says which.
+ * - `ended`: it has finished, was closed, has failed or was lost with its process. `cause` says which.
  * - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can. A
  *   durable workload also waits while it is recovering or has failed.
  */
@@ -41,6 +44,8 @@ export interface WorkloadStatus {
   readonly owner?: NodeId
   readonly address?: Address
   readonly reason?: string
+  /** Present if it has ended. Programs decide by this, since `reason` is a sentence for people. */
+  readonly cause?: EndCause
   readonly phase?: MigrationPhase
   /** The kind of a workload that is here. Absent for a WebAssembly program. */
   readonly kind?: string
@@ -97,7 +102,8 @@ interface TableParts {
 const CLOSE_TIMEOUT_MS = 2_000
 /** How long a workload that has finished keeps its state, for clients that have missed its last answer. */
 const FINISHED_MS = 60_000
-const FINISHED = 'finished'
+const FINISHED = encodeEnding('finished', 'finished')
+const NODE_CLOSED = encodeEnding('node-closed', 'ended with its node')
 
 /** The workloads that run here, and what ownership knows of the others. */
 export class WorkloadTable {
@@ -235,7 +241,7 @@ export class WorkloadTable {
     const here = [...this.#local.values()]
     const ending = here.filter(({ workload }) => workload.detach === undefined)
     const stopped = await Promise.allSettled(here.map((entry) => (ending.includes(entry) ? this.#free(entry) : this.#detach(entry))))
-    const reasonOf = (workload: HostedWorkload): string => (this.#finished.has(workload) ? FINISHED : 'ended with its node')
+    const reasonOf = (workload: HostedWorkload): string => (this.#finished.has(workload) ? FINISHED : NODE_CLOSED)
     await unlessLate(
       this.#parts.clock,
       CLOSE_TIMEOUT_MS,
@@ -259,7 +265,7 @@ export class WorkloadTable {
       this.add(workload, grant)
     } catch (error) {
       await workload.close()
-      const recordEnd = (): Promise<void> => this.#recordEndInBackground(workload.id, `could not begin: ${messageOf(error)}`)
+      const recordEnd = (): Promise<void> => this.#recordEndInBackground(workload.id, encodeEnding('not-started', messageOf(error)))
       const recorded = Promise.resolve(creating?.then(recordEnd, () => undefined))
       // Otherwise this is not awaited, since it may take long to reach a group.
       if (closing.aborted) await unlessLate(this.#parts.clock, CLOSE_TIMEOUT_MS, recorded)
@@ -319,7 +325,10 @@ export class WorkloadTable {
     const { workload: id, active, ended, epoch, owner } = grant
     const workload = this.find(id)
     const phase = workload && this.#parts.phase(id)
-    if (ended !== undefined) return { id, state: 'ended', epoch, reason: ended }
+    if (ended !== undefined) {
+      const { cause, reason } = decodeEnding(ended)
+      return { id, state: 'ended', epoch, reason, cause }
+    }
     if (owner !== this.#parts.self) {
       const state = phase === undefined ? 'moved' : 'leaving'
       return { id, state, epoch, owner, ...withoutUndefined({ address: this.#parts.address(owner), phase }) }
@@ -327,7 +336,8 @@ export class WorkloadTable {
     const kept = this.#durable?.owned(id) && this.#durable.loaded.describe({ ...grant, ...this.#durable.keepers?.status(id) })
     if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
-    if (phase === undefined && this.#finished.has(workload)) return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED }
+    if (phase === undefined && this.#finished.has(workload))
+      return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
     return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode }), ...kept }
@@ -353,7 +363,7 @@ export class WorkloadTable {
           'this node has lost the right to run a workload; the workload is stopped',
         )
         await this.#free(entry)
-        await this.#recordEnd(grant.workload, `lost: ${change.reason}`)
+        await this.#recordEnd(grant.workload, encodeEnding('lost', change.reason))
         onChange(grant.workload)
       }
     }
@@ -414,6 +424,6 @@ export class WorkloadTable {
 const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
 
 function reasonFor(end: HostedEnd): string {
-  if (end.kind === 'failed') return `failed: ${end.error.message}`
-  return end.kind === 'exited' ? end.reason : end.kind
+  if (end.kind === 'failed') return encodeEnding('failed', end.error.message)
+  return end.kind === 'exited' ? encodeEnding('exited', end.reason) : encodeEnding('ordered', end.kind)
 }

@@ -5,7 +5,6 @@ import { reservePort, shareOf } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { formatAddress } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
-import { LOST } from '../../src/workloads/crash-recovery.ts'
 import { eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
@@ -22,7 +21,7 @@ async function rollBack(nodes: TestNodes, runs: number): Promise<void> {
   {
     await using journal = await openJournal(join(nodes.home, 'a', 'ownership'))
     for (const { workload, lineage, epoch, refused, former = [] } of journal.records())
-      await journal.write({ state: 'ended', workload, lineage, epoch, refused, former, reason: LOST })
+      await journal.write({ state: 'ended', workload, lineage, epoch, refused, former, reason: 'lost: the process that ran it ended' })
   }
   const old = await nodes.start('a')
   for (let run = 0; run < runs; run++) {

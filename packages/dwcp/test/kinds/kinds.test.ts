@@ -50,7 +50,9 @@ test('a workload of another kind starts, moves and drains among the nodes that h
   expect(await c.drain()).toMatchObject({ moved: [{ workload: 'w', to: 'a' }], stayed: [] })
 
   memoryOn(a, 'w').exit({ kind: 'exited', reason: 'it has shut down' })
-  await eventually(() => expect(a.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 3, reason: 'it has shut down' }]))
+  await eventually(() =>
+    expect(a.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 3, reason: 'it has shut down', cause: 'exited' }]),
+  )
   await a.run({ kind: 'memory', id: 'w', pages: 1 })
   memoryOn(a, 'w').exit({ kind: 'failed', error: new DwcpError('ERR_WORKLOAD_FAILED', 'it broke') })
   await eventually(() => expect(a.workloads()).toMatchObject([{ state: 'ended', reason: 'failed: it broke' }]))

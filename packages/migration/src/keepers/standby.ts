@@ -1,5 +1,5 @@
 import { codeOf, Notifier, sleep, unlessAborted } from '@dwcp/base'
-import { type Grant, type NodeId } from '@dwcp/interface'
+import { encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
 import type { StoredWorkload } from '../durable/durable-types.js'
 import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
@@ -244,7 +244,7 @@ export class Standby {
     await this.#writer?.close()
     const stored = await store.find(workload)
     if (stored === undefined && !active && keepers.length === 1 && this.#isOwner)
-      return ownership.end(former, 'lost: the process that created it ended before it had stored it')
+      return ownership.end(former, encodeEnding('lost', 'the process that created it ended before it had stored it'))
     // The last keeper tries a damaged copy all the same, so that its node can report what is wrong.
     if (stored?.content === undefined && keepers.length > 1) return this.failed(epoch, new Error('its copy is missing or damaged'))
     const grant = await this.#succeed(former)

@@ -3,6 +3,7 @@ import {
   type Decoder,
   type Digest,
   DwcpError,
+  encodeEnding,
   type Grant,
   type IncomingObject,
   type NodeId,
@@ -204,7 +205,10 @@ export class IncomingMigration {
         { workload: this.workload, from: this.from, error },
         'this node took a workload over and could not start it: the workload is lost',
       )
-      const freed = await Promise.allSettled([workload ? workload.release(active) : this.#target.discard(), ownership.end(active, reason)])
+      const freed = await Promise.allSettled([
+        workload ? workload.release(active) : this.#target.discard(),
+        ownership.end(active, encodeEnding('not-started', reason)),
+      ])
       for (const each of freed)
         if (each.status === 'rejected')
           logger.error(

@@ -1,5 +1,5 @@
 import { LinkedAbort, reportThrown } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type NodeId, type Workload, type WorkloadManifest } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type NodeId, olderMessages, type Workload, type WorkloadManifest } from '@dwcp/interface'
 import { isRefusal } from '../request-client.js'
 import { Handover } from './handover.js'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
@@ -125,7 +125,7 @@ export class OutgoingMigration {
       return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest) }
     } catch (error) {
       // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
-      if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !error.message.includes('it requires durable')) throw error
+      if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !olderMessages.lacksDurable(error.message)) throw error
       const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
       throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
     }

@@ -7,6 +7,8 @@ export interface Backend {
   readonly kind: 'native' | 'js'
   /** For example `libzstd.so.1 1.5.4`, or why the native implementation is not used. */
   readonly reason: string
+  /** Set if the addon itself could not be loaded. */
+  readonly isAddonMissing?: true
 }
 
 /** The parts of the addon. Each may be unavailable on a host. */
@@ -274,7 +276,7 @@ export function addonWith(name: Capability): Found {
 
 function find(name: Capability): Found {
   const found = loadAddon()
-  if ('problem' in found) return { backend: { kind: 'js', reason: `no addon: ${found.problem}` } }
+  if ('problem' in found) return { backend: { kind: 'js', reason: `no addon: ${found.problem}`, isAddonMissing: true } }
   const { usable, reason } = found.addon.library(name)
   return usable ? { backend: { kind: 'native', reason }, addon: found.addon } : { backend: { kind: 'js', reason } }
 }

@@ -12,6 +12,7 @@ import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
+import { addGuestCommands } from './machines/guest-commands.js'
 import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
@@ -51,6 +52,8 @@ export function createProgram(version: string): Command {
   addStartCommands(program)
   addClientCommands(program)
   addOrderCommands(program)
+  program.commandsGroup('Operate virtual machines:')
+  addGuestCommands(program)
   program.commandsGroup('Move workloads:')
   addMoveCommands(program)
   addDrainCommand(program)

@@ -202,6 +202,18 @@ export interface HostedWorkload extends Workload {
     request: { readonly client: string; readonly sequence: number; readonly payload: Uint8Array; readonly after?: number },
     options?: { readonly signal?: AbortSignal; readonly onHeld?: () => void },
   ): Promise<Uint8Array>
+  /**
+   * What it can be told while it runs, by the name of the operation, such as `pause`. An order gets the checked arguments of its operation
+   * and returns the result. It is called on the owner, wherever the operation was called.
+   */
+  readonly orders?: Readonly<Record<string, (args: Readonly<Record<string, unknown>>, signal: AbortSignal) => Promise<unknown>>>
+  /**
+   * Present while it stands still. `name` is the driver's word for that, such as `paused`. If somebody has to act, `problem` completes a
+   * sentence that begins with the workload's name.
+   */
+  readonly condition?: { readonly name: string; readonly problem?: string } | undefined
+  /** Takes the one function that is called whenever `condition` has changed. */
+  onCondition?(listener: () => void): void
   /** The WebAssembly module that it runs, if it runs one. It must not be changed. */
   readonly module?: Uint8Array
   /**

@@ -17,6 +17,8 @@ const FEATURES = [
   'holds',
   // It announces its level.
   'levels',
+  // It passes orders such as `pause` to the driver of a workload.
+  'workload-orders',
 ] as const
 
 /** Something that a node understands from some version on. */

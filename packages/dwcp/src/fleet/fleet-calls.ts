@@ -35,6 +35,7 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['flags', 3_000],
   ['trace', 3_000],
   ['security', 5_000],
+  ['order.console.read', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */
 const ORDER_SILENCE_MS = 30_000

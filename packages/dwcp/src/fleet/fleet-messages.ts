@@ -92,6 +92,8 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'upgrade'; readonly module: string }
     | { readonly kind: 'revive' }
     | { readonly kind: 'end'; readonly reason?: string }
+    /** An order to the driver of the workload, with the arguments of its operation. */
+    | { readonly kind: `order.${string}` }
   )
 
 export type RunRequest = Extract<FleetRequest, { kind: 'run' }>
@@ -167,6 +169,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       ),
       kind: v.exactOptional(Name),
       outlivesNode: v.exactOptional(v.boolean()),
+      condition: v.exactOptional(v.object({ name: Name, problem: v.exactOptional(v.string()) })),
     }),
   }),
   v.object({

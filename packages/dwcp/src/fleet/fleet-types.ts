@@ -1,4 +1,4 @@
-import type { Address, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
+import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -63,6 +63,8 @@ export interface FleetWorkload {
   readonly kind?: string
   /** Set if it runs on when the process of its node ends. Its name then stays in use, also while that node is gone. */
   readonly outlivesNode?: boolean
+  /** Present while it stands still, as a machine does that is paused or has crashed. */
+  readonly condition?: NonNullable<HostedWorkload['condition']>
 }
 
 /** A link that `from` has measured. Links that carry only gossip are not measured. */

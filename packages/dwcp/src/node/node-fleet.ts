@@ -169,7 +169,12 @@ function workloadsHere(
     const durable = table.isDurable(id) ? durableOf(table.status(id), current?.program(id)) : undefined
     const { demand, kind } = room.needsOf(id)
     const outlivesNode = survivors.outlivesNode(id) || undefined
-    return { id, epoch: ownership.known(id)?.epoch ?? 0, demand, ...withoutUndefined({ migration, from, kind, outlivesNode, durable }) }
+    return {
+      id,
+      epoch: ownership.known(id)?.epoch ?? 0,
+      demand,
+      ...withoutUndefined({ migration, from, kind, outlivesNode, durable, condition: workload?.condition }),
+    }
   })
 }
 

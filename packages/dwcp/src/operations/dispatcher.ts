@@ -12,6 +12,7 @@ import {
   ROLES,
   type Role,
 } from '../node/operation-types.js'
+import { callAsTenant } from '../rulebook.js'
 import { Name } from '../workloads/message-parser.js'
 import { openControl } from './control-adapter.js'
 import { forwardOrHandle, handleAsOwner } from './forwarding.js'
@@ -20,6 +21,7 @@ import { OPERATIONS, PEER_CALLS } from './table.js'
 
 const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
+const Subject = v.object({ workload: v.string() })
 const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })
 const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf) })
 
@@ -59,7 +61,10 @@ export class Dispatcher implements NodeOperations {
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
     const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
     return this.#run({ name, entry, args, caller }, async (parsed, context) => {
-      const result = forwardOrHandle(entry, parsed, { ...context, origin })
+      const carryOut = (): Promise<unknown> => forwardOrHandle(entry, parsed, { ...context, origin })
+      // A tenant must not learn where a foreign workload is, or whether it exists.
+      const isConfined = entry.forwarding !== undefined && caller.role !== undefined
+      const result = isConfined ? callAsTenant(caller.tenant, v.parse(Subject, parsed).workload, carryOut) : carryOut()
       const audited = this.#listeners.size === 0 ? undefined : auditedArguments(entry, parsed)
       if (audited === undefined) return result
       const outcome = await result.then(

@@ -31,8 +31,8 @@ export async function forwardOrHandle(
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {
     const request = await forwarding.request(args, context, owner)
-    if (request.kind !== 'migrate' && !fleet.view.supports(owner, 'forwarded-orders')) {
-      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it, or give the order there`
+    if (request.kind !== 'migrate' && !fleet.view.supports(owner, forwarding.feature ?? 'forwarded-orders')) {
+      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or give the order there'}`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
     result = await fleet.calls.call(owner, { ...request, ...withoutUndefined(guard), ...origin }, signal)

@@ -1,5 +1,6 @@
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { Feature } from '../fleet/features.js'
 import type { FleetRequest } from '../fleet/fleet-messages.js'
 import type { FleetParts } from '../node/node-fleet.js'
 import type { DwcpNode } from '../node/node-options.js'
@@ -23,6 +24,8 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
   readonly result: v.GenericSchema<unknown, Result>
   /** Present if the owner of the argument `workload` carries it out. */
   readonly forwarding?: {
+    /** What the owner must understand, if that is more than the orders of 3.0.0. */
+    readonly feature?: Feature
     /** Makes the call to the owner, for which `PEER_CALLS` must name this operation. */
     request(args: Args, context: OperationContext, owner: NodeId): Promise<FleetRequest>
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */

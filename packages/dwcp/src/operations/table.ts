@@ -2,6 +2,7 @@ import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
 import type { Operation } from './operation.js'
+import { ORDER_OPERATIONS } from './order-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
@@ -14,6 +15,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
+    ...ORDER_OPERATIONS,
     ...FLEET_OPERATIONS,
     ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,
@@ -27,4 +29,5 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
   ...Object.entries(PEER_OPERATIONS).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
   ...Object.entries(OWNER_OPERATIONS).map(([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const),
+  ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),
 ])

@@ -26,6 +26,18 @@ export interface ApiOperations {
   'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Ends a workload and deletes its state. */
   'end': { args: { workload: string; epoch?: number; reason?: string }; result: null }
+  /** Pauses a virtual machine. It stays paused when it moves. */
+  'pause': { args: { workload: string }; result: { condition: string } }
+  /** Lets a virtual machine go on that is paused or asleep. */
+  'resume': { args: { workload: string }; result: { condition: string } }
+  /** Asks a guest to shut down, and resets its machine when it has (`isClean`), or after `timeoutMs`. */
+  'reboot': { args: { workload: string; timeoutMs?: number }; result: { condition: string; isClean: boolean } }
+  /** Asks a guest to shut down, and does not wait for it. `isHeard` is false if the guest has crashed. */
+  'power-button': { args: { workload: string }; result: { condition: string; isHeard: boolean } }
+  /** Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first. */
+  'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
+  /** Types on the serial console of a virtual machine. */
+  'console.type': { args: { workload: string; data: string }; result: null }
   /** Describes the fleet as this node sees it, and what is wrong with it. */
   'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */

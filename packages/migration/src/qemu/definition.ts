@@ -108,6 +108,9 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   return { ...result.output, name, file, disks }
 }
 
+/** Whether the arguments of a definition lead the serial port elsewhere. */
+export const hasOwnSerial = ({ args }: MachineDefinition): boolean => args.includes('-serial') || args.includes('-nographic')
+
 function explain(issues: readonly [v.BaseIssue<unknown>, ...v.BaseIssue<unknown>[]]): string {
   // A mistyped key is also a missing one, and the mistake says more.
   const unknown = issues.find(({ expected }) => expected === 'never')

@@ -16,6 +16,10 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import type { MachineDefinition } from './definition.js'
 import { addBitmap, BITMAP, firstPassBytes, knownStates, readDisks, removeBitmaps, requireDefinedDisks } from './disk-bitmaps.js'
 import { machineError } from './errors.js'
+import { GuestCondition } from './guest/guest-condition.js'
+import { GuestOrders } from './guest/guest-orders.js'
+import { restoreActions } from './guest/guest-power.js'
+import { SerialConsole } from './guest/serial-console.js'
 import { GuestPause, letGuestRun, startGuest } from './guest-pause.js'
 import { exportMachine } from './machine-export.js'
 import type { MachineFiles, MachineRecord } from './machine-files.js'
@@ -38,6 +42,7 @@ export class Machine implements HostedWorkload {
   /** The default downtime is QEMU's own. */
   readonly timing: WorkloadTiming = { fixedPauseMs: 30, downtimeMs: 300, patience: 6 }
   readonly finished: Promise<HostedEnd>
+  readonly orders: NonNullable<HostedWorkload['orders']>
   knownStates: readonly Digest[] = []
   pendingBytes: number | undefined
   readonly #run: string
@@ -45,6 +50,9 @@ export class Machine implements HostedWorkload {
   readonly #files: MachineFiles
   readonly #qemu: QemuProcess
   readonly #end = new Deferred<HostedEnd>()
+  readonly #condition: GuestCondition
+  readonly #orders: GuestOrders
+  #isExporting = false
   #memory: Region = regionOf(0)
   /** The digest of the export that the guest is paused after. */
   #leftAs: Digest | undefined
@@ -57,13 +65,31 @@ export class Machine implements HostedWorkload {
     this.#files = files
     this.#qemu = qemu
     this.finished = this.#end.promise
+    const isMoving = (): boolean => this.#isExporting || this.#leftAs !== undefined
+    const condition = new GuestCondition(qemu.qmp, isMoving)
+    const serial = new SerialConsole(qemu, files.directory, definition)
+    this.#condition = condition
+    this.#orders = new GuestOrders({ id, qemu, condition, serial, isMoving, definition: () => this.#definition })
+    this.orders = this.#orders.table
     const { closed, events } = qemu.qmp
     let reason: string | undefined
-    events.on('SHUTDOWN', ({ guest }) => (reason = guest === true ? 'the guest has shut down' : 'QEMU was told to end'))
+    events.on('SHUTDOWN', (event) => (reason = shutdownText(event)))
+    // A guest that is rebooted shuts down without ending QEMU.
+    events.on('RESET', () => (reason = undefined))
     onAbort(closed, () => {
       const error = machineError('ERR_MACHINE_QEMU', messageOf(closed.reason))
       void this.#leave(reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }, () => qemu.end())
     })
+  }
+
+  get condition(): HostedWorkload['condition'] {
+    return this.#condition.current
+  }
+
+  onCondition(listener: () => void): void {
+    this.#condition.onChange = listener
+    // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
+    this.#condition.look().catch(() => undefined)
   }
 
   async start(): Promise<void> {
@@ -78,6 +104,7 @@ export class Machine implements HostedWorkload {
   }
 
   async describe(): Promise<WorkloadManifest> {
+    this.#orders.requireIdle()
     const { qmp } = this.#qemu
     const definition = this.#definition
     const [hardware, defined, disks] = await Promise.all([
@@ -102,6 +129,7 @@ export class Machine implements HostedWorkload {
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    this.#orders.requireIdle()
     const qemu = this.#qemu
     const definition = this.#definition
     const { prefetchAs, since } = control
@@ -111,6 +139,7 @@ export class Machine implements HostedWorkload {
     const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
     let unusedState = prefetchAs
     try {
+      this.#isExporting = true
       over.signal.throwIfAborted()
       if (prefetchAs !== undefined) {
         await removeBitmaps(
@@ -137,7 +166,8 @@ export class Machine implements HostedWorkload {
     } finally {
       this.pendingBytes = undefined
       await pause.endThrottle()
-      if (this.#leftAs === undefined) await this.#undoExport(unusedState === undefined ? [] : [unusedState])
+      const undone = this.#leftAs === undefined ? this.#undoExport(unusedState === undefined ? [] : [unusedState]) : Promise.resolve()
+      await undone.finally(() => (this.#isExporting = false))
     }
   }
 
@@ -180,6 +210,7 @@ export class Machine implements HostedWorkload {
     const { qmp } = this.#qemu
     try {
       await letGuestRun(qmp, this.#files)
+      await restoreActions(qmp, this.#definition)
       // This is refused if no server runs.
       await qmp.call('nbd-server-stop').catch(() => undefined)
       await removeBitmaps(qmp, this.#definition, [BITMAP.live, BITMAP.pass, ...states])
@@ -209,4 +240,9 @@ export class Machine implements HostedWorkload {
       error,
     )
   }
+}
+
+function shutdownText({ guest, reason }: Readonly<Record<string, unknown>>): string {
+  if (reason === 'guest-panic') return 'the kernel of the guest has panicked'
+  return guest === true ? 'the guest has shut down' : 'QEMU was told to end'
 }

@@ -5,8 +5,9 @@ import { connect, createServer, Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
-import type { MachineDefinition } from './definition.js'
+import { hasOwnSerial, type MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
+import { CONSOLE_LOG, ConsoleHistory } from './guest/console-history.js'
 import { QEMU } from './host.js'
 import type { MachineFiles } from './machine-files.js'
 import { Qmp } from './qmp.js'
@@ -53,6 +54,7 @@ export class QemuProcess {
   /** Starts QEMU with its guest paused. */
   static async launch(files: MachineFiles, launch: Launch): Promise<QemuProcess> {
     rmSync(join(files.directory, 'qmp.sock'), { force: true })
+    new ConsoleHistory(files.directory).setAside()
     const [log, directory] = [openSync(join(files.directory, 'qemu.log'), 'w'), openSync(files.directory, 'r')]
     const child = spawn(QEMU, argumentsOf(files, launch), {
       cwd: dirname(launch.definition.file),
@@ -115,12 +117,12 @@ export class QemuProcess {
     return endWith(signal, await connectTo(this.#ownPathOf(name), true))
   }
 
-  /** Listens on a socket, and returns the connection that `makeConnect` causes. It ends with `signal`. */
-  async accept(name: string, signal: AbortSignal, makeConnect: () => Promise<unknown>): Promise<Socket> {
+  /** Listens on a socket, and returns the connection that `makeConnect` causes, by default for a `SocketReader`. It ends with `signal`. */
+  async accept(name: string, signal: AbortSignal, makeConnect: () => Promise<unknown>, reusesBuffers = true): Promise<Socket> {
     rmSync(this.#ownPathOf(name), { force: true })
     const server = createServer({ pauseOnConnect: true }).listen(this.#ownPathOf(name))
     const accepted = new Promise<Socket>((resolve) =>
-      server.once('connection', (socket) => resolve(endWith(signal, withReusedBuffers(socket)))),
+      server.once('connection', (socket) => resolve(endWith(signal, reusesBuffers ? withReusedBuffers(socket) : socket))),
     )
     try {
       await once(server, 'listening')
@@ -185,8 +187,6 @@ function isAlive({ directory }: MachineFiles, pid: number): boolean {
 
 function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
   const { args, cpu, cpus, disks, memory } = definition
-  const unlessGiven = (option: string, value: string, ...others: string[]): string[] =>
-    [option, ...others].some((each) => args.includes(each)) ? [] : [option, value]
   const diskArguments = disks.flatMap((_, index) => {
     const file = { driver: 'file', filename: files.disk(index) }
     const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', file }
@@ -196,8 +196,8 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
     ['-machine', `${type},suppress-vmdesc=on`, '-accel', accelerator, '-cpu', cpu, '-smp', `${cpus}`, '-m', `${memory / 1024}K`],
     // The lock on the pid file keeps a second QEMU out of the directory.
     ['-S', '-no-user-config', '-pidfile', `${files.directory}/pid`, '-qmp', `unix:${INHERITED}/qmp.sock,server=on,wait=off`],
-    unlessGiven('-display', 'none'),
-    unlessGiven('-serial', `file:${INHERITED}/console.log`, '-nographic'),
+    args.includes('-display') ? [] : ['-display', 'none'],
+    hasOwnSerial(definition) ? [] : ['-serial', `file:${INHERITED}/${CONSOLE_LOG}`],
     diskArguments,
     args,
     isIncoming ? ['-incoming', 'defer'] : [],

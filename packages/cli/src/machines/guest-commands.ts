@@ -1,0 +1,70 @@
+import type { ControlArguments } from '@dwcp/base'
+import type { Command } from '../command.js'
+import { answerWith } from '../control/call.js'
+import { listenForInterruption } from '../interruption.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
+import { parseDuration } from '../units.js'
+import { reachMachine } from './reach-machine.js'
+
+interface Outcome {
+  readonly condition: string
+  readonly isClean?: boolean
+}
+
+interface RebootFlags extends DirectoryFlags {
+  readonly timeout?: number
+  readonly force?: boolean
+}
+
+export function addGuestCommands(program: Command): void {
+  const add = (name: string): Command => addDirectoryFlag(program.command(name)).argument('<machine>')
+  add('console')
+    .summary('connect to the serial console of a virtual machine')
+    .description(
+      'Prints what a guest has written to its serial console, and goes on printing, also when the machine moves. What you type goes to the guest; Ctrl-] ends. Piped input is typed too, and the command ends when the guest has been silent for two seconds after it.',
+    )
+    .option('--history', 'print what the guest has written until now, and end')
+    .option('--follow', 'type nothing, and print until Ctrl-C')
+    .conflicts('history')
+    .action(async (machine: string, flags: DirectoryFlags) => (await import('./console.js')).runConsole(machine, flags))
+  add('reboot')
+    .summary('shut a guest down and boot it again')
+    .description('Presses the power button of a virtual machine, and resets the machine when its guest has shut down, or after --timeout.')
+    .parsed('--timeout <duration>', 'how long the guest may take to shut down (default: 60s)', parseDuration)
+    .option('--force', 'reset it at once; the guest loses what it has not written to its disks')
+    .conflicts('timeout')
+    .json()
+    .action(async (workload: string, { dir, force, timeout }: RebootFlags, { output }: Command) => {
+      const outcome = await give('reboot', { workload, timeoutMs: force ? 0 : timeout }, dir)
+      output.tell(`${workload} ${outcome.isClean ? 'has shut down' : 'was reset without shutting down'}, and boots again`, outcome)
+    })
+  add('pause')
+    .summary('pause a virtual machine')
+    .description('Stops the processors of a virtual machine. It keeps its memory, and stays paused when it moves.')
+    .json()
+    .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
+      const outcome = await give('pause', { workload }, dir)
+      output.tell(conditionText(workload, outcome), outcome)
+    })
+  add('resume')
+    .summary('let a paused virtual machine go on')
+    .description('Lets a guest go on that is paused or asleep, also one that a full disk of its host has paused.')
+    .json()
+    .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
+      const outcome = await give('resume', { workload }, dir)
+      output.tell(conditionText(workload, outcome), outcome)
+    })
+}
+
+async function give(
+  operation: string,
+  args: ControlArguments & { readonly workload: string },
+  directories: readonly string[],
+): Promise<Outcome & { readonly workload: string }> {
+  using signal = listenForInterruption()
+  using node = await reachMachine(operation, args.workload, directories)
+  return { workload: args.workload, ...answerWith<Outcome>(await node.caller.call(operation, args, { signal }), 'condition') }
+}
+
+const conditionText = (machine: string, { condition }: Outcome): string =>
+  `${machine} ${condition === 'running' ? 'runs' : condition === 'paused' ? 'is paused' : `stands still in the state ${condition}`}`

@@ -1,0 +1,71 @@
+import { DwcpError, type HostedWorkload } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
+import type { QemuProcess } from '../qemu-process.js'
+import type { GuestCondition } from './guest-condition.js'
+import { pressPowerButton, rebootGuest, resumeGuest } from './guest-power.js'
+import type { SerialConsole } from './serial-console.js'
+
+export interface OrderParts {
+  readonly id: string
+  readonly qemu: QemuProcess
+  readonly condition: GuestCondition
+  readonly serial: SerialConsole
+  readonly definition: () => MachineDefinition
+  readonly isMoving: () => boolean
+}
+
+type Order = NonNullable<HostedWorkload['orders']>[string]
+
+const Reboot = v.object({ timeoutMs: v.number() })
+const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
+const Typed = v.object({ data: v.string() })
+
+/** What a running machine can be told. The orders that change it exclude each other, and a move. */
+export class GuestOrders {
+  readonly table: Readonly<Record<string, Order>>
+  readonly #parts: OrderParts
+  #busyWith: string | undefined
+
+  constructor(parts: OrderParts) {
+    this.#parts = parts
+    const { qmp } = parts.qemu
+    this.table = {
+      pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
+      resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),
+      'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
+      reboot: (args, signal) =>
+        this.#change('rebooting', async () => ({
+          isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal),
+        })),
+      async 'console.read'(args, signal) {
+        const { from, waitMs } = v.parse(Read, args)
+        const { bytes, position } = await parts.serial.read(from, waitMs, signal)
+        return { data: bytes.toString('base64'), position, next: position + bytes.length }
+      },
+      'console.type': (args) => parts.serial.type(Buffer.from(v.parse(Typed, args).data, 'base64')).then(() => null),
+    }
+  }
+
+  /** @throws `ERR_MACHINE_STATE`, which is retryable, while an order is being carried out */
+  requireIdle(): void {
+    if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
+  }
+
+  async #change(what: string, work: () => Promise<object>): Promise<object> {
+    this.requireIdle()
+    if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
+    this.#busyWith = what
+    try {
+      const result = await work()
+      // QEMU may have ended meanwhile, since the guest has shut down.
+      return { ...result, condition: await this.#parts.condition.look().catch(() => 'shutdown') }
+    } finally {
+      this.#busyWith = undefined
+    }
+  }
+
+  #busy(what: string): DwcpError {
+    return new DwcpError('ERR_MACHINE_STATE', `${this.#parts.id} is ${what}: try again when that is over`, { retryable: true })
+  }
+}

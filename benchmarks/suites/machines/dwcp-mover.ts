@@ -32,6 +32,7 @@ export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers' | 
         async move(from, to) {
           const report = await nodes[from].ask<MigrationReport>({ method: 'move', argument: { workload: NAME, to: addresses[to] } })
           console.error(`  ${describe(report)}`)
+          return { pause: report.pausedMs }
         },
         async [Symbol.asyncDispose]() {
           // The process ends instead of answering.

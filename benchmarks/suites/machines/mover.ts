@@ -1,4 +1,5 @@
 import type { GuestLab } from '@dwcp/cli/guest'
+import type { Measurement } from '../../harness/suite.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import type { WanSide } from '../../wanlab/place.js'
 import type { SavedMachine } from './saved-machine.js'
@@ -15,8 +16,8 @@ export interface Stage {
 
 /** The saved machine, running on side a. */
 export interface MovableMachine extends AsyncDisposable {
-  /** Starts the target's QEMU, moves the machine there, and ends the source's. */
-  move(from: WanSide, to: WanSide): Promise<void>
+  /** Starts the target's QEMU, moves the machine there, and ends the source's. @returns what the mover has measured itself */
+  move(from: WanSide, to: WanSide): Promise<Measurement>
   disksOn(side: WanSide): readonly string[]
   /** The processes of the nodes. QEMU alone has none. */
   readonly nodePids: readonly number[]

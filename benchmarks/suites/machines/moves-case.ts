@@ -76,7 +76,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   }
   const there = await move('first move', 'a', 'b', SETTLE_MS)
   const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
-  const measurement = { ...there, ...back, ...(await nodeMemory(moving)) }
+  const measurement = { ...there, ...back, ...(plan.comesBack && backAgainstThere({ ...there, ...back })), ...(await nodeMemory(moving)) }
   console.error(
     `  ${Object.entries(measurement)
       .map(([figure, value]) => `${figure} ${value.toFixed(1)}`)
@@ -92,7 +92,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   return measurement
 }
 
-async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: () => Promise<void>): Promise<Measurement> {
+async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: () => Promise<Measurement>): Promise<Measurement> {
   const linkBytes = async (): Promise<number> => {
     const stats = await wan?.stats()
     return stats === undefined ? 0 : stats.ab.inBytes + stats.ba.inBytes
@@ -101,11 +101,16 @@ async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: (
   await client.answers(1)
   client.takeLongestWaitMs()
   const beganMs = performance.now()
-  await move()
+  const own = await move()
   const time = performance.now() - beganMs
   await Promise.all([client.answers(1), delay(short ? SHORT_MS : SETTLE_MS)])
   const waitMs = client.takeLongestWaitMs()
-  return { ...(wan && { bytes: ((await linkBytes()) - bytesBefore) / MIB }), time, 'longest wait': waitMs }
+  return { ...own, ...(wan && { bytes: ((await linkBytes()) - bytesBefore) / MIB }), time, 'longest wait': waitMs }
+}
+
+function backAgainstThere(moves: Measurement): Measurement {
+  const ratioOf = (figure: string): number => (moves[`way back: ${figure}`] ?? Number.NaN) / (moves[`first move: ${figure}`] ?? Number.NaN)
+  return Object.fromEntries(['bytes', 'time'].map((figure) => [`way back, of the first move: ${figure}`, 100 * ratioOf(figure)]))
 }
 
 async function nodeMemory({ nodePids }: MovableMachine): Promise<Measurement> {

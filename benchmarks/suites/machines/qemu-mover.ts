@@ -7,15 +7,24 @@ import { aroundFor, hostOf, type Mover } from './mover.js'
 import { migrationReaches, type PlainQemu, prepareMigration, startPlainQemu } from './plain-qemu.js'
 import { createDisks, disksIn } from './saved-machine.js'
 
-const MULTIFD = { 'multifd-channels': 4, 'multifd-compression': 'zstd' }
+/** QEMU's settings for multifd, by their names in the results. Its level of zstd is 1 by default, which is the quickest. */
+const VARIANTS = {
+  'plain TCP': undefined,
+  'multifd without compression': { 'multifd-channels': 2 },
+  'multifd with zstd, 1 channel': { 'multifd-channels': 1, 'multifd-compression': 'zstd' },
+  'multifd with zstd, 2 channels': { 'multifd-channels': 2, 'multifd-compression': 'zstd' },
+  'multifd with zstd': { 'multifd-channels': 4, 'multifd-compression': 'zstd' },
+  'multifd with zlib': { 'multifd-channels': 2, 'multifd-compression': 'zlib' },
+  'mirror, multifd with zstd': { 'multifd-channels': 4, 'multifd-compression': 'zstd' },
+} as const
 const LOAD_POLL_MS = 20
 
 /**
  * QEMU's own migration, in the order of steps that libvirt uses, with its default pause of 300 ms. The return path makes the source wait
  * until the target has everything. Disks go by `blockdev-mirror` over NBD, which has no compression.
  */
-export function qemuMover(how: 'plain TCP' | 'multifd with zstd' | 'mirror, multifd with zstd'): Mover {
-  const isMultifd = how !== 'plain TCP'
+export function qemuMover(how: keyof typeof VARIANTS): Mover {
+  const isMultifd = VARIANTS[how] !== undefined
   return {
     name: `QEMU, ${how}`,
     ours: false,
@@ -37,7 +46,7 @@ export function qemuMover(how: 'plain TCP' | 'multifd with zstd' | 'mirror, mult
           const disks = await createDisks(join(lab.directory, to), machine.diskBytes)
           const target = await start(to, disks, ['-incoming', 'defer', ...(hasDisks ? ['-S'] : [])])
           const capabilities = ['return-path', ...(isMultifd ? ['multifd'] : []), ...(hasDisks ? ['pause-before-switchover'] : [])]
-          for (const qemu of [source, target]) await prepareMigration(qemu, capabilities, isMultifd ? MULTIFD : {})
+          for (const qemu of [source, target]) await prepareMigration(qemu, capabilities, VARIANTS[how])
           if (hasDisks) await mirrorDisks(source, target, nodes, host)
           const uri = `tcp:${host}:${await freePort()}`
           await target.call('migrate-incoming', { uri })
@@ -45,6 +54,7 @@ export function qemuMover(how: 'plain TCP' | 'multifd with zstd' | 'mirror, mult
           await Promise.all([migrationReaches(source, 'completed'), switched, source.call('migrate', { uri })])
           await source[Symbol.asyncDispose]()
           source = target
+          return {}
         },
         [Symbol.asyncDispose]: async () => source[Symbol.asyncDispose](),
       }

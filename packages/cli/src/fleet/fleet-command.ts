@@ -81,9 +81,18 @@ function nodeRow(member: FleetMember): readonly string[] {
   ]
 }
 
-function workloadRow({ id, node, demand: { cpuMilli, memoryBytes }, durable, kind, migration }: FleetWorkload): readonly string[] {
+function workloadRow({
+  id,
+  node,
+  demand: { cpuMilli, memoryBytes },
+  durable,
+  kind,
+  migration,
+  condition,
+}: FleetWorkload): readonly string[] {
   const notes = [
     kind,
+    condition?.name,
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable && `copies ${copiesText(durable)}`,
     migration && `moving to ${migration.to}: ${migration.phase}`,

@@ -41,8 +41,8 @@ async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSig
   }
 }
 
-function levelOf({ cause, durable, reason, state }: WorkloadStatus): LogLevel {
-  if (durable?.condition === 'failed') return 'error'
+function levelOf({ condition, cause, durable, reason, state }: WorkloadStatus): LogLevel {
+  if (durable?.condition === 'failed' || condition?.problem !== undefined) return 'error'
   // Each hand-over between clusters pauses its workload, with a reason. The federation warns if that lasts.
   const isUnwell =
     (state === 'settling' && reason === undefined) || durable?.condition === 'held up' || durable?.condition === 'short of copies'

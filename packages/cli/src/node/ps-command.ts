@@ -42,10 +42,11 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
   if (workloads.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
-    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards }) => {
+    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
       const what = shards === undefined ? kind : `one of ${shards} shards`
       const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (what ?? ''))
-      const condition = durable === undefined || durable.condition === 'running' ? state : durable.condition
+      const shown = state === 'running' ? (guest?.name ?? state) : state
+      const condition = durable === undefined || durable.condition === 'running' ? shown : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
     output.lines(formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')

@@ -4,12 +4,14 @@ export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 
   return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
 }
 
-export function workloadText({ id, state, epoch, owner, reason, phase, durable, outlivesNode }: WorkloadStatus): string {
+export function workloadText({ id, state, epoch, owner, reason, phase, durable, outlivesNode, condition }: WorkloadStatus): string {
   if (durable?.condition === 'recovering') return reason === undefined ? `${id} is being recovered from this disk` : `${id}: ${reason}`
   if (durable?.waitsForKeeper) return reason ?? `${id} waits for a keeper`
   if (durable?.condition === 'failed') return `${id} has failed: ${reason ?? 'no reason was given'}; its state is kept: dwcp revive ${id}`
   if (durable?.condition === 'held up') return `${id} is held up: its answers wait until they are on disk`
   if (durable && state === 'running') return `${id} runs here (epoch ${epoch}), copies ${copiesText(durable)}`
+  if (condition && state === 'running')
+    return `${id} ${condition.problem ?? `is here (epoch ${epoch}), and stands still: ${condition.name}`}`
   if (state === 'running') return `${id} runs here (epoch ${epoch})`
   if (state === 'leaving') return `${id} is leaving: ${phase ?? 'preparing'}`
   if (state === 'settling' && reason !== undefined) return `${id}: ${reason}`

@@ -121,9 +121,10 @@ function downProblem({ id, node }: DownWorkload): Problem {
   return { kind: 'workload', node, workload: id, message: `${id} is down: it was on ${node}, which is gone` }
 }
 
-function workloadProblems({ id, node, durable, migration }: FleetWorkload): readonly Problem[] {
+function workloadProblems({ id, node, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {
   const problem = (what: string): readonly Problem[] => [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${what}` }]
   if (migration?.phase === 'settling') return problem(`stands still until ${migration.to} says whether it has taken over`)
+  if (guest?.problem !== undefined) return problem(guest.problem)
   if (durable === undefined || durable.condition === 'running') return []
   const { condition, keepers, reason, wanted } = durable
   if (condition === 'short of copies') return problem(`is short of copies: it has ${keepers.length} of ${wanted}`)

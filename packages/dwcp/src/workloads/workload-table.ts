@@ -51,6 +51,8 @@ export interface WorkloadStatus {
   readonly kind?: string
   /** Set for a workload here that runs on when the node closes. */
   readonly outlivesNode?: boolean
+  /** Present while a workload here stands still, as a machine does that is paused or has crashed. Its `state` says only where it is. */
+  readonly condition?: NonNullable<HostedWorkload['condition']>
   /** Present for a shard that is here: how many its program has. */
   readonly shards?: number
   /** Present for a durable workload that this node owns. */
@@ -138,6 +140,7 @@ export class WorkloadTable {
     this.#local.set(workload.id, entry)
     if (grant !== undefined) this.#watchGrant(entry, grant)
     void workload.finished.then((end) => this.#onEnd(entry, end))
+    workload.onCondition?.(() => this.#parts.onChange(workload.id))
     this.changed(workload.id)
   }
 
@@ -340,7 +343,14 @@ export class WorkloadTable {
       return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    return { id, state, epoch, owner, ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode }), ...kept }
+    return {
+      id,
+      state,
+      epoch,
+      owner,
+      ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition: workload.condition }),
+      ...kept,
+    }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

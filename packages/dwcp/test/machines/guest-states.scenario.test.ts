@@ -64,7 +64,9 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     }
     await enterAgain()
     await expect.poll(() => shown(a)?.name ?? 'running', { timeout: 20_000 }).toBe(name)
-    expect(shown(a)?.problem !== undefined).toBe(isProblem === true)
+    expect(a.node.workloads()[0]?.condition).toEqual(shown(a))
+    const problems = isProblem ? [{ workload: 'vm', message: expect.stringContaining(`(${name})`) }] : []
+    expect(await a.node.operations.call('status')).toMatchObject({ problems })
 
     expect(await order(a, 'pause')).toEqual({ condition: await a.status() })
     expect(await a.status()).not.toBe('running')

@@ -11,7 +11,12 @@ import { durableStampOf, type FileStamp } from './drives/file-content.js'
 const LIMIT = { maxBytes: 16 << 20 }
 const DISK = /^disk-(0|[1-9]\d*)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
-const OWN_FILES: readonly RegExp[] = [/^(disk-\d+\.qcow2|\.dwcp-[\w-]+)\.part$/, /^(machine|bases)\.json$/, /^(console|qemu)\.log$/, /^(pid|\w+\.sock)$/]
+const OWN_FILES: readonly RegExp[] = [
+  /^(disk-\d+\.qcow2|\.dwcp-[\w-]+)\.part$/,
+  /^(machine|bases)\.json$/,
+  /^(console|qemu)\.log(\.\d+)?$/,
+  /^(pid|\w+\.sock)$/,
+]
 
 /**
  * Says that the disks in a directory may not be the machine's newest. Without this mark they are, and nothing overwrites them.

@@ -119,6 +119,11 @@ output "nodes" {
   value       = zipmap(local.nodes, local.peers)
 }
 
+output "security_group" {
+  description = "The security group that the machines of a pool need to reach the nodes."
+  value       = aws_security_group.group.id
+}
+
 output "role" {
   description = "The IAM role of the machines, to which you can attach further policies."
   value       = aws_iam_role.node.name

@@ -9,6 +9,8 @@ data:
     apiVersion: kubescheduler.config.k8s.io/v1
     kind: KubeSchedulerConfiguration
     leaderElection: { leaderElect: false }
+    # Above 100 nodes the extender would otherwise see only some of them.
+    percentageOfNodesToScore: 100
     profiles: [{ schedulerName: {{ .Release.Name }} }]
     extenders:
       - urlPrefix: http://127.0.0.1:7490

@@ -46,6 +46,7 @@ async function terminateAll(): Promise<void> {
 /** AWS may give shorter pages than it was asked for, which saves the test a hundred instances. */
 const shortPages = {
   describeInstances: (input: object, options: { abortSignal: AbortSignal }) => ec2.describeInstances({ ...input, MaxResults: 5 }, options),
+  describeImages: ec2.describeImages.bind(ec2),
   runInstances: ec2.runInstances.bind(ec2),
   terminateInstances: ec2.terminateInstances.bind(ec2),
 }

@@ -7,6 +7,7 @@ import {
   KnownDiskCreateOptionTypes,
   KnownDiskDeleteOptionTypes,
   KnownNetworkApiVersion,
+  KnownSecurityTypes,
   KnownVirtualMachineEvictionPolicyTypes,
   KnownVirtualMachinePriorityTypes,
   type VirtualMachine,
@@ -21,7 +22,14 @@ const request = 'req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=stand-in -
 const pem = execFileSync('openssl', request.split(' '), { encoding: 'utf8', stdio: 'pipe' })
 const calls = new Calls("import('@azure/arm-compute').ComputeManagementClient")
 const order = orderOf('Standard_D2s_v5')
-const site = { region: 'westeurope', project: 'sub/shop', image: '/images/dwcp', subnet: '/subnets/nodes', sshKey: 'ssh-ed25519 AAAA' }
+const site = {
+  region: 'westeurope',
+  project: 'sub/shop',
+  image: '/images/dwcp',
+  subnet: '/subnets/nodes',
+  sshKey: 'ssh-ed25519 AAAA',
+  securityType: 'TrustedLaunch',
+} as const
 const MACHINES = '/subscriptions/sub/resourceGroups/shop/providers/Microsoft.Compute/virtualMachines'
 
 const refusal = (code: string, message: string): CloudError => ({ error: { code, message } })
@@ -59,7 +67,11 @@ async function standIn() {
     if (known) return [409, refusal('PropertyChangeNotAllowed', 'Changing the property customData is not allowed.')]
     const machine = { ...JSON.parse(body), id: pathname, name }
     machines.set(name, machine)
-    return begin(201, machine, () => (body.includes('Standard_Scarce') ? refusal('AllocationFailed', 'There is no capacity.') : undefined))
+    return begin(201, machine, () => {
+      if (!body.includes('Standard_Scarce')) return undefined
+      machine.properties.provisioningState = 'Failed'
+      return refusal('AllocationFailed', 'There is no capacity.')
+    })
   })
   const endpoint: string = `https://127.0.0.1:${port}`
   const clientWith = (token: string) =>
@@ -85,6 +97,7 @@ test('the SDK reads back what was ordered, and knows each of its words', async (
   await lab.open('lab').create({ ...order('m-1'), isSpot: true }, signal)
   expect(await lab.clientWith('made-up').virtualMachines.get('shop', 'm-1')).toMatchObject({
     location: 'westeurope',
+    securityProfile: { securityType: KnownSecurityTypes.TrustedLaunch },
     priority: KnownVirtualMachinePriorityTypes.Spot,
     evictionPolicy: KnownVirtualMachineEvictionPolicyTypes.Delete,
     osProfile: { customData: Buffer.from(order('m-1').userData).toString('base64') },
@@ -101,7 +114,7 @@ test('a refusal and an operation that fails later have their causes, and the fai
   onTestFinished(lab.close)
   const provider = lab.open('lab')
   await expect(provider.create(orderOf('Standard_Scarce')('m-1'), signal)).rejects.toThrow(/AllocationFailed.*no capacity/)
-  expect(await provider.list(signal)).toEqual([{ id: 'm-1', name: 'm-1' }])
+  expect(await provider.list(signal)).toEqual([{ id: 'm-1', name: 'm-1', hasFailed: true }])
   const denied = azureProvider(lab.clientWith('other'), { ...site, cluster: 'lab' })
   for (const call of [() => denied.list(signal), () => denied.create(order('m-2'), signal), () => denied.destroy('m-1', signal)])
     await expect(call()).rejects.toThrow(/The access token is invalid|statusCode 401/)

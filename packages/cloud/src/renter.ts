@@ -60,6 +60,8 @@ export class Renter {
       return
     }
     const orders = ordersIn(state)
+    // A call may fail although it has made the machine, as when its answer is lost.
+    for (const [name, order] of orders) if (order.state === 'joined') this.#errors.delete(name)
     const pools = state.specs.flatMap(({ spec }) => (spec.kind === 'pool' ? [spec] : []))
     this.#listWhereDue(pools, [...orders.values()], nowMs)
     const { memos, observed, specs } = state

@@ -1,5 +1,6 @@
 // The providers of the clouds run here over clients in memory. `npm run test:cloud` runs the same suite with the real SDKs.
-import { mkdtempSync, readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -93,6 +94,49 @@ inMemory('gcp', (cloud, cluster) => {
     }),
   }
   return gcpProvider({ instances, zoneOperations: { wait: call(() => ({ data: { status: 'DONE' } })) } }, { cluster })
+})
+
+test.for([
+  ['are deleted with it', undefined, [{ DeviceName: '/dev/xvda', Ebs: { DeleteOnTermination: true } }]],
+  ['are left to an image that may not be read', 'UnauthorizedOperation', []],
+] as const)('the volumes of an instance of EC2 are tagged, and %s', async ([, refusal, BlockDeviceMappings]) => {
+  const requests: object[] = []
+  const mappings = [{ DeviceName: '/dev/xvda', Ebs: { DeleteOnTermination: false } }, { DeviceName: '/dev/sdb' }]
+  const client = {
+    describeInstances: call(() => ({})),
+    describeImages: call(() => {
+      if (refusal !== undefined) throw failure({ name: refusal })
+      return { Images: [{ BlockDeviceMappings: mappings }] }
+    }),
+    runInstances: call((request: object) => ({ Instances: [{ InstanceId: `i-${requests.push(request)}` }] })),
+    terminateInstances: call(() => ({})),
+  }
+  await awsProvider(client, { cluster: 'lab' }).create(order('m-1'), signal)
+  const Tags = expect.arrayContaining([{ Key: 'dwcp-cluster', Value: 'lab' }])
+  expect(requests).toMatchObject([{ BlockDeviceMappings, TagSpecifications: [{ Tags }, { ResourceType: 'volume', Tags }] }])
+})
+
+test('a repeated order of which EC2 says that it differs gives the instance of the first', async () => {
+  const Instances: object[] = []
+  const client = {
+    describeInstances: call(() => ({ Reservations: [{ Instances }] })),
+    runInstances: call(() => {
+      Instances.push({ InstanceId: 'i-1', Tags: [{ Key: 'Name', Value: 'm-1' }] })
+      throw failure({ name: 'IdempotentParameterMismatch' })
+    }),
+    terminateInstances: call(() => ({})),
+  }
+  expect(await awsProvider(client, { cluster: 'lab' }).create(order('m-1'), signal)).toEqual({ id: 'i-1', name: 'm-1' })
+})
+
+test('a machine tries to join until that works, and no shell interprets its words', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dwcp-cloud-init-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  writeFileSync(join(folder, 'sleep'), '#!/bin/sh\n', { mode: 0o755 })
+  writeFileSync(join(folder, 'runuser'), '#!/bin/sh\necho "$@" >> calls; [ "$(wc -l < calls)" = 3 ]\n', { mode: 0o755 })
+  const [command, ...words] = JSON.parse(writeUserData({ join: ['$(id); x'], node: [] }).replace(/^#.*/, '')).runcmd[0]
+  execFileSync(command, words, { cwd: folder, env: { PATH: `${folder}:${process.env['PATH']}` } })
+  expect(readFileSync(join(folder, 'calls'), 'utf8').match(/trust join .* \$\(id\); x$/gm)).toHaveLength(3)
 })
 
 /** In the place of `dwcp` stands a script that prints its words. The demo runs the real one. */

@@ -122,7 +122,7 @@ test('a drain is called off for a workload that would need a new machine', async
 test('a machine that has not joined in ten minutes is destroyed, and the pool pauses for longer each time', async () => {
   const world = new World()
   world.faults.hang = 1
-  world.apply(pool(), workload('w', 2))
+  world.apply(pool({ machines: pool().machines.slice(1) }), workload('w', 2))
   await world.run(10.5 * MINUTE_MS)
   expect(world.decisions).toEqual(['order'])
   await world.run(MINUTE_MS)
@@ -135,13 +135,54 @@ test('a machine that has not joined in ten minutes is destroyed, and the pool pa
 test('after three refusals it turns to another pool, and tells the error without the token', async () => {
   const world = new World()
   world.faults.refuse = 1
-  world.apply(pool(), pool({ name: 'other', machines: pool().machines.slice(0, 1) }), workload('w', 2))
+  world.apply(
+    pool({ machines: pool().machines.slice(1) }),
+    pool({ name: 'other', machines: pool().machines.slice(0, 1) }),
+    workload('w', 2),
+  )
   await world.run(MINUTE_MS)
   expect(stateOf(world)).toMatch(/has failed: no capacity for dwcp-join-1\.…$/)
   await world.run(3 * MINUTE_MS)
   expect(world.decisions.slice(0, 6)).toEqual(['order', 'order failed', 'order again', 'order again', 'give up', 'order'])
   expect(world.records[5]?.details).toMatchObject({ pool: 'other' })
   expect(JSON.stringify(world.records)).not.toContain('xxx')
+})
+
+const SPOT = { type: 'small', cpu: 2, memory: '1GiB', usdPerHour: 0.03, spot: true }
+const MEDIUM = { type: 'medium', cpu: 4, memory: '1GiB', usdPerHour: 0.2 }
+
+test.for<[string, Record<string, 'refused' | 'failed'>, string]>([
+  ['the spot machines of a type are sold out', { 'spot small': 'refused' }, 'small'],
+  ['a type is sold out', { 'spot small': 'refused', small: 'refused' }, 'medium'],
+  ['all but the dearest type are sold out', { 'spot small': 'refused', small: 'refused', medium: 'refused' }, 'large'],
+  ['the cloud lists the machines of a type as failed', { 'spot small': 'failed', small: 'failed' }, 'medium'],
+])('a pool gets what is needed when %s, and is healthy afterwards', async ([, soldOut, type]) => {
+  const world = new World()
+  for (const [name, lack] of Object.entries(soldOut)) world.soldOut.set(name, lack)
+  world.apply(
+    pool({ machines: [...pool().machines, SPOT, MEDIUM], limits: { nodes: 4, usdPerHour: 1 } }),
+    workload('w', 2, { durable: false }),
+  )
+  await world.run(12 * MINUTE_MS)
+  expect([types(world), world.workloads.get('w')?.node]).toEqual([[type], world.running[0]?.name])
+  expect(world.decisions.filter((what) => what === 'give up')).toHaveLength(Object.keys(soldOut).length)
+  expect(stateOf(world)).toMatch(/^declared: 1 of 4 machines/)
+})
+
+test('a pool is healthy once the machine of a call whose answer was lost has joined', async () => {
+  const world = new World()
+  world.faults.lose = 1
+  world.apply(pool(), workload('w', 2))
+  await world.run(3 * MINUTE_MS)
+  expect([world.decisions, stateOf(world)]).toEqual([['order', 'order failed', 'join'], 'declared: 1 of 4 machines, for $0.1 an hour'])
+})
+
+test('it rents for a workload that a smaller node has taken over, and that needs a whole machine', async () => {
+  const world = await worldWith(3, pool({ machines: pool().machines.slice(1) }), workload('w', 2, { replicas: 1 }))
+  for (const machine of world.running) machine.goneMs = world.nowMs
+  world.workloads.set('w', { node: 'a', epoch: 2, keepers: ['a'], report: { condition: 'running' } })
+  await world.run(10 * MINUTE_MS)
+  expect([world.machines.length, types(world), world.workloads.get('w')?.node]).toEqual([2, ['small'], world.running[0]?.name])
 })
 
 test('a machine that the cloud has taken back is buried and replaced, unless it had the only copy', async () => {
@@ -196,7 +237,7 @@ test.for(Array.from({ length: IS_WHOLE ? 40 : 2 }, (_, index) => [index + 1, 1 +
     world.addStranger('by-hand')
     world.apply(pool({ idle: '30s' }))
     world.faults = { kill: 0.12, lose: 0.2, refuse: 0.1, hang: 0.1 }
-    while (world.kills < KILLS) {
+    while (world.kills < KILLS || world.machines.length <= 10) {
       const name = `w${random.below(6)}`
       if (world.note(`specs/workload/${name}`)) world.delete('workload', name)
       else world.apply(workload(name, 1 + random.below(4), { replicas: random.below(2) }))
@@ -205,7 +246,6 @@ test.for(Array.from({ length: IS_WHOLE ? 40 : 2 }, (_, index) => [index + 1, 1 +
     world.faults = { kill: 0, lose: 0, refuse: 0, hang: 0 }
     for (let index = 0; index < 6; index++) world.delete('workload', `w${index}`)
     await world.run(15 * MINUTE_MS)
-    expect(world.machines.length).toBeGreaterThan(10)
     expect([world.running.map(({ name }) => name), [...world.members], world.state().notes('machines/').size]).toEqual([
       ['by-hand'],
       ['a'],

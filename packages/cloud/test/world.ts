@@ -11,6 +11,7 @@ interface Machine {
   readonly order: Order | undefined
   readonly listedMs: number
   readonly bootedMs: number
+  readonly hasFailed?: boolean
   goneMs?: number
 }
 
@@ -34,6 +35,8 @@ export class World {
   /** Whether the copies on a draining node stay where they are. */
   areCopiesStuck = false
   isPaused = false
+  /** The types that the cloud refuses, and those that it lists as failed. */
+  readonly soldOut: Map<string, 'refused' | 'failed'> = new Map()
   kills = 0
   nowMs = 0
   readonly #store = new Map<string, { value: unknown; revision: number }>()
@@ -191,7 +194,11 @@ export class World {
       })
     const provider: MachineProvider = {
       list: async () => this.machines.filter(({ goneMs = NEVER, listedMs }) => listedMs <= this.nowMs && this.nowMs < goneMs + 5000),
-      create: ({ name, userData }) => call(() => this.#create(name, JSON.parse(userData))),
+      create: async ({ isSpot, name, type, userData }) => {
+        const lack = this.soldOut.get(isSpot ? `spot ${type}` : type)
+        if (lack === 'refused') throw new Error(`no ${type} is left`)
+        return call(() => this.#create(name, JSON.parse(userData), lack === 'failed'))
+      },
       destroy: (id) => call(() => this.#destroy(id)),
     }
     const renter = new Renter({
@@ -220,9 +227,9 @@ export class World {
     return { renter, closing }
   }
 
-  #create(name: string, order: Order): Machine {
-    const bootedMs = this.random.chance(this.faults.hang) ? NEVER : this.nowMs + 20_000 + this.random.below(40_000)
-    const machine = { id: `i-${this.machines.length}`, name, order, listedMs: this.nowMs + this.random.below(15_000), bootedMs }
+  #create(name: string, order: Order, hasFailed: boolean): Machine {
+    const bootedMs = this.random.chance(this.faults.hang) || hasFailed ? NEVER : this.nowMs + 20_000 + this.random.below(40_000)
+    const machine = { id: `i-${this.machines.length}`, name, order, listedMs: this.nowMs + this.random.below(15_000), bootedMs, hasFailed }
     this.#check(() => {
       expect(this.note(`machines/${name}`), 'a machine without a recorded order').toBeDefined()
       expect(

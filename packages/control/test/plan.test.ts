@@ -106,7 +106,9 @@ test('a full node beside an empty one is relieved, after a moment, by two moves 
   expect(words(planAfter(5000, [shop(5, 0.5)], nodes, five))).toEqual(['move w-0 b', 'move w-1 c'])
   const memos = new Map([['w-0', { revision: 0, movedMs: 0 }]])
   expect(words(planAfter(599_999, [shop(5, 0.25)], nodes, five, { memos }))).toEqual(['move w-1 b'])
-  expect(words(planAfter(5000, [shop(2, 0.95)], nodes, five))).toEqual([])
+  // A move leaves a margin on its target, unless the workload is alone there.
+  expect(words(planAfter(5000, [shop(5, 0.48)], nodes.slice(0, 2), [...five.slice(1), on('b')]))).toEqual([])
+  expect(words(planAfter(5000, [shop(2, 0.95)], nodes, five.slice(3)))).toEqual(['move w-0 b'])
 })
 
 test('while a third of the nodes is missing, only the moves go on that a drain needs', () => {

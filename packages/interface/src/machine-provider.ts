@@ -4,6 +4,8 @@ export interface RentedMachine {
   readonly id: string
   /** The name of its order, which is also that of its node. */
   readonly name: string
+  /** Set if the provider has failed to make it, and lists it all the same. */
+  readonly hasFailed?: boolean
 }
 
 /** Asks for one machine. */

@@ -12,8 +12,9 @@ import {
   type StoredSpec,
 } from '@dwcp/control'
 import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface'
+import { nextBackoff, pauseOf } from './pauses.js'
 import type { PoolAction, PoolsPlan, PoolsView } from './plan-types.js'
-import { type Order, placeOf, usdPerHourOf } from './records.js'
+import { type Backoff, type Order, placeOf, usdPerHourOf } from './records.js'
 
 export const JOIN_MS = 600_000
 const DRAIN_MS = 600_000
@@ -22,7 +23,6 @@ const MISSING_MS = 30_000
 /** By then a call whose answer was lost has had its effect, or never will. */
 const SETTLED_MS = 120_000
 const CALLS_MAX = 3
-const BACKOFF_MS = { first: 60_000, max: 3_600_000 }
 /** Each action takes up to four of the 128 steps of a transaction. */
 const ACTIONS_MAX = 16
 /** Whether a machine is needed takes a plan to find out. In a larger pool the machines take turns, this many each second. */
@@ -40,6 +40,8 @@ interface Offer {
   readonly gain: number
   /** One of them that has waited long enough. */
   readonly workload: string
+  /** How often its type has lately failed to come. */
+  readonly failures: number
 }
 
 /** Decides which machines to order, drain and destroy. It reads no clock and changes nothing, so it also runs in a simulation. */
@@ -90,6 +92,7 @@ class PoolPlanner {
     const { busy, listings, observed } = this.#view
     const { atMs = 0, machines } = listings.get(placeOf(order.site)) ?? {}
     const isListed = machines?.some((one) => one.name === name)
+    const hasFailed = machines?.some((one) => one.name === name && one.hasFailed)
     // Each call starts the wait anew, also that of another renter.
     const missingMs =
       isListed === false && !busy.has(name) ? atMs - this.#begin(`missing ${name} ${order.calls}`) : Number.NEGATIVE_INFINITY
@@ -100,6 +103,8 @@ class PoolPlanner {
     else if (order.state === 'ordered' && isAlive) this.#change('join', name, order, 'joined', 'it has joined the group')
     else if (order.wasListed && missingMs >= MISSING_MS && !isAlive)
       this.#change('give up', name, order, 'ending', 'its provider no longer has it')
+    else if (order.state === 'ordered' && hasFailed && !busy.has(name))
+      this.#change('give up', name, order, 'ending', 'its provider has failed to make it')
     else if (order.state === 'ordered') this.#awaitJoin(name, order, missingMs)
     else if (node === undefined) this.#change('give back', name, order, 'ending', 'it was removed from the group')
     else if (order.state === 'draining') this.#drain(name, order)
@@ -163,11 +168,12 @@ class PoolPlanner {
       const offers = [...this.#pools.values()].flatMap((pool) => this.#offers(pool))
       // For one workload that is the cheapest machine that fits, and for several the one that costs least for each.
       const costOf = ({ gain, order }: Offer): number => order.machine.usdPerHour / gain
-      const [best] = offers.sort((one, other) => costOf(one) - costOf(other) || other.gain - one.gain)
+      // Without the failures, two cheap types that are sold out would take turns, and a dearer one would never be tried.
+      const [best] = offers.sort((one, other) => one.failures - other.failures || costOf(one) - costOf(other) || other.gain - one.gain)
       if (best === undefined) return
       const { gain, order, pool, workload } = best
       const name = this.#view.newName(pool.name)
-      const why = `${workload}${gain > 1 ? ` and ${gain - 1} more find` : ' finds'} no room, and ${order.machine.type} takes ${gain > 1 ? 'them' : 'it'} most cheaply`
+      const why = `${workload}${gain > 1 ? ` and ${gain - 1} more find` : ' finds'} no room, and ${order.machine.type} takes ${gain > 1 ? 'them' : 'it'} most cheaply${offers.some((one) => one.failures > best.failures) ? ' of the types that have failed least' : ''}`
       this.#act('order', name, order, why, { node: nodeSpecOf(name, pool, order.machine) })
     }
   }
@@ -179,32 +185,36 @@ class PoolPlanner {
     if (due.length === 0 || this.#view.listings.get(placeOf(pool))?.machines === undefined) return []
     const { limits, name } = pool
     const orders = [...this.#orders.values()].filter((order) => order.pool === name)
-    const backoff = this.#actions.findLast((one) => one.order.pool === name && one.backoff)?.backoff ?? this.#view.backoffs.get(name)
     const affordable = pool.machines.filter(({ usdPerHour }) => usdPerHourOf(orders) + usdPerHour <= limits.usdPerHour + 1e-9)
     const refuse = (why: string): readonly Offer[] => {
       this.#obstacles.set(name, `${due[0]} finds no room, but ${why}`)
       return []
     }
     if (!this.#view.observed.mayChangeVoters) return refuse('the group cannot add a member by itself now, as under PBFT')
-    if (backoff?.revision === pool.revision && this.#nowMs < backoff.untilMs)
-      return refuse(`a machine has failed to come, and the pool pauses until ${new Date(backoff.untilMs).toISOString()}`)
     if (orders.length >= limits.nodes) return refuse('the pool has reached its limit of nodes')
     const offers = affordable.flatMap((machine) => {
       const order = this.#newOrder(pool, machine)
       const left = new Set(this.#try(IMAGINED, order, nodeSpecOf(IMAGINED, pool, machine)).homeless)
       const workload = due.find((one) => !left.has(one))
-      return workload === undefined || left.size >= homeless.length ? [] : [{ pool, order, gain: homeless.length - left.size, workload }]
+      if (workload === undefined || left.size >= homeless.length) return []
+      const { failures, untilMs } = pauseOf(this.#backoffOf(name), machine, this.#nowMs)
+      return [{ pool, order, gain: homeless.length - left.size, workload, failures, untilMs }]
     })
-    if (offers.length > 0) return offers
+    const open = offers.filter(({ untilMs }) => untilMs <= this.#nowMs)
+    if (open.length > 0) return open
+    if (offers.length > 0) {
+      const until = new Date(Math.min(...offers.map(({ untilMs }) => untilMs))).toISOString()
+      return refuse(`each type that could take it has failed to come, and the pool pauses until ${until}`)
+    }
     return refuse(
       `no machine of the pool could take it${affordable.length < pool.machines.length ? ' within the limit of usdPerHour' : ''}`,
     )
   }
 
   #newOrder(pool: Pool, machine: PoolMachine): Order {
-    const { image, name, project, provider, region, securityGroup, sshKey, subnet } = pool
+    const { image, name, project, provider, region, securityGroup, securityType, sshKey, subnet } = pool
     const labels = { ...pool.labels, [POOL_LABEL]: name, ...(machine.spot && { [SPOT_LABEL]: 'true' }) }
-    const site = { provider, region, project, image, subnet, securityGroup, sshKey }
+    const site = { provider, region, project, image, subnet, securityGroup, securityType, sshKey }
     return { pool: name, site, machine, labels, state: 'ordered', sinceMs: this.#nowMs, calls: 1, wasListed: false }
   }
 
@@ -239,13 +249,17 @@ class PoolPlanner {
 
   #change(action: PoolAction['action'], name: string, order: Order, state: Order['state'], why: string): void {
     const { revision = 0 } = this.#pools.get(order.pool) ?? {}
-    const former = this.#view.backoffs.get(order.pool)
-    const failures = action === 'join' ? 0 : 1 + (former?.revision === revision ? former.failures : 0)
-    const untilMs = failures === 0 ? 0 : this.#nowMs + Math.min(BACKOFF_MS.first * 2 ** (failures - 1), BACKOFF_MS.max)
+    const backoff = nextBackoff(this.#backoffOf(order.pool), { revision, machine: order.machine, hasCome: action === 'join' }, this.#nowMs)
     this.#act(action, name, { ...order, state, sinceMs: this.#nowMs }, why, {
       node: { ...this.#nodeSpecs.get(name), kind: 'node', name, drain: state !== 'joined' },
-      ...(order.state === 'ordered' && { backoff: { revision, failures, untilMs } }),
+      ...(order.state === 'ordered' && { backoff }),
     })
+  }
+
+  /** The pauses of a pool after the actions so far. Those of a former revision of its spec are void. */
+  #backoffOf(pool: string): Backoff | undefined {
+    const backoff = this.#actions.findLast((one) => one.order.pool === pool && one.backoff)?.backoff ?? this.#view.backoffs.get(pool)
+    return backoff?.revision === this.#pools.get(pool)?.revision ? backoff : undefined
   }
 
   #act(action: PoolAction['action'], name: string, order: Order, why: string, more: Pick<PoolAction, 'node' | 'backoff'> = {}): void {

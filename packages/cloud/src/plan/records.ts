@@ -17,11 +17,14 @@ export interface Order {
   readonly wasListed: boolean
 }
 
-/** The pause of a pool whose machines have failed to come. It ends with a change of the spec. */
+/** The pauses of a pool whose machines have failed to come. They end with a change of the spec. */
 export interface Backoff {
   readonly revision: number
+  /** The latest pause. A renter of 3.0.0 knows only this one, and applies it to all types. */
   readonly failures: number
   readonly untilMs: number
+  /** The pause of each type of machine. A cloud that has sold out one type usually has another. */
+  readonly types?: Readonly<Record<string, Pick<Backoff, 'failures' | 'untilMs'>>> | undefined
 }
 
 const Text = v.optional(v.string())
@@ -35,7 +38,12 @@ const OrderSchema: v.GenericSchema<unknown, Order> = v.object({
   calls: v.number(),
   wasListed: v.boolean(),
 })
-const BackoffSchema: v.GenericSchema<unknown, Backoff> = v.object({ revision: v.number(), failures: v.number(), untilMs: v.number() })
+const Pause = v.object({ failures: v.number(), untilMs: v.number() })
+const BackoffSchema: v.GenericSchema<unknown, Backoff> = v.object({
+  revision: v.number(),
+  ...Pause.entries,
+  types: v.optional(v.record(v.string(), Pause)),
+})
 
 /** A value that this version cannot read is left out, and so is left alone. */
 export function notesIn<Note>(state: LoopState, prefix: string, schema: v.GenericSchema<unknown, Note>): ReadonlyMap<string, Note> {

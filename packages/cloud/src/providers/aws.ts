@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { checkObject } from '@dwcp/base'
 import type { MachineProvider, RentedMachine } from '@dwcp/interface'
 import { cloudError } from '../errors.js'
@@ -7,15 +8,20 @@ type Maybe<T> = T | undefined
 type Call = { readonly abortSignal: AbortSignal }
 type Instance = { InstanceId?: Maybe<string>; Tags?: Maybe<{ Key?: Maybe<string>; Value?: Maybe<string> }[]> }
 type Reservation = { Instances?: Maybe<Instance[]> }
+type Image = { BlockDeviceMappings?: Maybe<{ DeviceName?: Maybe<string>; Ebs?: Maybe<object> }[]> }
 
 /** What is used of the class `EC2` of `@aws-sdk/client-ec2`. */
 export interface AwsClient {
   describeInstances(input: object, options: Call): Promise<{ Reservations?: Maybe<Reservation[]>; NextToken?: Maybe<string> }>
+  /** Without it, the image decides whether the volumes of an instance go with it. */
+  describeImages?(input: object, options: Call): Promise<{ Images?: Maybe<Image[]> }>
   runInstances(input: object, options: Call): Promise<Reservation>
   terminateInstances(input: object, options: Call): Promise<unknown>
 }
 
 const PAGE = 100
+/** How long the list may take to show an instance that AWS has made. */
+const LAG = { polls: 15, pollMs: 2000 }
 
 /** Rents instances of EC2 in the region of the client. */
 export function awsProvider(client: AwsClient, options: ProviderOptions): MachineProvider {
@@ -36,10 +42,28 @@ export function awsProvider(client: AwsClient, options: ProviderOptions): Machin
     } while (NextToken)
     return machines
   }
+  const find = async (name: string, signal: AbortSignal): Promise<Maybe<RentedMachine>> =>
+    (await list(signal)).find((machine) => machine.name === name)
+  const awaitListed = async (name: string, signal: AbortSignal): Promise<RentedMachine> => {
+    for (let poll = 0; poll < LAG.polls; poll++) {
+      const known = await find(name, signal)
+      if (known !== undefined) return known
+      await delay(LAG.pollMs, undefined, { signal })
+    }
+    throw cloudError('ERR_CLOUD_PROVIDER', `AWS has made ${name} at an earlier call, but does not list it`)
+  }
+  /** An image passes on whether its volumes outlive the instance. Credentials that were set up for 3.0.0 may not allow the question. */
+  const volumesOfImage = async (abortSignal: AbortSignal): Promise<readonly object[]> => {
+    const answer = await client
+      .describeImages?.({ ImageIds: [options.image] }, { abortSignal })
+      .catch(ignoring('name', 'UnauthorizedOperation'))
+    const mappings = answer?.Images?.[0]?.BlockDeviceMappings ?? []
+    return mappings.flatMap(({ DeviceName, Ebs }) => (Ebs === undefined ? [] : [{ DeviceName, Ebs: { DeleteOnTermination: true } }]))
+  }
   return {
     list,
     async create({ isSpot, name, type, userData }, abortSignal) {
-      const known = (await list(abortSignal)).find((machine) => machine.name === name)
+      const known = await find(name, abortSignal)
       if (known !== undefined) return known
       const Tags = [
         { Key: 'Name', Value: name },
@@ -57,9 +81,13 @@ export function awsProvider(client: AwsClient, options: ProviderOptions): Machin
         ...(isSpot && { InstanceMarketOptions: { MarketType: 'spot', SpotOptions: { SpotInstanceType: 'one-time' } } }),
         UserData: Buffer.from(userData).toString('base64'),
         MetadataOptions: { HttpTokens: 'required' },
-        TagSpecifications: [{ ResourceType: 'instance', Tags }],
+        BlockDeviceMappings: await volumesOfImage(abortSignal),
+        TagSpecifications: ['instance', 'volume'].map((ResourceType) => ({ ResourceType, Tags })),
       }
-      const id = (await client.runInstances(request, { abortSignal })).Instances?.[0]?.InstanceId
+      // A second call has a new join token in its user data, so this refusal says that the first call has made the instance.
+      const made = await client.runInstances(request, { abortSignal }).catch(ignoring('name', 'IdempotentParameterMismatch'))
+      if (made === undefined) return awaitListed(name, abortSignal)
+      const id = made.Instances?.[0]?.InstanceId
       if (id === undefined) throw cloudError('ERR_CLOUD_PROVIDER', `AWS has named no instance for ${name}`)
       return { id, name }
     },

@@ -8,7 +8,10 @@ type Poller = { pollUntilDone(options: Call): Promise<unknown> }
 /** What is used of `ComputeManagementClient` of `@azure/arm-compute`. */
 export interface AzureClient {
   readonly virtualMachines: {
-    list(group: string, options: Call): AsyncIterable<{ readonly name?: string; readonly tags?: Record<string, string> }>
+    list(
+      group: string,
+      options: Call,
+    ): AsyncIterable<{ readonly name?: string; readonly tags?: Record<string, string>; readonly provisioningState?: string }>
     createOrUpdate(group: string, name: string, machine: object, options: Call & { readonly ifNoneMatch: string }): Poller
     delete(group: string, name: string, options: Call): Poller
   }
@@ -29,8 +32,8 @@ export function azureProvider(client: AzureClient, options: ProviderOptions): Ma
   return {
     async list(abortSignal) {
       const machines: RentedMachine[] = []
-      for await (const { name = '', tags } of virtualMachines.list(group, { abortSignal }))
-        if (tags?.[CLUSTER_TAG] === tag) machines.push({ id: name, name })
+      for await (const { name = '', provisioningState, tags } of virtualMachines.list(group, { abortSignal }))
+        if (tags?.[CLUSTER_TAG] === tag) machines.push({ id: name, name, ...(provisioningState === 'Failed' && { hasFailed: true }) })
       return machines
     },
     async create({ isSpot, name, type, userData }, abortSignal) {
@@ -52,6 +55,7 @@ export function azureProvider(client: AzureClient, options: ProviderOptions): Ma
           customData: Buffer.from(userData).toString('base64'),
           linuxConfiguration: { disablePasswordAuthentication: true, ssh: { publicKeys } },
         },
+        ...(options.securityType !== undefined && { securityProfile: { securityType: options.securityType } }),
         ...(isSpot && { priority: 'Spot', evictionPolicy: 'Delete', billingProfile: { maxPrice: -1 } }),
       }
       const poller = virtualMachines.createOrUpdate(group, name, machine, { abortSignal, ifNoneMatch: '*' })

@@ -7,14 +7,16 @@ export interface Boot {
 }
 
 const HEAD = '#cloud-config\n'
-const JOIN = ['runuser', '-u', 'dwcp', '--', '/usr/local/bin/dwcp', 'trust', 'join', '--identity', '/var/lib/dwcp/identity']
+/** cloud-init runs a command once, and the member that admits the machine may be restarting. The token is valid for ten minutes. */
+const RETRY = ['sh', '-c', 'for _ in $(seq 120); do "$@" && exit; sleep 5; done; exit 1', 'sh']
+const JOIN = [...RETRY, 'runuser', '-u', 'dwcp', '--', '/usr/local/bin/dwcp', 'trust', 'join', '--identity', '/var/lib/dwcp/identity']
 const OPTIONS = 'OPTIONS='
 const Config = v.object({
   write_files: v.tuple([v.object({ content: v.string() })]),
   runcmd: v.tuple([v.array(v.string())]),
 })
 
-/** Writes cloud-init data for an image with the user and the unit of docs/operations.md. JSON is YAML, and no shell reads the words. */
+/** Writes cloud-init data for an image with the user and the unit of docs/operations.md. JSON is YAML, and no shell interprets the words. */
 export function writeUserData({ join, node }: Boot): string {
   const config = {
     write_files: [{ path: '/etc/dwcp', content: `${OPTIONS}${node.join(' ')}\n` }],

@@ -119,7 +119,8 @@ export class Room {
   }
 
   #fits({ fullRatio, load }: Claim): boolean {
-    return this.fullRatio(load) <= fullRatio
+    // The margin is for the neighbours of a workload. One that needs a whole node has none.
+    return this.fullRatio(load) <= (this.count === 0 ? 1 : fullRatio)
   }
 }
 

@@ -1,26 +1,31 @@
 // Computes the line coverage of each package, from what vitest saw in its own processes and what ran in the processes that tests start.
 import { join, sep } from 'node:path'
-import { packages } from './workspace.mjs'
+import { packages, root } from './workspace.mjs'
 
 /** A package fails if a smaller share of its lines is covered. */
 export const COVERAGE_FLOOR = 0.85
+export const COVERAGE_REPORT = 'coverage-final.json'
+
+/** Where a run keeps its coverage. That is outside of coverage/, because vitest empties that folder when it starts. */
+export const coverageFolder = (run) => join(root, 'node_modules', '.dwcp-coverage', run)
 
 /**
  * @typedef {{ statementMap: Record<string, { start: { line: number } }>, s: Record<string, number> }} FileCoverage
+ * @typedef {{ byFile: Record<string, FileCoverage>, elsewhere: Map<string, Set<number>> }} Run What vitest's `json` reporter has
+ * written, and the lines of source files that ran in other processes.
  * @typedef {{ name: string, covered: number, total: number }} PackageCoverage
  */
 
 /**
- * Adds up the lines that hold a statement, and those of them that ran.
+ * Adds up the lines that hold a statement, and those of them that ran in any of the runs.
  *
- * @param {Record<string, FileCoverage>} byFile what vitest's `json` reporter writes
- * @param {Map<string, Set<number>>} elsewhere lines of source files that ran in other processes
+ * @param {readonly Run[]} runs
  * @returns {PackageCoverage[]} one for each package
  */
-export function coverageByPackage(byFile, elsewhere) {
+export function coverageByPackage(runs) {
+  const all = [...new Set(runs.flatMap(({ byFile }) => Object.keys(byFile)))]
   return packages().map(({ name, directory }) => {
-    const files = Object.entries(byFile).filter(([file]) => file.startsWith(join(directory, 'src') + sep))
-    const sums = files.map(([file, coverage]) => sumOf(coverage, elsewhere.get(file) ?? new Set()))
+    const sums = all.filter((file) => file.startsWith(join(directory, 'src') + sep)).map((file) => sumOf(file, runs))
     const add = (key) => sums.reduce((total, sum) => total + sum[key], 0)
     return { name, covered: add('covered'), total: add('total') }
   })
@@ -53,12 +58,15 @@ export function packagesBelowFloor(coverage) {
     )
 }
 
-function sumOf({ statementMap, s }, ranElsewhere) {
+function sumOf(file, runs) {
   const lines = new Set()
   const covered = new Set()
-  for (const [id, { start }] of Object.entries(statementMap)) {
-    lines.add(start.line)
-    if (s[id] > 0 || ranElsewhere.has(start.line)) covered.add(start.line)
+  for (const { byFile } of runs) {
+    const { statementMap = {}, s } = byFile[file] ?? {}
+    for (const [id, { start }] of Object.entries(statementMap)) {
+      lines.add(start.line)
+      if (s[id] > 0 || runs.some(({ elsewhere }) => elsewhere.get(file)?.has(start.line))) covered.add(start.line)
+    }
   }
   return { covered: covered.size, total: lines.size }
 }

@@ -1,11 +1,10 @@
 // Runs the whole suite in one vitest, and ends with one line `N passed, N failed`. Arguments go to vitest.
-// With DWCP_COVERAGE=1, as CI runs it, the coverage of each package is measured.
+// With DWCP_COVERAGE=1, as CI runs it, the whole suite and the scenarios record their coverage for `check:coverage`.
 // What is drawn at random follows from DWCP_SEED, which is 1 unless it is set: each commit is judged alike.
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
-import { coverageByPackage, coverageTable, packagesBelowFloor } from './coverage.mjs'
-import { linesRunElsewhere } from './process-coverage.mjs'
+import { COVERAGE_REPORT, coverageFolder } from './coverage.mjs'
 import { slowestFiles } from './slowest-files.mjs'
 import { offlineEnv, readJson, root, show } from './workspace.mjs'
 
@@ -18,16 +17,19 @@ const idleMsAtStart = idleMs()
 const parameters = process.argv.slice(2)
 const narrowed = parameters.some((one) => !one.startsWith('-') || /^(-t|--(testNamePattern|project|changed|shard|dir)\b)/.test(one))
 const isWhole = !narrowed && process.env['DWCP_NODE'] === undefined
-const measured = isWhole && process.env['DWCP_COVERAGE'] === '1'
+const areScenarios = parameters.join(' ') === '--project=scenarios'
+const measured = (isWhole || areScenarios) && process.env['DWCP_COVERAGE'] === '1'
 const reportFile = join(root, 'coverage', 'vitest.json')
-const coverageFile = join(root, 'coverage', 'coverage-final.json')
-// This folder is outside of coverage/, because vitest empties that one when it starts.
-const elsewhere = join(root, 'node_modules', '.dwcp-coverage')
+const coverageFile = join(root, 'coverage', COVERAGE_REPORT)
+const recorded = coverageFolder(areScenarios ? 'scenarios' : 'test')
+const elsewhere = join(recorded, 'processes')
 
 rmSync(reportFile, { force: true })
 rmSync(coverageFile, { force: true })
-rmSync(elsewhere, { recursive: true, force: true })
-mkdirSync(elsewhere)
+if (measured) {
+  rmSync(recorded, { recursive: true, force: true })
+  mkdirSync(elsewhere, { recursive: true })
+}
 const seed = process.env['DWCP_SEED'] ?? '1'
 // Tests that start `node` from PATH must start this one.
 const env = {
@@ -38,19 +40,12 @@ const env = {
 }
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
-const projects = narrowed ? [] : ['packages', 'repository', 'alone'].map((name) => `--project=${name}`)
+const suite = ['packages', 'repository', 'alone', ...(process.env['DWCP_WHOLE'] === '1' ? ['scenarios'] : [])]
+const projects = narrowed ? [] : suite.map((name) => `--project=${name}`)
 const words = [vitest, 'run', ...reporters, ...projects, ...(measured ? ['--coverage'] : []), ...parameters]
 const runnerCode = show(process.execPath, words, { env })
 
-let code = runnerCode
-if (measured && existsSync(coverageFile)) {
-  const coverage = coverageByPackage(readJson(coverageFile), linesRunElsewhere(elsewhere))
-  console.log(coverageTable(coverage))
-  for (const reason of packagesBelowFloor(coverage)) {
-    console.error(reason)
-    code ||= 1
-  }
-}
+if (measured && existsSync(coverageFile)) copyFileSync(coverageFile, join(recorded, COVERAGE_REPORT))
 
 const report = existsSync(reportFile) ? readJson(reportFile) : { testResults: [], numPassedTests: 0, numFailedTests: 0 }
 const { passed, failed, reasons, skipped } = count(report)
@@ -65,7 +60,7 @@ for (const reason of reasons) console.log(`failed: ${reason}`)
 // An error outside any test, or a runner that did not start, is a failure too.
 const unnamed = runnerCode !== 0 && failed === 0 ? 1 : 0
 console.log(`${passed} passed, ${failed + unnamed} failed`)
-process.exitCode = code === 0 && failed > 0 ? 1 : code
+process.exitCode = runnerCode === 0 && failed > 0 ? 1 : runnerCode
 
 function count({ testResults, numPassedTests, numFailedTests }) {
   const all = testResults.flatMap(({ assertionResults }) => assertionResults)

@@ -14,7 +14,7 @@ jobs:
       image: node:20-bookworm
       # QEMU outlives the node that starts it, so an init process must collect it when it ends. The set-up installs QEMU.
       options: --privileged --init
-    timeout-minutes: 40
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:

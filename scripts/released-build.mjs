@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { capture, readJson, root } from './workspace.mjs'
 
 export const FIRST_RELEASE = '4e39338'
-export const LAST_RELEASE = '0cf2094'
+export const SECOND_RELEASE = '0cf2094'
+export const LAST_RELEASE = '443ea252'
 
 const ADDON = join('packages', 'native-rdma', 'build', 'Release')
 

@@ -2,7 +2,7 @@
 // releases beside today's. Each run draws a new seed. Sizes that are set in the environment take precedence.
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
-import { FIRST_RELEASE, LAST_RELEASE, releasedBuild } from './released-build.mjs'
+import { FIRST_RELEASE, LAST_RELEASE, releasedBuild, SECOND_RELEASE } from './released-build.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
 
 const LONG = {
@@ -23,6 +23,7 @@ const LONG = {
   DWCP_CORE_SWITCHES: '100000',
   DWCP_STORMS: '1000',
   DWCP_FIRST_RELEASE: releasedBuild(FIRST_RELEASE),
+  DWCP_SECOND_RELEASE: releasedBuild(SECOND_RELEASE),
   DWCP_RELEASED: releasedBuild(LAST_RELEASE),
 }
 

@@ -3,24 +3,21 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as core from '@dwcp/core'
 import { kv } from '@dwcp/core/samples'
+import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Build, testMovesBetweenBuilds, twoBuilds } from './two-builds.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
-const builds = twoBuilds(RELEASED)
-const { directoryOf, dwcp, groupOf } = builds
+/** The long form also takes the release before the last. */
+const RELEASES = { 'the last release': RELEASED, ...(IS_WHOLE && { '0cf2094': process.env['DWCP_SECOND_RELEASE'] ?? '' }) }
 const PATIENCE = { timeout: 60_000, interval: 200 }
-
-const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))
-const load = async (build: Build): Promise<typeof core> =>
-  build === 'today' ? core : import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
 
 /**
  * Lets a client of this build raise a number in the workload `store` by compare-and-swap, without a pause. If an answer is lost or a
  * request is carried out twice, the next one is refused. The result waits for one more answer, and throws if any has failed.
  */
-async function keepCounting(build: Build, nodes: readonly string[]): Promise<() => Promise<void>> {
-  const client = await (await load(build)).connectClient({ nodes, plaintext: true })
+async function keepCounting(build: Build, { connectClient }: typeof core, nodes: readonly string[]): Promise<() => Promise<void>> {
+  const client = await connectClient({ nodes, plaintext: true })
   let count = 0
   let isOver = false
   const raise = async (): Promise<void> => {
@@ -46,7 +43,13 @@ async function keepCounting(build: Build, nodes: readonly string[]): Promise<() 
   }
 }
 
-describe.skipIf(RELEASED === '')('with nodes of the last release', () => {
+describe.skipIf(RELEASED === '').each(Object.entries(RELEASES))('with nodes of %s', (_name, released) => {
+  const builds = twoBuilds(released)
+  const { directoryOf, dwcp, groupOf } = builds
+  const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))
+  const load = async (build: Build): Promise<typeof core> =>
+    build === 'today' ? core : import(pathToFileURL(join(released, 'packages/dwcp/dist/index.js')).href)
+
   testMovesBetweenBuilds(builds)
 
   test('a group with a durable workload and shared state is upgraded while clients write, and goes back', {
@@ -56,7 +59,10 @@ describe.skipIf(RELEASED === '')('with nodes of the last release', () => {
     const { addresses, enter, replace, stop, write } = groupOf(ids)
     for (const id of ids) await enter('released', id)
     await on('released', 'a', 'start', 'kv', '--id', 'store', '--durable', '--replicas', '2')
-    const counters = await Promise.all([keepCounting('released', addresses()), keepCounting('today', addresses())])
+    const counters = await Promise.all([
+      keepCounting('released', await load('released'), addresses()),
+      keepCounting('today', core, addresses()),
+    ])
     let step = 0
     const expectAllWell = async (build: Build, id: string): Promise<void> => {
       const value = `step ${++step}`

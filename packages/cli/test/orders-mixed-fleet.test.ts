@@ -1,8 +1,8 @@
-// Commands and nodes of the last release and of today give each other orders. `npm run test:released` runs this.
+// Commands and nodes of 0cf2094 and of today give each other orders. `npm run test:released` runs this.
 import { expect, test } from 'vitest'
 import { type Build, twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_SECOND_RELEASE'] ?? ''
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))
 

@@ -1,9 +1,10 @@
-// DWCP_RELEASED names a build of the last release, whose clients and nodes run in this process beside today's.
+// DWCP_RELEASED and DWCP_SECOND_RELEASE name builds of the last release and of 0cf2094, whose clients and nodes run in this process beside
+// today's.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
-import { type DwcpNode, kv, loadWorkload, type NodeOptions } from '../../src/index.ts'
+import { type DwcpNode, type Feature, kv, loadWorkload, type NodeOptions } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 import { counting } from '../durable/counting-program.ts'
 import { holding } from '../durable/holding-program.ts'
@@ -12,7 +13,8 @@ import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
-const loadReleased = (): Promise<Build> => import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
+const SECOND_RELEASE = process.env['DWCP_SECOND_RELEASE'] ?? ''
+const loadReleased = (folder = RELEASED): Promise<Build> => import(pathToFileURL(join(folder, 'packages/dwcp/dist/index.js')).href)
 const PATIENCE = { timeout: 60_000, interval: 50 }
 
 async function securities(kind: string, ...names: readonly string[]): Promise<readonly Partial<NodeOptions>[]> {
@@ -41,8 +43,8 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     await Promise.all(chains.map((chain) => chain.finish()))
   })
 
-  test('the kill switch names a released node, which goes on answering and taking workloads', async () => {
-    const [stage, released] = [openStage(), await loadReleased()]
+  test.runIf(SECOND_RELEASE)('the kill switch names a node of 0cf2094, which goes on answering and taking workloads', async () => {
+    const [stage, released] = [openStage(), await loadReleased(SECOND_RELEASE)]
     const [op, old] = await securities(kind, 'old')
     const newer = await stage.node('op', op)
     const older = await stage.node('old', { ...old, join: [newer.address] }, released)
@@ -90,12 +92,26 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 })
 
-test.runIf(RELEASED)(
-  'a node of the last release takes a module with later imports neither as a target nor as a keeper',
+test.runIf(SECOND_RELEASE)('a node says what the nodes of each release support', { timeout: 180_000 }, async () => {
+  const stage = openStage()
+  const today = await stage.node('today', {})
+  await stage.node('second', { join: [today.address] }, await loadReleased(SECOND_RELEASE))
+  await stage.node('last', { join: [today.address] }, await loadReleased())
+  await vi.waitUntil(() => today.fleet.nodes().filter(({ capacity }) => capacity).length === 3, PATIENCE)
+  const supporters = (feature: Feature): readonly string[] => ['second', 'last', 'today'].filter((id) => today.fleet.supports(id, feature))
+  expect([supporters('forwarded-orders'), supporters('holds'), supporters('levels')]).toEqual([
+    ['last', 'today'],
+    ['last', 'today'],
+    ['today'],
+  ])
+})
+
+test.runIf(SECOND_RELEASE)(
+  'a node of 0cf2094 takes a module with later imports neither as a target nor as a keeper',
   { timeout: 180_000 },
   async () => {
     const [stage, members] = [openStage(), ['new', 'old', 'older']]
-    const released = await loadReleased()
+    const released = await loadReleased(SECOND_RELEASE)
     const count = async (): Promise<unknown> => (await owner.request('w', Buffer.from('count'))).payload[0]
     const ports = await Promise.all(members.map(() => reservePort()))
     const peers = Object.fromEntries(members.map((id, at) => [id, `127.0.0.1:${ports[at]}`]))

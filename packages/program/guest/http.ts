@@ -1,242 +1,240 @@
 // Request, Response and fetch, with bodies that travel whole. https://fetch.spec.whatwg.org/
-import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
-import { joinBytes, textOf, utf8 } from './bytes.js'
-import { checkStarted, tooLong } from './calls.js'
-import { shared } from './host.js'
+import { utf8 } from './bytes.js'
+import { checkStarted } from './calls.js'
 import { perform } from './outbox.js'
+import { Body, Received } from './web/body.js'
+import { TOKEN } from './web/headers.js'
+import { isObject, needArguments, tag, toText } from './web/idl.js'
 
-type Pairs = ConstructorParameters<typeof Headers>[0]
-type Source = Uint8Array | Blob | AsyncIterable<Uint8Array> | null
+export { Received }
 
-interface RequestOptions {
-  readonly method?: string
-  readonly headers?: Pairs
-  readonly body?: unknown
-  readonly redirect?: string
-  readonly signal?: AbortSignal | null
-}
-
-interface ResponseOptions {
-  readonly status?: number
-  readonly statusText?: string
-  readonly headers?: Pairs
-}
+type Options = Readonly<Record<string, unknown>>
 
 const WITHOUT_BODY = new Set([204, 205, 304])
-const NOTHING = new Uint8Array(0)
-const isStream = (value: unknown): value is ReadableStream<Uint8Array> => 'ReadableStream' in globalThis && value instanceof ReadableStream
-
-/** What has come from the node. Nobody else has it, so it needs no copy. */
-export class Received {
-  readonly pairs: Pairs
-  readonly bytes: Uint8Array | null
-
-  constructor(pairs: Pairs, bytes: Uint8Array | null) {
-    this.pairs = pairs
-    this.bytes = bytes
-  }
+const REDIRECTS = new Set([301, 302, 303, 307, 308])
+/** The options of a request that it only keeps, each with the values that it can have. The first one is the default. */
+const CHOICES: Readonly<Record<string, string>> = {
+  redirect: 'follow,manual,error',
+  mode: 'cors,same-origin,no-cors',
+  credentials: 'same-origin,omit,include',
+  cache: 'default,no-store,reload,no-cache,force-cache,only-if-cached',
+  duplex: 'half',
+  referrerPolicy:
+    ',no-referrer,no-referrer-when-downgrade,same-origin,origin,strict-origin,origin-when-cross-origin,strict-origin-when-cross-origin,unsafe-url',
 }
-
-class Body {
-  /** Headers are made when they are first read, which most calls never do. Until then this has their pairs. */
-  #headers: Headers | Pairs
-  #source: Source
-  #isUsed = false
-
-  constructor(body: unknown, headers: Pairs) {
-    if (body instanceof Received) {
-      this.#headers = body.pairs
-      this.#source = body.bytes
-      return
-    }
-    const given = headers === undefined ? undefined : new Headers(headers)
-    const [source, type] = body instanceof Body ? [body.#take()] : sourceOf(body)
-    this.#source = source
-    this.#headers = given ?? (type ? [['content-type', type]] : [])
-    if (type && given?.has('content-type') === false) given.set('content-type', type)
-  }
-
-  get headers(): Headers {
-    if (!(this.#headers instanceof Headers)) this.#headers = new Headers(this.#headers)
-    return this.#headers
-  }
-
-  static pairsOf(body: Body): Pairs {
-    return body.#headers instanceof Headers ? [...body.#headers] : body.#headers
-  }
-
-  /** A program that names no stream has none. It can still pass the body on, and read it with `for await`. */
-  get body(): AsyncIterable<Uint8Array> | null {
-    if (this.#source === null || isStream(this.#source)) return this.#source
-    const whole = this.#source
-    const chunks = {
-      async *[Symbol.asyncIterator]() {
-        yield await bytesOf(whole)
-      },
-    }
-    if ('ReadableStream' in globalThis) this.#source = Reflect.get(ReadableStream, 'from').call(ReadableStream, chunks)
-    return isStream(this.#source) ? this.#source : chunks
-  }
-
-  get bodyUsed(): boolean {
-    return this.#isUsed
-  }
-
-  async bytes(): Promise<Uint8Array<ArrayBuffer>> {
-    return (await bytesOf(this.#take())).slice()
-  }
-
-  async arrayBuffer(): Promise<ArrayBufferLike> {
-    return (await this.bytes()).buffer
-  }
-
-  async text(): Promise<string> {
-    return textOf(await bytesOf(this.#take()))
-  }
-
-  async json(): Promise<unknown> {
-    return JSON.parse(textOf(await bytesOf(this.#take())))
-  }
-
-  async blob(): Promise<Blob> {
-    return new Blob([await this.bytes()], { type: this.headers.get('content-type') ?? '' })
-  }
-
-  async formData(): Promise<FormData | undefined> {
-    return shared.forms?.read(await this.bytes(), this.headers.get('content-type') ?? '')
-  }
-
-  /** Gives the bytes at once if they are there. */
-  static read(body: Body): Uint8Array | Promise<Uint8Array> {
-    return bytesOf(body.#take())
-  }
-
-  protected copyOfBody(): Source {
-    if (this.#isUsed) throw new TypeError('the body has been read already')
-    if (!isStream(this.#source)) return this.#source
-    const [mine, other] = this.#source.tee()
-    this.#source = mine
-    return other
-  }
-
-  #take(): Source {
-    if (this.#isUsed) throw new TypeError('the body has been read already')
-    this.#isUsed = this.#source !== null
-    return this.#source
-  }
+const DEFAULT_SETTINGS: Options = {
+  ...Object.fromEntries(Object.entries(CHOICES).map(([name, values]) => [name, values.split(',')[0]])),
+  referrer: 'about:client',
+  integrity: '',
+  keepalive: false,
+  destination: '',
+  isReloadNavigation: false,
+  isHistoryNavigation: false,
 }
 
 export class Request extends Body {
-  readonly url: string
-  readonly method: string
-  readonly redirect: string
-  #signal: AbortSignal | undefined
+  declare readonly redirect: string
+  declare readonly integrity: string
+  readonly #url: string
+  readonly #method: string
+  readonly #settings: Options
+  #signal: unknown
 
-  constructor(input: unknown, options: RequestOptions = {}) {
+  constructor(input: unknown, init?: unknown) {
+    needArguments(arguments.length, 1, 'Request')
+    const options = optionsOf(init)
     const former = input instanceof Request ? input : undefined
-    const body = options.body ?? former
-    super(body, options.headers ?? former?.headers)
-    this.url = former?.url ?? new URL(String(input)).href
-    this.method = (options.method ?? former?.method ?? 'GET').toUpperCase()
-    this.redirect = options.redirect ?? former?.redirect ?? 'follow'
-    this.#signal = options.signal ?? (former && former.#signal)
-    if (body !== former && !(body instanceof Received) && (this.method === 'GET' || this.method === 'HEAD'))
-      throw new TypeError(`a ${this.method} request cannot have a body`)
+    const body = options['body'] ?? (former === undefined || Body.isEmpty(former) ? null : former)
+    const isChecked = body instanceof Received
+    const url = former?.url ?? addressOf(input, isChecked)
+    const method = isChecked ? String(options['method']) : methodOf(options['method'], former)
+    const settings = isChecked && former === undefined ? DEFAULT_SETTINGS : settingsOf(options, former && former.#settings)
+    if (body !== null && !isChecked && (method === 'GET' || method === 'HEAD'))
+      throw new TypeError(`a ${method} request cannot have a body`)
+    super(body, options['headers'] === undefined ? former?.headers : options['headers'])
+    this.#url = url
+    this.#method = method
+    this.#settings = settings
+    this.#signal = options['signal'] === undefined ? former && former.#signal : options['signal']
+  }
+
+  static {
+    for (const name of Object.keys(DEFAULT_SETTINGS)) {
+      Object.defineProperty(Request.prototype, name, {
+        configurable: true,
+        get(this: Request) {
+          return this.#settings[name]
+        },
+      })
+    }
+  }
+
+  get url(): string {
+    return this.#url
+  }
+
+  get method(): string {
+    return this.#method
   }
 
   get signal(): AbortSignal | undefined {
     if ('AbortController' in globalThis) this.#signal ??= new AbortController().signal
-    return this.#signal
+    return this.#signal ? Object(this.#signal) : undefined
   }
 
   clone(): Request {
-    return new Request(this, { method: this.method, body: this.copyOfBody() })
+    return new Request(this, { ...this.#settings, method: this.#method, body: Body.copyOf(this) })
   }
 }
 
-export class Response extends Body {
-  readonly status: number
-  readonly statusText: string
-  readonly type = 'default'
-  url = ''
-  redirected = false
+/** What a response has that its constructor cannot be told. */
+interface Origin {
+  readonly type: string
+  readonly url: string
+  readonly redirected: boolean
+}
 
-  constructor(body?: unknown, options: ResponseOptions = {}) {
-    super(body, options.headers)
-    this.status = options.status ?? 200
-    this.statusText = options.statusText ?? ''
-    if (!(this.status >= 200 && this.status <= 599)) throw new RangeError(`the status is ${this.status}; it must be from 200 to 599`)
-    if (WITHOUT_BODY.has(this.status) && body !== undefined && body !== null)
-      throw new TypeError(`status ${this.status} cannot have a body`)
+const MADE_HERE: Origin = { type: 'default', url: '', redirected: false }
+let withOrigin: (response: Response, origin: Origin) => Response
+
+export class Response extends Body {
+  readonly #status: number
+  readonly #statusText: string
+  #origin = MADE_HERE
+
+  constructor(body?: unknown, init?: unknown) {
+    const { status: number = 200, statusText: text = '', headers } = optionsOf(init)
+    const [status, statusText] = [Number(number) & 0xffff, toText(text)]
+    if (status < 200 || status > 599) throw new RangeError(`the status is ${String(number)}; it must be from 200 to 599`)
+    if (statusText !== '' && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError('the status text must be one line in Latin-1')
+    super(body, headers)
+    if (WITHOUT_BODY.has(status) && !Body.isEmpty(this)) throw new TypeError(`status ${status} cannot have a body`)
+    this.#status = status
+    this.#statusText = statusText
+  }
+
+  static {
+    withOrigin = (response, origin) => {
+      response.#origin = origin
+      return response
+    }
+  }
+
+  get status(): number {
+    return this.#origin.type === 'error' ? 0 : this.#status
+  }
+
+  get statusText(): string {
+    return this.#statusText
   }
 
   get ok(): boolean {
-    return this.status < 300
+    return this.status >= 200 && this.status < 300
+  }
+
+  get type(): string {
+    return this.#origin.type
+  }
+
+  get url(): string {
+    return this.#origin.url
+  }
+
+  get redirected(): boolean {
+    return this.#origin.redirected
   }
 
   clone(): Response {
-    return Object.assign(new Response(this.copyOfBody(), this), { url: this.url, redirected: this.redirected })
+    return withOrigin(new Response(Body.copyOf(this), { status: this.#status, statusText: this.#statusText }), this.#origin)
   }
 
-  static json(value: unknown, options: ResponseOptions = {}): Response {
-    const response = new Response(utf8(JSON.stringify(value)), options)
+  static error(): Response {
+    return withOrigin(new Response(), { ...MADE_HERE, type: 'error' })
+  }
+
+  static json(value: unknown, init?: unknown): Response {
+    const text: string | undefined = JSON.stringify(value)
+    if (text === undefined) throw new TypeError(`JSON cannot hold a value of the type ${typeof value}`)
+    const response = new Response(utf8(text), init)
     if (!response.headers.has('content-type')) response.headers.set('content-type', 'application/json')
     return response
   }
 
-  static redirect(url: unknown, status = 302): Response {
-    return new Response(null, { status, headers: { location: String(url) } })
+  /** Unlike Node's, it also takes a path, which a browser resolves. */
+  static redirect(url: unknown, status: unknown = 302): Response {
+    const text = toText(url)
+    const location = /^(\.{0,2}\/|\?)/.test(text) ? text : addressOf(text, true)
+    if (!REDIRECTS.has(Number(status) & 0xffff)) throw new RangeError(`the status of a redirect must be ${[...REDIRECTS].join(', ')}`)
+    return new Response(null, { status, headers: { location } })
   }
 }
 
-export function fetch(input: unknown, options?: RequestOptions): Promise<Response> {
+tag(Request, Response)
+
+export function fetch(input: unknown, options?: unknown): Promise<Response> {
   checkStarted('fetch')
   return send(input, options)
 }
 
-async function send(input: unknown, options?: RequestOptions): Promise<Response> {
+async function send(input: unknown, options?: unknown): Promise<Response> {
   const request = new Request(input, options)
-  const { method, url, redirect } = request
+  const { method, url, redirect, integrity } = request
   const read = Body.read(request)
-  const fields = { kind: 'fetch', method, url, headers: [...request.headers], redirect }
+  const fields = { kind: 'fetch', method: method.toUpperCase(), url, headers: [...request.headers], redirect }
   // Without an `await` in between, an error of the effect has the line of the user's call.
   const [head, body] = await perform(fields, read instanceof Uint8Array ? read : await read, request.signal)
   const [status, statusText, headers, from]: [number, string, [string, string][], string] = JSON.parse(head.slice(1))
-  const response = new Response(WITHOUT_BODY.has(status) ? null : body, { status, statusText, headers })
-  return Object.assign(response, { url: from || url, redirected: from !== '' && from !== url })
+  if (integrity !== '') await checkIntegrity(integrity, body)
+  const received = new Received(headers, WITHOUT_BODY.has(status) || method === 'HEAD' ? null : body)
+  const response = new Response(received, { status, statusText: statusText.replaceAll(/[^\t -~\x80-\xff]/g, '?') })
+  const asked = url.replace(/#.*/, '')
+  return withOrigin(response, { type: 'basic', url: from || asked, redirected: from !== '' && from !== asked })
 }
 
-function sourceOf(body: unknown): [source: Source, type?: string] {
-  if (body === undefined || body === null) return [null]
-  if (typeof body === 'object') {
-    if (ArrayBuffer.isView(body)) return [new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice()]
-    if (body instanceof ArrayBuffer) return [new Uint8Array(body).slice()]
-    if (body instanceof URLSearchParams) return [utf8(body.toString()), 'application/x-www-form-urlencoded;charset=UTF-8']
-    if (shared.forms !== undefined && body instanceof FormData) return sourceOf(shared.forms.write(body))
-    if (shared.forms !== undefined && body instanceof Blob) return [body, body.type]
-    if (isChunks(body)) return [body]
+/** Only the digests of the strongest algorithm count. https://www.w3.org/TR/sri/ */
+async function checkIntegrity(integrity: string, body: Uint8Array): Promise<void> {
+  const bits = ['512', '384', '256'].find((one) => integrity.includes(`sha${one}-`))
+  if (bits === undefined) return
+  const digest = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.digest(`SHA-${bits}`, body.slice()))))
+  if (
+    !integrity
+      .replaceAll('_', '/')
+      .replaceAll('-', '+')
+      .includes(`sha${bits}+${digest.replaceAll('=', '')}`)
+  )
+    throw new TypeError('the response does not have the digest that `integrity` names')
+}
+
+function optionsOf(init: unknown): Options {
+  if (init !== undefined && init !== null && !isObject(init)) throw new TypeError('the options must be an object')
+  return Object(init)
+}
+
+function addressOf(input: unknown, mayHaveUser: boolean): string {
+  const text = toText(input)
+  const url = URL.parse(text)
+  if (url === null) throw new TypeError(`${JSON.stringify(text)} is no whole URL, such as https://example.com/`)
+  if (!mayHaveUser && url.username + url.password !== '')
+    throw new TypeError('the URL of a request cannot have a user or a password; send the header Authorization')
+  return url.href
+}
+
+function methodOf(given: unknown, former: Request | undefined): string {
+  if (given === undefined) return former?.method ?? 'GET'
+  const method = toText(given)
+  if (!TOKEN.test(method) || /^(connect|trace|track)$/i.test(method)) throw new TypeError(`a request cannot have the method "${method}"`)
+  return /^(delete|get|head|options|post|put)$/i.test(method) ? method.toUpperCase() : method
+}
+
+function settingsOf(options: Options, former: Options = DEFAULT_SETTINGS): Options {
+  const settings = { ...former }
+  for (const name of ['integrity', 'referrer', ...Object.keys(CHOICES)]) {
+    if (options[name] === undefined) continue
+    const value = toText(options[name])
+    const choices = CHOICES[name]?.split(',')
+    if (choices?.includes(value) === false) throw new TypeError(`${name} is "${value}"; it must be one of ${JSON.stringify(choices)}`)
+    settings[name] = name === 'referrer' && value !== '' ? addressOf(value, true) : value
   }
-  // oxlint-disable-next-line typescript/no-base-to-string -- The standard turns everything else into text.
-  return [utf8(String(body)), 'text/plain;charset=UTF-8']
-}
-
-function isChunks(value: object): value is AsyncIterable<Uint8Array> {
-  return Symbol.asyncIterator in value
-}
-
-function bytesOf(source: Source): Uint8Array | Promise<Uint8Array> {
-  if (source === null || source instanceof Uint8Array) return source ?? NOTHING
-  return isChunks(source) ? collect(source) : source.arrayBuffer().then((buffer) => new Uint8Array(buffer))
-}
-
-async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = []
-  let lengthBytes = 0
-  for await (const chunk of chunks) {
-    if (!(chunk instanceof Uint8Array)) throw new TypeError('the chunks of a body must be Uint8Arrays; use a TextEncoder')
-    pieces.push(chunk)
-    lengthBytes += chunk.length
-    if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the body', lengthBytes)
-  }
-  return joinBytes(pieces)
+  if (options['keepalive'] !== undefined) settings['keepalive'] = Boolean(options['keepalive'])
+  return settings
 }

@@ -1,4 +1,5 @@
 // The runtime that the builder evaluates in the engine before the user's code. It sets up the globals, and takes the glue's events.
+import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
 import { console, log } from './console.js'
@@ -24,8 +25,6 @@ const rejected = new Map<unknown, unknown>()
 Object.assign(globalThis, { console, fetch, Request, Response, setTimeout, setInterval, self: globalThis, global: globalThis })
 Object.assign(globalThis, { clearTimeout: clearTimer, clearInterval: clearTimer })
 Object.defineProperty(globalThis, 'performance', { value: performance, writable: true, configurable: true })
-for (const { name, prototype } of [URL, URLSearchParams, Headers])
-  Object.defineProperty(prototype, Symbol.toStringTag, { value: name, configurable: true })
 // The engine's own generator would have the same seed in every workload of a module.
 Math.random = () => host(RANDOM)
 Error.stackTraceLimit = 24

@@ -13,7 +13,7 @@ const require = createRequire(import.meta.url)
 const CONTAINED = require('../package.json').inlinedDependencies
 /** The npm package of the engine lacks the licenses of what it is compiled from. Ours is the Apache License, as that of Mbed TLS. */
 const ENGINE_LICENSES = ['guest/engine-licenses.txt', '../../LICENSE']
-const EXTENSIONS = ['encoding', 'headers', 'structured-clone', 'url', 'crypto']
+const EXTENSIONS = ['encoding', 'url', 'crypto']
 
 async function buildGuest() {
   const optional = readdirSync(join(root, 'guest', 'optional')).map((name) => `guest/optional/${name}`)
@@ -27,6 +27,8 @@ async function buildGuest() {
     // For a browser, a library would only hand out the browser's own classes.
     platform: 'neutral',
     mainFields: ['module', 'main'],
+    // The package says that it has no side effects, but these files set globals.
+    ignoreAnnotations: true,
     target: 'es2023',
     minifyWhitespace: true,
     minifySyntax: true,

@@ -2,10 +2,26 @@
 import * as library from 'formdata-node'
 import { textOf } from '../bytes.js'
 import { shared } from '../host.js'
+import { FormData as Form } from '../web/form-data.js'
 
-Object.assign(globalThis, { Blob: library.Blob, File: library.File, FormData: library.FormData })
+// The library keeps a type in the case in which it was given, and lacks `bytes`.
+const typeOf: unknown = Reflect.get(Object(Object.getOwnPropertyDescriptor(library.Blob.prototype, 'type')), 'get')
+Object.defineProperty(library.Blob.prototype, 'type', {
+  get() {
+    return String(Reflect.apply(Object(typeOf), this, [])).toLowerCase()
+  },
+})
+Object.assign(library.Blob.prototype, {
+  async bytes(this: Blob) {
+    return new Uint8Array(await this.arrayBuffer())
+  },
+})
+// The library reads a Blob inside another one as a stream, if it has that method.
+if (!('ReadableStream' in globalThis)) Reflect.deleteProperty(library.Blob.prototype, 'stream')
+Object.assign(globalThis, { Blob: library.Blob, File: library.File, FormData: Form })
 
 const quoted = (name: string): string => `"${name.replaceAll(/["\r\n]/g, encodeURIComponent)}"`
+const withCrLf = (text: string): string => text.replaceAll(/\r\n?|\n/g, '\r\n')
 const unquoted = (text: string): string => text.replaceAll(/%(22|0D|0A)/g, decodeURIComponent)
 
 function write(form: FormData): Blob {
@@ -13,7 +29,8 @@ function write(form: FormData): Blob {
   const parts = [...form].flatMap(([name, value]) => {
     const file =
       typeof value === 'string' ? '' : `; filename=${quoted(value.name)}\r\nContent-Type: ${value.type || 'application/octet-stream'}`
-    return [`--${boundary}\r\nContent-Disposition: form-data; name=${quoted(name)}${file}\r\n\r\n`, value, '\r\n']
+    const content = typeof value === 'string' ? withCrLf(value) : value
+    return [`--${boundary}\r\nContent-Disposition: form-data; name=${quoted(withCrLf(name))}${file}\r\n\r\n`, content, '\r\n']
   })
   return new Blob([...parts, `--${boundary}--\r\n`], { type: `multipart/form-data; boundary=${boundary}` })
 }

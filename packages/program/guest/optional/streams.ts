@@ -1,20 +1,62 @@
 import 'web-streams-polyfill/polyfill'
+import { utf8 } from '../bytes.js'
+import { shared } from '../host.js'
+import { tag, toText } from '../web/idl.js'
 
-const textStream = (convert: (chunk: never) => string | Uint8Array, rest: () => string = () => '') =>
-  new TransformStream({
-    transform: (chunk: never, controller) => controller.enqueue(convert(chunk)),
-    flush: (controller) => [rest()].filter(Boolean).forEach((text) => controller.enqueue(text)),
-  })
+/** Passes on what `convert` makes of each chunk, and at the end what `rest` gives, unless that is empty. */
+class TextStream<Chunk extends { readonly length: number }> {
+  readonly #stream: TransformStream<never, Chunk>
 
-Object.assign(globalThis, {
-  TextEncoderStream: function TextEncoderStream() {
-    return textStream((text: string) => new TextEncoder().encode(text))
-  },
-  TextDecoderStream: function TextDecoderStream(label?: string) {
-    const decoder = new TextDecoder(label)
-    return textStream(
+  constructor(convert: (chunk: never) => Chunk, rest: () => Chunk) {
+    const pass = (chunk: Chunk, to: TransformStreamDefaultController<Chunk>): void => (chunk.length > 0 ? to.enqueue(chunk) : undefined)
+    this.#stream = new TransformStream({ transform: (chunk, to) => pass(convert(chunk), to), flush: (to) => pass(rest(), to) })
+  }
+
+  get readable(): ReadableStream<Chunk> {
+    return this.#stream.readable
+  }
+
+  get writable(): WritableStream<never> {
+    return this.#stream.writable
+  }
+}
+
+class TextEncoderStream extends TextStream<Uint8Array> {
+  readonly encoding = 'utf-8'
+
+  constructor() {
+    // A chunk can end in the first half of a character.
+    let half = ''
+    const convert = (chunk: unknown): Uint8Array => {
+      const text = half + toText(chunk)
+      half = /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(-1) : ''
+      return utf8(text.slice(0, text.length - half.length))
+    }
+    super(convert, () => utf8(half))
+  }
+}
+
+class TextDecoderStream extends TextStream<string> {
+  constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean }) {
+    const decoder = new TextDecoder(label, options)
+    super(
       (bytes: Uint8Array) => decoder.decode(bytes, { stream: true }),
       () => decoder.decode(),
     )
-  },
-})
+    Object.assign(this, { encoding: decoder.encoding, fatal: decoder.fatal, ignoreBOM: decoder.ignoreBOM })
+  }
+}
+
+shared.streamOf = (read) =>
+  new ReadableStream({
+    type: 'bytes',
+    async pull(controller) {
+      const bytes = await read()
+      if (bytes.length > 0) controller.enqueue(bytes)
+      controller.close()
+      controller.byobRequest?.respond(0)
+    },
+  })
+
+tag(TextEncoderStream, TextDecoderStream)
+Object.assign(globalThis, { TextEncoderStream, TextDecoderStream })

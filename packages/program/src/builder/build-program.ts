@@ -23,9 +23,12 @@ export interface BuildOptions {
 
 /** The Web APIs that a program gets only if its code has one of their words. Each may use those before it. */
 const OPTIONAL = {
-  events: /\b(Abort(Controller|Signal)|EventTarget|(new|extends) (Custom)?Event)\b|\.signal\b/,
-  streams: /\b(Readable|Writable|Transform|Text(En|De)coder)Stream\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(/,
-  blobs: /\b(Blob|[Ff]ormData|(new|instanceof) File)\b|\.blob\(/,
+  clone: /\bstructuredClone\b/,
+  encodings: /\bTextDecoder(Stream)?\b(?!\(("utf-?8"|\)))/i,
+  events: /\b(Abort(Controller|Signal)|EventTarget|CustomEvent|(new|extends|instanceof) Event)\b|\.signal\b|[{,] signal( }|,)/,
+  streams:
+    /\b(Readable|Writable|Transform|Text(En|De)coder)Stream|QueuingStrategy\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(|\.body\??\.(cancel|locked|values)\b/,
+  blobs: /\b(Blob|[Ff]ormData|(new|extends|instanceof) File)\b|\.blob\(/,
 }
 
 /** Whether a file's name is that of source code, which {@link buildProgram} takes, and not that of a module. @public */

@@ -13,6 +13,7 @@ interface Kinds {
   Object: object
   Set: Set<unknown>
   Uint8Array: Uint8Array
+  URL: URL
 }
 
 /** Deeper values take the slower encoding, which also finds cycles. */
@@ -22,13 +23,25 @@ const REDUCERS = {
   // A view must not take along the rest of its buffer, which in Node holds other people's data.
   Bytes: (value: unknown) => isKind(value, 'Uint8Array') && new Uint8Array(value).buffer,
   Error: (value: unknown) => isError(value) && { ...fieldsOf(value), name: value.name, message: value.message },
-  Fields: (value: unknown) => isInstance(value) && fieldsOf(value),
+  // A reducer cannot give 0, '' or null. Older readers know only `Fields`, so all other results of `toJSON` go by that name.
+  Falsy: (value: unknown) => isOpaque(value) && !value.toJSON() && [value.toJSON()],
+  Fields: (value: unknown) => (isOpaque(value) ? value.toJSON() : isInstance(value) && fieldsOf(value)),
+  // devalue refuses this key in an object.
+  Entries: (value: unknown) => isKind(value, 'Object') && Object.hasOwn(value, '__proto__') && new Map(Object.entries(value)),
 }
 const REVIVERS = {
   Bytes: (buffer: ArrayBuffer) => new Uint8Array(buffer),
-  Error: (fields: object) => Object.assign(new Error(), fields),
+  Error: (fields: object) => Object.defineProperties(new Error(), Object.getOwnPropertyDescriptors(fields)),
+  Falsy: ([value]: unknown[]) => value,
   Fields: (fields: object) => fields,
+  Entries: (entries: Map<string, unknown>) => {
+    const object = Object.defineProperties(revived.get(entries) ?? {}, Object.getOwnPropertyDescriptors(Object.fromEntries(entries)))
+    revived.set(entries, object)
+    return object
+  },
 }
+/** In a cycle the same entries are revived twice, and must give the same object. */
+const revived = new WeakMap<object, object>()
 
 /** Whether JSON carries the value as it is. An object that occurs twice arrives as two. */
 function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
@@ -41,7 +54,7 @@ function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
   return true
 }
 
-/** Writes a value so that it arrives with its type. An instance of a class arrives as its fields. */
+/** Writes a value so that it arrives with its type. An instance of a class arrives as its fields, or else as its `toJSON` gives it. */
 export function writeValue(value: unknown): string {
   if (value === undefined) return 'J'
   if (isPlain(value)) return `J${JSON.stringify(value)}`
@@ -91,6 +104,15 @@ function isKind<Name extends keyof Kinds>(value: unknown, name: Name): value is 
 
 function fieldsOf(value: object): object {
   return Object.fromEntries(Object.entries(value))
+}
+
+/** Whether an instance has `toJSON`, and fields that cannot stand for it: none at all, or those of a type such as `Decimal`. */
+function isOpaque(value: unknown): value is { toJSON(): unknown } {
+  if (typeof value !== 'object' || value === null || !('toJSON' in value) || typeof value.toJSON !== 'function') return false
+  if (Object.hasOwn(value, 'toJSON') || (Symbol.iterator in value && !isKind(value, 'Object'))) return false
+  const fields = Object.values(value)
+  if (isKind(value, 'Object')) return fields.length === 0 || fields.some((field) => typeof field === 'function')
+  return fields.length > 0 && Symbol.toStringTag in value && !isKind(value, 'URL')
 }
 
 function isInstance(value: unknown): value is object {

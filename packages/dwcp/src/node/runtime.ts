@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import { type BaselineStore, createCodec, openDiskStore } from '@dwcp/hde'
+import { type BaselineStore, createCodec, openDiskStore, type PageCodec } from '@dwcp/hde'
 import {
   type Clock,
   type HostedWorkload,
@@ -36,6 +36,7 @@ import { membersOf } from '../membership/group-members.js'
 import { type Own, Owned } from '../owned.js'
 import type { Rulebook } from '../rulebook.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
+import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
@@ -114,6 +115,7 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   const codec = await openCodec(context)
+  own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
   const phases: Runtime['phases'] = new Broadcast()
@@ -193,7 +195,7 @@ function asHosted(workload: Workload): HostedWorkload {
   throw new TypeError(`the driver of ${workload.id} has started a workload without finished, close or stats`)
 }
 
-async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<StateCodec> {
+async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<PageCodec> {
   // Without a rate, nothing is encoded on a datacenter link. A rate that was measured in shared memory is only that of the nodes' own work.
   const shareBytesPerSecond = (link: LinkId | undefined): number | undefined =>
     link === undefined || (links.isInMemory(link) && links.mode(link) === 'datacenter')

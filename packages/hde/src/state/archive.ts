@@ -111,6 +111,16 @@ export class BaselineArchive {
     }
   }
 
+  /** Deletes the baselines of these workloads, also those that are not written yet. */
+  async forget(workloads: readonly string[]): Promise<void> {
+    const { store } = this.#parts
+    for (const workload of workloads) this.#drop(workload)
+    if (this.#writing && workloads.includes(this.#writing.workload)) this.#writing.stop.abort(new Error('it is forgotten'))
+    const stored = store.latest()
+    const begins = new Set(stored.length === 0 ? [] : workloads.map((workload) => nameOf(workload, '')))
+    for (const { digest, name } of stored) if (begins.has(name.slice(0, name.lastIndexOf(' ') + 1))) await store.delete(digest)
+  }
+
   /** Stops writing. Baselines that are not completely written are not kept. */
   async close(): Promise<void> {
     this.#isClosed = true

@@ -77,6 +77,10 @@ export class Baselines {
     return [...new Set([...this.own(workload), ...this.#siblingsOf(workload).map((kept) => kept.digest)])]
   }
 
+  forget(workloads: ReadonlySet<string>): void {
+    for (const [key, { workload }] of this.#kept) if (workloads.has(workload)) this.#drop(key)
+  }
+
   get lengthBytes(): number {
     return this.#bytes
   }

@@ -83,6 +83,8 @@ const TRANSFER = { workload: checkString, regions: checkArray }
 export interface PageCodec extends StateCodec, AsyncDisposable {
   encoder(options: Parameters<StateCodec['encoder']>[0]): PageEncoder
   decoder(options: Parameters<StateCodec['decoder']>[0]): PageDecoder
+  /** Deletes the baselines of these workloads, from memory and from `store`. A transfer that uses one is not disturbed. */
+  forget(workloads: readonly string[]): Promise<void>
   /** Frees all baselines, and stops writing to `store`. */
   close(): Promise<void>
 }
@@ -206,6 +208,11 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
         candidates,
         keep: keeper(workload),
       })
+    },
+    async forget(workloads) {
+      listOf(checkString)('workloads', workloads)
+      baselines.forget(new Set(workloads))
+      await archive?.forget(workloads)
     },
     close,
     [Symbol.asyncDispose]: close,

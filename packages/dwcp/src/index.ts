@@ -300,7 +300,7 @@ export type { MembershipTransport } from './membership/membership-transport.js'
 export type { BackupAccess, CheckpointReport } from './node/backup-types.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './node/hand-over-types.js'
-export type { DownWorkload, GroupHealth, Health, Problem } from './node/health-types.js'
+export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, ReportedProblem } from './node/health-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export {

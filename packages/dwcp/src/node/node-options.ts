@@ -31,6 +31,7 @@ import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { BackupAccess } from './backup-types.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
 import type { HandOverAccess } from './hand-over-types.js'
+import type { FindProblems } from './health-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 import type { NodeOperations } from './operation-types.js'
 
@@ -207,6 +208,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly rules: NodeRules
   /** Gives it rules, as `startControl` does. Call this before the first `await` after `startNode`, so that no workload runs without them. */
   obey(rules: NodeRules): void
+  /** Adds what `find` gives to the node's problems, and so to `--check`, the metrics and the dashboard, until the result is disposed. */
+  reportProblems(find: FindProblems): Disposable
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

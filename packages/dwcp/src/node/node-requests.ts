@@ -2,13 +2,14 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 import { NodeClient } from '../client/node-client.js'
 import type { Requester } from '../client/requester.js'
 import { membersOf } from '../membership/group-members.js'
+import { ProgramErrors } from '../workloads/program-errors.js'
 import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
 export function serveRequests(
-  { clock, counter, group, network, own, rights }: NodeContext,
+  { clock, counter, group, network, own, rights, warnings }: NodeContext,
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
@@ -17,12 +18,15 @@ export function serveRequests(
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
   const isOutdated = (workload: WorkloadId, owner: NodeId): boolean =>
     !view.isAlive(owner) && view.holders(workload).some(({ node }) => node !== owner)
+  const errors = new ProgramErrors((workload) => table.find(workload), clock)
+  own(warnings.add(() => errors.problems()))
   const client = own(new NodeClient(network, { server: () => server, clock }))
   const server: RequestServer = own(
     openRequestServer({
       transport,
       clock,
       counter,
+      errors,
       authorize: (from) => rights.require(from, 'request'),
       onReply: (from, message) => client.onReply(from, message),
       markOf: (workload) => durable.current?.markOf(workload),

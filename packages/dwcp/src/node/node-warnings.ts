@@ -13,9 +13,9 @@ export interface NodeWarnings extends Disposable {
   add(find: FindProblems): Disposable
 }
 
-const LOOK_MS = 10_000
-/** The interval while there is a warning, so that its end is noticed soon, and while there is an added source. */
-const LOOK_AGAIN_MS = 1000
+const LOOK_MS = 1000
+/** Parsing the certificates is the costly part of a look, so it is done only this often while they are in order. */
+const CREDENTIALS_MS = 10_000
 /** How many problems of one kind a source may list. The node sends them all to each other node. */
 const PER_KIND_MAX = 16
 
@@ -29,8 +29,7 @@ export function watchWarnings(
   const sources = new Set<{ readonly find: FindProblems }>()
   let credentials = { warnings: credentialWarnings(options, clock.nowMs()), atMs: clock.monotonicMs() }
   const find = (): readonly Warning[] => {
-    // Parsing the certificates is the costly part of a look.
-    if (credentials.warnings.length > 0 || sources.size === 0 || clock.monotonicMs() - credentials.atMs >= LOOK_MS)
+    if (credentials.warnings.length > 0 || clock.monotonicMs() - credentials.atMs >= CREDENTIALS_MS)
       credentials = { warnings: credentialWarnings(options, clock.nowMs()), atMs: clock.monotonicMs() }
     return [
       ...credentials.warnings,
@@ -49,7 +48,7 @@ export function watchWarnings(
       if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is in order again`)
     logged = warnings
     timer?.[Symbol.dispose]()
-    timer = clock.after(warnings.length + sources.size > 0 ? LOOK_AGAIN_MS : LOOK_MS, look)
+    timer = clock.after(LOOK_MS, look)
   }
   look()
   return {

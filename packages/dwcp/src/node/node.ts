@@ -112,6 +112,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     backups: parts.backups,
     rules: context.rules,
     obey: (rules) => context.rules.obey(rules),
+    reportProblems: (find) => context.warnings.add(find),
     handOvers: handOverAccess(parts.runtime, parts.fleet),
     get group() {
       return requireGroup().group

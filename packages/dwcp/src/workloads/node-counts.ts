@@ -17,6 +17,8 @@ export interface AnswerEvent {
   readonly node: NodeId
   readonly durationMs: number
   readonly hasFailed: boolean
+  /** Whether a class has answered with an error of its own: its method has thrown, or its `fetch` has given a status from 500 on. */
+  readonly hasThrown?: boolean
 }
 
 /** What the tracing channel `dwcp:migration` publishes on the source of each migration. */
@@ -71,10 +73,10 @@ export class NodeCounter {
     return answers.hasSubscribers ? nowMs() : 0
   }
 
-  endRequest(startMs: number, hasFailed: boolean): void {
+  endRequest(startMs: number, hasFailed: boolean, hasThrown = false): void {
     this.counts.requests++
     if (hasFailed) this.counts.failedRequests++
-    if (startMs > 0) answers.publish({ node: this.#node, durationMs: nowMs() - startMs, hasFailed } satisfies AnswerEvent)
+    if (startMs > 0) answers.publish({ node: this.#node, durationMs: nowMs() - startMs, hasFailed, hasThrown } satisfies AnswerEvent)
   }
 
   async migration(

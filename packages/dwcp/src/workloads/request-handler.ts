@@ -9,6 +9,7 @@ import type { Caller } from './caller.js'
 import { type Answering, HeldCalls, type Waiter } from './held-calls.js'
 import type { NodeCounter } from './node-counts.js'
 import { traitsOf } from './owned-programs.js'
+import type { ProgramErrors } from './program-errors.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
 import { handOver } from './shard-count.js'
 import type { Whereabouts } from './whereabouts.js'
@@ -18,6 +19,7 @@ export interface RequestHandlerParts {
   /** Throws if the client may not send requests. */
   readonly authorize: (from: Principal) => void
   readonly counter: NodeCounter
+  readonly errors: ProgramErrors
 }
 
 /** What the diagnostics channel `dwcp:request` gets each time that a node hands a request to a workload. */
@@ -113,7 +115,7 @@ export class RequestHandler {
       return caller.addResult(workload, { kind: 'held', sequence })
     }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
-    const { counter } = this.#parts
+    const { counter, errors } = this.#parts
     const startMs = counter.beginRequest()
     const waiters = [{ caller, sequence }]
     const onHeld = (): void => {
@@ -122,7 +124,7 @@ export class RequestHandler {
     }
     try {
       const answer = await handOver(local, request, { onHeld })
-      counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES)
+      counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES, errors.note(workload, local, answer))
       if (answer.length <= MAX_PAYLOAD_BYTES) tell(waiters, workload, { kind: 'answer', payload: answer })
       else tell(waiters, workload, { kind: 'refused', ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
     } catch (error) {
@@ -157,13 +159,13 @@ export class RequestHandler {
       return this.#answerSingle(caller, ask)
     }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length })
-    const { counter } = this.#parts
+    const { counter, errors } = this.#parts
     const startMs = counter.beginRequest()
     try {
       const answer = await handOver(local, { client: caller.peer.nodeId, sequence, payload })
       const reply = { kind: 'answer', workload, sequence, payload: answer } as const
       const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
-      counter.endRequest(startMs, excessBytes > 0)
+      counter.endRequest(startMs, excessBytes > 0, errors.note(workload, local, answer))
       if (excessBytes <= 0) caller.reply(reply)
       else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
     } catch (error) {

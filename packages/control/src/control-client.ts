@@ -1,5 +1,6 @@
 import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString } from '@dwcp/base'
 import type { Explanation, SpecStatus } from './operations/read-status.js'
+import type { AwaitedSpec } from './operations/wait-for-specs.js'
 import type { ApplyReport } from './operations/write-specs.js'
 import { checkSpecs, refusal } from './specs/check-specs.js'
 import { digestOf, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
@@ -38,6 +39,14 @@ export interface SpecList {
   readonly isPaused: boolean
 }
 
+/** The options of `delete`. */
+export interface DeleteOptions extends WaitOptions {
+  /** @defaultValue 'workload' */
+  readonly kind?: string
+  /** Gets a sentence about what the deletion does not reach, such as the backups of a schedule. */
+  readonly onStays?: ((what: string) => void) | undefined
+}
+
 /** The typed face of the control plane's operations, over any way to call them. */
 export class ControlClient {
   readonly #operations: CallOperation
@@ -67,24 +76,25 @@ export class ControlClient {
     }
     const specs = checked.map((spec) => (spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec))
     const report = await this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal })
-    if (options.wait && !dryRun) await this.wait(checked, options)
+    if (options.wait && !dryRun) await this.wait(report.changes, options)
     return report
   }
 
   /** Deletes a spec. The loop then ends its workloads, and deletes their state. @throws `ERR_CONTROL_UNKNOWN` */
-  async delete(name: string, options: WaitOptions & { readonly kind?: string } = {}): Promise<void> {
+  async delete(name: string, options: DeleteOptions = {}): Promise<void> {
     checkString('name', name)
     checkOptions(options)
     const { kind = 'workload', signal } = options
-    await this.#call('spec.delete', { kind, name }, { signal })
-    if (options.wait) await this.wait([{ kind, name }], options)
+    const { stays } = await this.#call<{ readonly stays?: string }>('spec.delete', { kind, name }, { signal })
+    if (stays !== undefined) options.onStays?.(stays)
+    if (options.wait) await this.wait([{ kind, name, isDeleted: true }], options)
   }
 
-  /** Waits until these specs are fulfilled or gone. @throws `ERR_CONTROL_FAILED` */
-  async wait(specs: readonly { readonly kind: string; readonly name: string }[], options: Omit<WaitOptions, 'wait'> = {}): Promise<void> {
+  /** Waits until these specs are fulfilled or gone. The `changes` of `apply` name exactly what it stored. @throws `ERR_CONTROL_FAILED`, `ERR_CONTROL_REPLACED` */
+  async wait(specs: readonly AwaitedSpec[], options: Omit<WaitOptions, 'wait'> = {}): Promise<void> {
     checkArray('specs', specs)
     checkOptions(options)
-    await this.#call('spec.wait', { specs: specs.map(({ kind, name }) => ({ kind, name })) }, options)
+    await this.#call('spec.wait', { specs: specs.map(({ digest, isDeleted, kind, name }) => ({ kind, name, digest, isDeleted })) }, options)
   }
 
   /** Lists the specs, or those of a kind or a name. */

@@ -14,13 +14,14 @@ import { type Duty, dutyKey, Election } from './loop/election.js'
 import { Member, nodeRules } from './loop/member.js'
 import { type LoopState, loopState, peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
+import { Problems, type StoreUse } from './loop/problems.js'
 import { controlOperations } from './operations/operations.js'
 import { Status } from './operations/read-status.js'
 import { whoIs } from './operations/write-specs.js'
 import type { Peer } from './plan/plan-types.js'
 import type { Spec } from './specs/spec.js'
 import { type AuditEntry, AuditLog } from './store/audit-log.js'
-import { type BackupStats, backupStats } from './store/backup-outcomes.js'
+import { type BackupStats, backupStats, type ScheduleStats, scheduleStats } from './store/backup-outcomes.js'
 import { Contents } from './store/contents.js'
 import type { Borders } from './store/peers.js'
 import { Store } from './store/store.js'
@@ -48,6 +49,9 @@ export interface ControlStats {
   /** The records that wait in this node's memory for the store. */
   readonly unwrittenRecords: number
   readonly backups: readonly BackupStats[]
+  readonly schedules?: readonly ScheduleStats[]
+  /** Absent for an etcd. */
+  readonly store?: StoreUse | undefined
 }
 
 /** An error that repeats is logged this often. */
@@ -60,6 +64,7 @@ export class Control extends ControlClient implements AsyncDisposable {
   readonly #parts: Parts
   readonly #election: Election
   readonly #refusals: Refusals
+  readonly #problems: Problems
   readonly #closing = new AbortController()
   readonly #added: readonly Disposable[]
   readonly #running: Promise<unknown>
@@ -76,12 +81,13 @@ export class Control extends ControlClient implements AsyncDisposable {
     setMaxListeners(0, this.#closing.signal)
     const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal)
     const contents = new Contents(store)
+    const audit = new AuditLog(store, node.id, recordsKept)
     this.#parts = {
       node,
       store,
       contents,
-      quota: new StoreQuota(contents, store, new Store(open, clock, store.closing)),
-      audit: new AuditLog(store, node.id, recordsKept),
+      quota: new StoreQuota(contents, store, new Store(open, clock, store.closing), audit),
+      audit,
       ownCallers: new WeakSet<OperationCaller>(),
       logger: completeLogger(options.logger),
       report: (error) => this.#report(error),
@@ -91,6 +97,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#election = new Election(this.#parts)
     this.#election.duties.set(ROLLOUT, (duty) => runRollout(this.#parts, duty))
     this.#refusals = new Refusals(this.#parts)
+    this.#problems = new Problems(this.#parts, this.#election)
     const backups = new Backups(this.#parts)
     this.#added = [
       node.operations.add({ ...backups.operations(), 'audit.report': reportOperation(this.#parts) }),
@@ -106,6 +113,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#running = Promise.allSettled([
       store.mirror(this.#parts.report),
       this.#election.run(),
+      this.#problems.run(),
       this.handOvers.run(),
       new Member(this.#parts).run(),
       recordOrders(this.#parts),
@@ -185,7 +193,9 @@ export class Control extends ControlClient implements AsyncDisposable {
       states,
       decisions: Object.fromEntries(decisions),
       unwrittenRecords: audit.unwritten,
-      backups: backupStats(this.#parts.store),
+      backups: backupStats(this.#parts.store, contents.specs()),
+      schedules: scheduleStats(this.#parts.store, contents.specs()),
+      store: this.#problems.storeUse,
     }
   }
 

@@ -2,12 +2,21 @@ export type { AuditCheck, AuditEvidence } from './audit/report.js'
 export { type RestoreAuthorityOptions, restoreAuthority } from './backup/authority.js'
 export type { BackupReport } from './backup/backups.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
-export { type ApplyOptions, type CallOperation, ControlClient, type SpecList, type WaitOptions } from './control-client.js'
+export {
+  type ApplyOptions,
+  type CallOperation,
+  ControlClient,
+  type DeleteOptions,
+  type SpecList,
+  type WaitOptions,
+} from './control-client.js'
 export type { ControlErrorCode } from './errors.js'
 export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/observe.js'
+export type { StoreUse } from './loop/problems.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
+export type { AwaitedSpec } from './operations/wait-for-specs.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
 export { type PeerChoice, rankPeers } from './plan/overflow.js'
 export { plan, rehearse } from './plan/plan.js'
@@ -44,7 +53,7 @@ export type {
 } from './specs/spec.js'
 export { bytesIn, millisecondsIn, namesOf } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
-export type { BackupStats } from './store/backup-outcomes.js'
+export type { BackupStats, ScheduleStats } from './store/backup-outcomes.js'
 export { type BorderNote, type BorderRecord, type Borders, PeerOfferSchema } from './store/peers.js'
 export { type QuotaUse, quotaOf, whyOverQuota } from './tenants/quota.js'
 export type { Rules } from './tenants/rules.js'

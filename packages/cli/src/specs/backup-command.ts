@@ -125,20 +125,21 @@ function report(
     const one = answerWith<BackupReport>(answer, 'id', 'workloads', 'leftOut')
     output.line(`${output.palette.green('✓')} ${text(one)}`)
     if (flags.workload === undefined) for (const what of one.leftOut) output.line(output.palette.yellow(`left out: ${what}`))
+    if (one.note !== undefined) output.line(output.palette.yellow(one.note))
     output.record(one)
   })
 }
 
 function printList(answer: unknown, output: Output, { from }: BackupFlags): void {
   const { backups } = answerWith<{ readonly backups: readonly Listed[] }>(answer, 'backups')
-  const rows = backups.map(({ isDelta, problem = '', storedBytes, time, workloads }) =>
+  const rows = backups.map(({ cluster = '', isDelta, problem = '', schedule = '', storedBytes, time, workloads }) =>
     storedBytes === undefined
-      ? [time, '', '', '', problem]
-      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), ''],
+      ? [time, '', '', '', cluster, '', problem]
+      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), cluster, schedule, ''],
   )
   // The address of a repository may have a password.
   const none = `there is no backup${from?.startsWith('/') ? ` in ${from}` : ''}`
-  output.lines(rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'PROBLEM'], rows))
+  output.lines(rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'CLUSTER', 'SCHEDULE', 'PROBLEM'], rows))
   for (const one of backups) output.record(one)
 }
 

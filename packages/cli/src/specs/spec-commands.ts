@@ -43,10 +43,12 @@ export function addSpecCommands(program: Command): void {
     .action((name: string, flags: WaitFlags & { readonly kind: string }) =>
       withControl(flags, async (control, output) => {
         const { kind, wait = false } = flags
-        await control.delete(name, { kind })
-        if (wait) await follow(control, [{ kind, name }], flags, output)
+        let stays: string | undefined
+        await control.delete(name, { kind, onStays: (what) => (stays = what) })
+        if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
         output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
-        output.record({ kind, name, deleted: true })
+        if (stays !== undefined) output.line(`  ${output.palette.yellow(stays)}`)
+        output.record({ kind, name, deleted: true, stays })
       }),
     )
   addControlFlags(program.command('explain'))
@@ -87,13 +89,13 @@ async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolea
         action === 'wait' ? `${subject} waits: ${why}` : `${action} ${subject} ${action === 'move' ? 'to' : 'on'} ${node}: ${why}`,
       )
     output.record({ event: dryRun ? 'planned' : 'applied', changes, plan })
-    if (wait && !dryRun) await follow(control, specs, flags, output)
+    if (wait && !dryRun) await follow(control, changes, flags, output)
   })
 }
 
 async function follow(
   control: ControlClient,
-  specs: readonly { readonly kind: string; readonly name: string }[],
+  specs: Parameters<ControlClient['wait']>[0],
   flags: WaitFlags,
   output: Output,
 ): Promise<void> {

@@ -3,7 +3,7 @@ import type { Grant } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'
 import type { AuditReport } from '../store/audit-log.js'
-import { lastOutcome, outcomesOf, whyNotBackedUpIn } from '../store/backup-outcomes.js'
+import { lastOutcome, outcomesOf, schedulesOf, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson } from '../store/store.js'
 
 interface Policy {
@@ -75,7 +75,8 @@ export const CHECKS: readonly Check[] = [
     name: 'residence',
     claim: 'Each workload, its copies and the last backups are where the specs allow.',
     controls: [['CC6.7'], ['A.5.31', 'A.5.34'], ['Art. 44'], []],
-    check({ contents: { rules }, grants, store }, note) {
+    check({ contents, grants, store }, note) {
+      const { rules } = contents
       if (rules.bound.length === 0) note('no spec has jurisdictions')
       for (const { keepers = [], owner, workload } of grants)
         for (const id of new Set([owner, ...keepers])) {
@@ -87,6 +88,10 @@ export const CHECKS: readonly Check[] = [
         const why = written && whyNotBackedUpIn(rules, tenant, written.place, written.jurisdiction)
         if (why !== undefined) note(`${last('backup', tenant)} breaks a rule: ${why}`, false)
         else if (written?.jurisdiction) note(`${last('backup', tenant)} is in ${written.jurisdiction}`)
+      }
+      for (const { last: { written } = {}, spec } of schedulesOf(store, contents.specs())) {
+        const why = written && whyNotBackedUpIn(rules, spec.tenant, written.place, written.jurisdiction)
+        if (why !== undefined) note(`the last backup of the schedule ${spec.name} breaks a rule: ${why}`, false)
       }
     },
   },
@@ -131,7 +136,7 @@ export const CHECKS: readonly Check[] = [
   },
   {
     name: 'backup',
-    claim: 'The last backup is complete and recent.',
+    claim: 'The last backup is complete and recent, and so is that of each schedule.',
     controls: [['A1.2'], ['A.8.13'], ['Art. 32(1)(c)'], ['164.308(a)(7)(ii)(A)']],
     check: (evidence, note) => checkOutcomes(evidence, 'backup', evidence.backupWithinMs, note),
   },
@@ -180,12 +185,20 @@ function answering({ nodes }: Evidence, note: Note): readonly (Security & { read
 
 function checkOutcomes({ contents, nowMs, store }: Evidence, kind: 'backup' | 'drill', withinMs: number, note: Note): void {
   if (lastOutcome(store, kind) === undefined) note(`the cluster has had no ${kind}`, false)
-  for (const [tenant, { error, id, place, time }] of outcomesOf(store, kind)) {
+  for (const [tenant, { error, id, place, spec, succeeded, time }] of outcomesOf(store, kind)) {
     if (tenant !== undefined && contents.rules.tenant(tenant) === undefined) continue
-    const isRecent = nowMs - Date.parse(time) <= withinMs
+    const isRecent = nowMs - Date.parse(succeeded ?? '') <= withinMs
     const age = `${isRecent ? 'within' : 'more than'} ${counted(Number((withinMs / 3_600_000).toPrecision(4)), 'hour', 'hours')}`
-    if (error !== undefined) note(`${last(kind, tenant)} has failed at ${time}: ${error}`, false)
-    else note(`${last(kind, tenant)} was at ${time}, ${age} before this report: ${id} in ${place}`, isRecent)
+    // The failure of a schedule is named below, for as long as that schedule is declared.
+    if (error === undefined) note(`${last(kind, tenant)} was at ${time}, ${age} before this report: ${id} in ${place}`, isRecent)
+    else if (spec === undefined || succeeded === undefined) note(`${last(kind, tenant)} has failed at ${time}: ${error}`, false)
+    else note(`${last(kind, tenant)} that succeeded was at ${succeeded}, ${age} before this report`, isRecent)
+  }
+  for (const { isOverdue, last: outcome, spec } of kind === 'backup' ? schedulesOf(store, contents.specs()) : []) {
+    const schedule = `the schedule ${spec.name}`
+    if (outcome === undefined) note(`${schedule} has written no backup yet`, false)
+    else if (outcome.error !== undefined) note(`${schedule} has failed at ${outcome.time}: ${outcome.error}`, false)
+    else note(`${schedule} wrote its last backup at ${outcome.time}${isOverdue ? ', and the next is overdue' : ''}`, !isOverdue)
   }
 }
 

@@ -11,11 +11,12 @@ import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
-import { lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
+import { createdAt, lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest } from './directory.js'
 import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
-import { Place, type Progress } from './place.js'
+import { askerOf } from './origin.js'
+import { deleteUnusedBases, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
 import { startLoneNode } from './stored-keys.js'
 import { takeBackup } from './take.js'
@@ -34,11 +35,18 @@ export interface BackupReport {
   /** The head of its audit log, against which the log can be verified later. */
   readonly auditHead: string
   readonly leftOut: readonly string[]
+  /** The cluster that has taken it, and the name of its schedule if it had one. */
+  readonly cluster?: string | undefined
+  readonly schedule?: string | undefined
+  /** What its user may not expect. */
+  readonly note?: string | undefined
 }
 
 const TICK_MS = 2000
 /** A scheduled backup that has failed is tried again after this time at the latest. */
 const RETRY_MS = 300_000
+/** How often a node looks for bases that are too old. */
+const SWEEP_MS = 3_600_000
 
 const Text = v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(4096)))
 const Name = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9][\w./-]{0,127}$/, 'write up to 128 letters, digits and . _ - /')))
@@ -55,15 +63,19 @@ const Content = v.object({
   hasAuthority: v.boolean(),
   auditHead: v.string(),
   leftOut: Names,
+  cluster: v.optional(v.string()),
+  schedule: v.optional(v.string()),
 })
-const Report = v.object({ ...Found, ...Content.entries })
+const Report = v.object({ ...Found, ...Content.entries, note: v.optional(v.string()) })
 const Source = { from: Text, tenant: Tenant, environment }
 
 type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>> & {
   readonly environment?: Readonly<Record<string, string>> | undefined
+  /** The schedule that the backup belongs to. */
+  readonly spec?: BackupSpec
 }
 /** What the work has learnt for its record, also if it fails. */
-type Findings = { tenant?: string | undefined; subject?: string | undefined; spec?: BackupSpec }
+type Findings = { tenant?: string | undefined; subject?: string | undefined }
 type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
 
 /** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time. */
@@ -92,20 +104,20 @@ export class Backups {
           if (spec === undefined) throw backupError('no single spec says where the backup is to go: give --to')
           if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
             throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`)
-          return this.#run(spec.to, { ...spec, ...withoutUndefined(order) }, callerOf(call), spec)
+          return this.#run(spec.to, { ...spec, ...withoutUndefined(order), spec }, callerOf(call))
         },
       }),
 
       'backup.list': defineOperation({
-        summary: 'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time` and `place`.',
+        summary: 'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time`, `place` and `cluster`.',
         ...local,
         args: v.object(Source),
         result: v.object({ backups: v.array(v.object({ ...Found, ...v.partial(Content).entries, problem: v.optional(v.string()) })) }),
         handle: async (args, { signal }) => {
           const place = this.#place(await this.#from(args, signal), args, signal)
-          const backups: (Pick<BackupReport, 'id' | 'time' | 'place'> & { problem?: string })[] = []
-          for (const id of await place.ids()) {
-            const found = { id, time: timeOf(id), place: place.name }
+          const backups: (Pick<BackupReport, 'id' | 'time' | 'place' | 'cluster'> & { problem?: string })[] = []
+          for (const { cluster, id } of await place.list()) {
+            const found = { id, time: timeOf(id), place: place.name, cluster }
             const read = async (): Promise<BackupReport> => reportOf(await readManifest(place.directory, id), place)
             backups.push(place.repository ? found : await read().catch((error: unknown) => ({ ...found, problem: messageOf(error) })))
           }
@@ -121,8 +133,8 @@ export class Backups {
         handle: async (args, call) => {
           const from = await this.#from(args, call.signal)
           return this.#attempt('drill', from, args, callerOf(call), async (place, options, found) => {
-            found.tenant = tenantOf((await place.ids()).at(-1) ?? '') ?? args.tenant
-            await using backup = await place.open(args.at)
+            found.tenant = tenantOf((await place.list()).at(-1)?.id ?? '') ?? args.tenant
+            await using backup = await place.open(args.at, askerOf(this.#parts))
             await drill(backup, args.passphraseFile, options)
             return reportOf(backup.manifest, place)
           })
@@ -136,7 +148,7 @@ export class Backups {
         result: v.object({ records: v.array(RecordSchema) }),
         handle: ({ limit, subject, ...args }, { signal }) =>
           this.#turns.run(async () => {
-            await using backup = await this.#place(await this.#from(args, signal), args, signal).open(args.at)
+            await using backup = await this.#place(await this.#from(args, signal), args, signal).open(args.at, askerOf(this.#parts))
             await using lone = await startLoneNode(backup.scratch)
             const log = await restoreStore(backup, lone, signal)
             return { records: await log.list(limit, subject === undefined ? undefined : (record) => record.subject === subject, signal) }
@@ -154,7 +166,8 @@ export class Backups {
           const from = await this.#from(args, call.signal)
           return this.#attempt('restore', from, args, callerOf(call), async (place, options, found) => {
             found.subject = as
-            await using backup = await place.open(args.at)
+            // An empty cluster wants the backup of another.
+            await using backup = await place.open(args.at, workload === undefined ? undefined : askerOf(this.#parts))
             const workloads = await (workload === undefined || as === undefined
               ? restoreCluster(this.#parts, backup, options)
               : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
@@ -169,26 +182,39 @@ export class Backups {
   async schedule(election: Election): Promise<void> {
     const { node, report, store } = this.#parts
     const caller = { who: 'loop', signal: store.closing, emit: () => undefined }
-    const attemptsMs = new Map<string, number>()
+    let attemptsMs = new Map<string, number>()
+    let swept = { bases: '', atMs: Number.NEGATIVE_INFINITY }
     while (!store.closing.aborted) {
-      for (const spec of this.#specs()) {
-        const [last, everyMs, key] = [outcomeOf(store, spec), millisecondsIn(spec.every), JSON.stringify(spec)]
+      const specs = this.#specs()
+      const keyOf = (spec: BackupSpec): string => JSON.stringify([spec, createdAt(store, spec)])
+      attemptsMs = new Map(specs.map((spec) => [keyOf(spec), attemptsMs.get(keyOf(spec)) ?? 0]))
+      for (const spec of specs) {
+        const [last, everyMs, key] = [outcomeOf(store, spec), millisecondsIn(spec.every), keyOf(spec)]
         const pauseMs = last?.error === undefined && last !== undefined ? everyMs : Math.min(everyMs, RETRY_MS)
         // An outcome that could not be stored must not make this node write one backup after the other.
         const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)
         if (Math.abs(sinceMs) < pauseMs || !(spec.node === undefined ? election.leader : spec.node === node.id)) continue
+        // It may have been deleted or changed while the one before it ran.
+        if (!this.#specs().includes(spec)) continue
         attemptsMs.set(key, store.clock.nowMs())
-        await this.#run(spec.to, spec, caller, spec).catch(report)
+        await this.#run(spec.to, { ...spec, spec }, caller).catch(report)
+      }
+      const bases = (): readonly string[] => this.#specs().map((spec) => this.#place(spec.to, { spec }, store.closing).directory)
+      if (store.revision >= 0 && (bases().join() !== swept.bases || Math.abs(store.clock.nowMs() - swept.atMs) >= SWEEP_MS)) {
+        swept = { bases: bases().join(), atMs: store.clock.nowMs() }
+        await this.#turns.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
       }
       await sleepUntilAborted(store.clock, TICK_MS, store.closing)
     }
     await this.#turns.idle()
   }
 
-  #run(to: string, order: Order, caller: Caller, spec?: BackupSpec): Promise<BackupReport> {
+  #run(to: string, order: Order, caller: Caller): Promise<BackupReport> {
     return this.#attempt('backup', to, order, caller, async (place, options, found) => {
-      Object.assign(found, { spec, subject: spec?.name })
-      return reportOf(await takeBackup(this.#parts, place, { ...order, ...options }), place)
+      found.subject = order.spec?.name
+      const { foreign, manifest } = await takeBackup(this.#parts, place, { ...order, ...options, schedule: order.spec?.name })
+      const note = `${place.name} also has ${foreign} of another cluster, schedule or version, which keep neither counts nor deletes`
+      return { ...reportOf(manifest, place), ...(foreign > 0 && { note }) }
     })
   }
 
@@ -206,18 +232,26 @@ export class Backups {
       const { signal } = ending
       const place = this.#place(where, order, signal)
       const found: Findings = { tenant: order.tenant }
+      const { spec } = order
+      const created = spec && createdAt(store, spec)
       const record = async (done: BackupReport | undefined, error?: string): Promise<void> => {
-        const { spec, subject, tenant } = found
+        const { subject, tenant } = found
         const time = new Date(store.clock.nowMs()).toISOString()
         const put = (of: 'backup' | 'drill' | 'spec', name: string | undefined): TransactionStep => {
           const written = done && { place: place.name, jurisdiction: order.jurisdiction, auditHead: done.auditHead }
           const outcome = { time, place: place.name, id: done?.id, error, spec: spec && digestOf(JSON.stringify(spec)) }
-          return putLive(outcomeKey(of, name), { ...lastOutcome(store, of, name), ...outcome, ...(done && { succeeded: time, written }) })
+          const former = of === 'spec' && spec ? outcomeOf(store, spec) : lastOutcome(store, of, name)
+          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...(done && { succeeded: time, written }) })
         }
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
         const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }
         if (kind === 'restore' || signal.aborted) return audit.record(entry)
-        await audit.apply([entry], [put(kind, tenant), ...(spec ? [put('spec', spec.name)] : [])])
+        // What was deleted meanwhile gets no outcome, and neither does a namesake that has taken its place.
+        const steps = [
+          ...(tenant === undefined || kind === 'drill' || store.get(`specs/tenant/${tenant}`) ? [put(kind, tenant)] : []),
+          ...(spec && createdAt(store, spec) === created ? [put('spec', spec.name)] : []),
+        ]
+        await (steps.length > 0 ? audit.apply([entry], steps) : audit.record(entry))
       }
       try {
         // What a killed process has unpacked is of no use.
@@ -233,7 +267,9 @@ export class Backups {
   }
 
   #place(place: string, order: Order, signal: AbortSignal): Place {
-    return new Place(place, { work: this.#parts.node.backups.directory, environment: order.environment, signal })
+    const { node, store } = this.#parts
+    const given = { environment: order.environment, schedule: order.spec?.name }
+    return new Place(place, { ...given, work: node.backups.directory, clock: store.clock, signal })
   }
 
   /** The place that was given, or else that of the spec, or else that of the last backup. */
@@ -255,7 +291,7 @@ export class Backups {
 }
 
 function reportOf(manifest: Manifest, place: Place): BackupReport {
-  const { auditHead, id, leftOut, parts } = manifest
+  const { auditHead, cluster, id, leftOut, parts, schedule } = manifest
   return {
     id,
     time: timeOf(id),
@@ -267,5 +303,7 @@ function reportOf(manifest: Manifest, place: Place): BackupReport {
     hasAuthority: parts.some(({ name }) => name === 'authority'),
     auditHead,
     leftOut,
+    cluster,
+    ...withoutUndefined({ schedule }),
   }
 }

@@ -3,7 +3,7 @@ import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { ignoring, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { codeOf, ignoring, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
@@ -13,7 +13,7 @@ export type Bytes = AsyncIterable<Uint8Array>
 const MANIFEST = 'manifest.json'
 const MANIFEST_BYTES_MAX = 64 << 20
 /** All files are written whole again when one base is this old, so that the deltas stay small and old backups can go. */
-const BASE_MS = 86_400_000
+export const BASE_MS = 86_400_000
 /** A file is synced in such steps. The log of a workload may be on the same disk, and then waits for one step at most. */
 const STEP_BYTES = 4 << 20
 
@@ -66,6 +66,13 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   }
 }
 
+interface DraftOptions {
+  /** Tells this node from others that write here. What a killed process of it has left is deleted. */
+  readonly writer: string
+  /** The backup to build on. It must be of the same series, since another series may delete its backups at any time. */
+  readonly last: string | undefined
+}
+
 /** A backup that is being written. It has a hidden name until it is complete, and disposal deletes it unless it is. */
 export class Draft implements AsyncDisposable {
   readonly #root: string
@@ -80,12 +87,10 @@ export class Draft implements AsyncDisposable {
     this.#signal = signal
   }
 
-  /** @param writer - Tells this node from others that write here. What a killed process of it has left is deleted. */
-  static async begin(root: string, writer: string, nowMs: number, signal: AbortSignal): Promise<Draft> {
+  static async begin(root: string, { last, writer }: DraftOptions, nowMs: number, signal: AbortSignal): Promise<Draft> {
     const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
     await rm(path, { recursive: true, force: true })
     await mkdir(path, { recursive: true, mode: 0o700 })
-    const last = (await idsIn(root)).at(-1)
     const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
     // A part whose last delta has saved less than half is written whole again.
     const worthy = former?.parts.filter(({ base, bytes, storedBytes }) => base === undefined || storedBytes <= bytes / 2)
@@ -126,10 +131,11 @@ export class Draft implements AsyncDisposable {
     await Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)])
   }
 
-  /** Deletes all backups but the newest `count` and their bases. The newer go first, so that none is ever left without its base. */
-  async keepLast(count: number): Promise<void> {
+  /** Deletes these backups, except the bases of any that stay. The newer go first, so that none is ever left without its base. */
+  async delete(unwanted: readonly string[]): Promise<void> {
     const ids = await idsIn(this.#root)
-    const kept = new Set<string | undefined>(ids.slice(-count))
+    const kept = new Set<string | undefined>(ids)
+    for (const id of unwanted) kept.delete(id)
     for (const id of ids.toReversed()) {
       if (kept.has(id)) for (const { base } of (await readManifest(this.#root, id).catch(() => undefined))?.parts ?? []) kept.add(base)
       else await rename(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
@@ -169,9 +175,9 @@ async function* written(path: string, pieces: Bytes, isKept = false): Bytes {
   await using file = await open(path, 'w', 0o600)
   let unsyncedBytes = 0
   for await (const piece of pieces) {
-    await writeAll(file, piece)
+    await writeAll(file, piece).catch(sayingWhere(path))
     unsyncedBytes += piece.length
-    if (isKept && unsyncedBytes >= STEP_BYTES) await file.datasync().then(() => (unsyncedBytes = 0))
+    if (isKept && unsyncedBytes >= STEP_BYTES) await file.datasync().then(() => (unsyncedBytes = 0), sayingWhere(path))
     yield piece
   }
 }
@@ -182,5 +188,14 @@ async function drain(pieces: Bytes): Promise<void> {
 
 async function sync(path: string): Promise<void> {
   await using file = await open(path, 'r+')
-  await file.sync()
+  await file.sync().catch(sayingWhere(path))
 }
+
+/** The error of a write names no file. This one does, and keeps the code. */
+const sayingWhere =
+  (path: string) =>
+  (error: unknown): never => {
+    if (!isSystemError(error, 'ENOSPC', 'EDQUOT')) throw error
+    const message = `the disk is full, so ${path} could not be written: free some room there (${messageOf(error)})`
+    throw Object.assign(new Error(message, { cause: error }), { code: codeOf(error) })
+  }

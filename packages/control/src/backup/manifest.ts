@@ -29,10 +29,24 @@ export interface Part {
   readonly jurisdictions?: readonly string[] | undefined
 }
 
+/** Tells a backup from those of other clusters and schedules, whatever their names. */
+export interface Origin {
+  /** The random identity of the cluster, and those of the clusters that it was restored from. */
+  readonly cluster: string
+  readonly ancestors: readonly string[]
+  /** The same for the backups that one `keep` counts: those of one schedule, or those that one cluster has taken without any. */
+  readonly series: string
+}
+
 export interface Manifest {
   readonly id: string
   readonly cluster: string
   readonly node: string
+  /** Earlier versions wrote none of these three. */
+  readonly origin?: Origin | undefined
+  readonly schedule?: string | undefined
+  /** The flags that were set for the fleet. */
+  readonly flags?: Readonly<Record<string, boolean | number>> | undefined
   /** The digest of the store's keys and values, and the head of the audit log among them. */
   readonly storeDigest: string
   readonly auditHead: string
@@ -67,6 +81,9 @@ const Schema = v.object({
   id: Id,
   cluster: Text,
   node: Text,
+  origin: v.optional(v.object({ cluster: Text, ancestors: v.array(Text), series: Text })),
+  schedule: Maybe,
+  flags: v.optional(v.record(Text, v.union([v.boolean(), v.number()]))),
   storeDigest: Text,
   auditHead: Text,
   parts: v.array(PartSchema),

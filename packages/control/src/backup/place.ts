@@ -1,15 +1,22 @@
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
-import { asError, isSystemError } from '@dwcp/base'
+import { asError, ignoring, isSystemError, sleep } from '@dwcp/base'
+import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
-import { damaged, idsIn, readManifest, unpack } from './directory.js'
+import { BASE_MS, damaged, idsIn, readManifest, unpack } from './directory.js'
 import { ID, type Manifest, timeOf } from './manifest.js'
+import { type Asker, chooseBackup, type Listed } from './origin.js'
 
 const RESTIC = 'restic:'
 const TAG = 'dwcp'
+/** How often, and at which interval, a command is repeated while another job has locked the repository. */
+const [LOCK_TRIES, LOCK_RETRY_MS] = [60, 2000]
+/** How many snapshots one command forgets, so that its arguments stay short. */
+const FORGET_BATCH = 1000
+const STAGING = /^restic-(schedule-)?[0-9a-f]{16}$/
 const Snapshots = v.pipe(v.string(), v.parseJson(), v.nullable(v.array(v.object({ id: v.string(), tags: v.array(v.string()) }))))
 
 const isPlace = (text: string): boolean => isAbsolute(text) || (text.startsWith(RESTIC) && text.length > RESTIC.length)
@@ -34,6 +41,9 @@ interface PlaceOptions {
   readonly work: string
   /** What restic gets besides the environment of this process. */
   readonly environment?: Readonly<Record<string, string>> | undefined
+  /** The name of the schedule that writes here. Each has its own bases. */
+  readonly schedule?: string | undefined
+  readonly clock?: Clock
   readonly signal: AbortSignal
 }
 
@@ -50,49 +60,59 @@ export class Place {
     if (!isPlace(place)) throw backupError('give the absolute path of a directory, or restic: and a repository')
     this.name = withoutPasswords(place)
     this.repository = isAbsolute(place) ? undefined : place.slice(RESTIC.length)
-    this.directory = this.repository === undefined ? place : join(options.work, `restic-${hash('sha256', this.name).slice(0, 16)}`)
+    const { schedule, work } = options
+    const staging = `restic-${schedule ? 'schedule-' : ''}${hash('sha256', this.name + (schedule ? `\0${schedule}` : '')).slice(0, 16)}`
+    this.directory = this.repository === undefined ? place : join(work, staging)
     this.#options = options
   }
 
   /** Oldest first. */
-  async ids(): Promise<readonly string[]> {
-    return this.repository === undefined ? idsIn(this.directory) : [...(await this.#snapshots()).keys()].sort()
+  async list(): Promise<readonly Listed[]> {
+    if (this.repository === undefined) return listedIn(this.directory)
+    return [...new Map((await this.#snapshots()).map((one) => [one.id, one])).values()]
   }
 
-  /** Like `ids`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
-  async prepare(): Promise<readonly string[]> {
+  /** Like `list`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
+  async prepare(): Promise<readonly Listed[]> {
     // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.
-    if (this.repository === undefined || (await idsIn(this.directory)).length > 0) return this.ids()
+    if (this.repository === undefined || (await idsIn(this.directory)).length > 0) return this.list()
     const refusal = await this.#restic(['init']).then(() => undefined, asError)
-    return this.ids().catch((error: unknown) => {
+    return this.list().catch((error: unknown) => {
       // Where no repository could be made, as without a password, only `init` has said why.
       throw refusal === undefined || refusal.message.includes('already') ? error : refusal
     })
   }
 
-  async upload(id: string): Promise<void> {
-    await this.#restic(['backup', '--quiet', '--tag', TAG, '--tag', id, '--', ...(await idsIn(this.directory))], this.directory)
+  async upload({ cluster, id, origin }: Manifest): Promise<void> {
+    const from = origin?.ancestors.map((one) => ['from', one]) ?? []
+    const pairs = origin ? [['name', cluster], ['cluster', origin.cluster], ['series', origin.series], ...from] : []
+    const tags = [TAG, id, ...pairs.map(([key, value = '']) => `${key}=${encodeURIComponent(value)}`)].flatMap((tag) => ['--tag', tag])
+    await this.#whenUnlocked(['backup', '--quiet', ...tags, '--', ...(await idsIn(this.directory))], this.directory)
   }
 
-  async forgetAllBut(count: number): Promise<void> {
-    // This removes only the locks of processes that have ended.
-    await this.#restic(['unlock'])
-    await this.#restic(['forget', '--quiet', '--tag', TAG, '--group-by', '', '--keep-last', String(count), '--prune'])
+  /** Deletes these backups from the repository. */
+  async forget(ids: readonly string[]): Promise<void> {
+    const unwanted = new Set(ids)
+    const snapshots = ids.length === 0 ? [] : (await this.#snapshots()).flatMap(({ id, snapshot }) => (unwanted.has(id) ? [snapshot] : []))
+    while (snapshots.length > 0) await this.#whenUnlocked(['forget', '--quiet', '--prune', ...snapshots.splice(0, FORGET_BATCH)])
   }
 
   /** Opens the last backup that was complete at `at`. It never passes over a damaged one, which would lose data unnoticed. */
-  async open(at: string | undefined): Promise<OpenBackup> {
+  async open(at: string | undefined, asker?: Asker): Promise<OpenBackup> {
     const { signal, work } = this.#options
     const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at)
     if (Number.isNaN(atMs)) throw backupError('write the time like 2030-01-31T12:00:00Z')
-    const ids = await this.ids()
-    const id = ids.findLast((one) => Date.parse(timeOf(one)) <= atMs)
-    if (id === undefined) throw backupError(`${this.name} has no backup${ids[0] ? ` before ${at}: its first is of ${timeOf(ids[0])}` : ''}`)
+    const all = await this.list()
+    const earlier = all.filter((one) => Date.parse(timeOf(one.id)) <= atMs)
+    const id = chooseBackup(this.name, earlier, atMs, asker)
+    if (id === undefined)
+      throw backupError(`${this.name} has no backup${all[0] ? ` before ${at}: its first is of ${timeOf(all[0].id)}` : ''}`)
     const scratch = await newScratch(work)
     const dispose = (): Promise<void> => rm(scratch, { recursive: true, force: true })
     try {
       const root = this.repository === undefined ? this.directory : join(scratch, 'restic')
-      if (this.repository !== undefined) await this.#restic(['restore', (await this.#snapshots()).get(id) ?? id, '--target', root])
+      if (this.repository !== undefined)
+        await this.#restic(['restore', (await this.#snapshots()).findLast((one) => one.id === id)?.snapshot ?? id, '--target', root])
       const manifest = await readManifest(root, id)
       const parts = new Map(manifest.parts.map((part) => [part.name, part]))
       const files = new Map<string, Promise<string>>()
@@ -109,10 +129,36 @@ export class Place {
     }
   }
 
-  /** The snapshot of each backup. */
-  async #snapshots(): Promise<ReadonlyMap<string, string>> {
+  /** The snapshots and their backups, oldest first. */
+  async #snapshots(): Promise<readonly (Listed & { readonly snapshot: string })[]> {
     const snapshots = v.parse(Snapshots, await this.#restic(['snapshots', '--json', '--no-lock', '--tag', TAG])) ?? []
-    return new Map(snapshots.flatMap(({ id, tags }) => tags.filter((tag) => ID.test(tag)).map((tag) => [tag, id] as const)))
+    return snapshots
+      .flatMap(({ id: snapshot, tags }) => {
+        const pairs = new URLSearchParams(tags.join('&'))
+        const [name, cluster, series] = ['name', 'cluster', 'series'].map((key) => pairs.get(key) ?? undefined)
+        const origin = cluster && series ? { cluster, series, ancestors: pairs.getAll('from') } : undefined
+        return tags.filter((tag) => ID.test(tag)).map((id) => ({ id, snapshot, cluster: name, origin }))
+      })
+      .sort((one, other) => (one.id < other.id ? -1 : 1))
+  }
+
+  /** Pruning excludes all other jobs, and restic before 0.16 cannot wait for a lock. */
+  async #whenUnlocked(args: readonly string[], cwd?: string): Promise<void> {
+    const { clock = systemClock, signal } = this.#options
+    let unexplained = 0
+    // Ends after `LOCK_TRIES` at the latest.
+    for (let tries = 1; ; tries++) {
+      const failure = await this.#restic(args, cwd).then(() => undefined, asError)
+      if (failure === undefined) return
+      // `unlock` removes only the locks of processes that have ended.
+      const locks = await this.#restic(['unlock'])
+        .then(() => this.#restic(['list', 'locks', '--no-lock', '--quiet']))
+        .catch(() => Promise.reject(signal.reason ?? failure))
+      const isLocked = locks.trim() !== ''
+      // The other job may have ended just now, so one failure without a lock is forgiven.
+      if (tries === LOCK_TRIES || (!isLocked && ++unexplained > 1)) throw failure
+      if (isLocked) await sleep(clock, LOCK_RETRY_MS, signal)
+    }
   }
 
   /** The repository goes by the environment, since other users can read the arguments of a process. */
@@ -133,4 +179,24 @@ export class Place {
 export async function newScratch(work: string): Promise<string> {
   await mkdir(join(work, 'scratch'), { recursive: true, mode: 0o700 })
   return mkdtemp(join(work, 'scratch', 'open-'))
+}
+
+/** The backups of a directory, oldest first. */
+export async function listedIn(directory: string): Promise<readonly Listed[]> {
+  const listed: Listed[] = []
+  for (const id of await idsIn(directory)) {
+    const { cluster, origin } = (await readManifest(directory, id).catch(() => undefined)) ?? {}
+    listed.push({ id, cluster, origin })
+  }
+  return listed
+}
+
+/** Deletes the bases that were kept for restic, unless they are `wanted`: at once those of a schedule, and others when they are too old to build on. */
+export async function deleteUnusedBases(work: string, wanted: readonly string[], nowMs: number): Promise<void> {
+  for (const name of (await readdir(work).catch(ignoring('ENOENT'))) ?? []) {
+    const [isStaging, isOfSchedule] = STAGING.exec(name) ?? []
+    const path = join(work, name)
+    if (isStaging && !wanted.includes(path) && (isOfSchedule || nowMs - (await stat(path)).mtimeMs > BASE_MS))
+      await rm(path, { recursive: true, force: true })
+  }
 }

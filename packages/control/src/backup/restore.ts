@@ -10,6 +10,7 @@ import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority } from './authority.js'
 import { damaged, lendPieces, readPieces } from './directory.js'
 import { type Part, workloadsIn } from './manifest.js'
+import { descendFrom } from './origin.js'
 import type { OpenBackup, Progress } from './place.js'
 import { digestOfStore, type LoneNode, lastingEntries, startLoneNode } from './stored-keys.js'
 
@@ -35,7 +36,7 @@ const NODE_SPECS = `${SPECS}node/`
  */
 export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart, signal }: Progress): Promise<readonly string[]> {
   const { node, store } = parts
-  const { id } = backup.manifest
+  const { flags = {}, id } = backup.manifest
   const { restoringKey } = node.backups
   const kv = await store.use(signal, async (own) => own)
   await requireEmpty(parts, kv, id, signal)
@@ -44,7 +45,12 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
   await restoreStore(backup, lone, signal)
   const state = await restoreState(backup, lone, signal)
   const prepared = await lone.store()
-  await prepared.txn([...OF_OLD_CLUSTER.map((prefix) => ({ delete: { prefix } })), deleteLive('replacement'), NEW_VERSION])
+  await prepared.txn([
+    ...OF_OLD_CLUSTER.map((prefix) => ({ delete: { prefix } })),
+    deleteLive('replacement'),
+    descendFrom(backup.manifest),
+    NEW_VERSION,
+  ])
   // What is declared about the new machines stays.
   for (const { key, value } of (await store.readAll(NODE_SPECS, signal)).entries) await prepared.put(key, value)
   const ready: Ready[] = []
@@ -58,6 +64,7 @@ export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart,
       if (key.startsWith(SPECS) && (!key.startsWith(`${SPECS}workload/`) || Buffer.from(value).includes('"jurisdictions"')))
         await kv.txn([{ put: `${LIVE}bindings/${key.slice(SPECS.length)}`, value }, NEW_VERSION], { signal })
     await store.sync(signal)
+    if (Object.keys(flags).length > 0) await node.operations.call('flags.set', { flags, reason: `as in the backup ${id}` }, { signal })
     onPart('the shared state')
     await node.backups.loadState(state, signal)
     for (const workload of ready) {

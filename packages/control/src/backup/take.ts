@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
+import { isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
@@ -12,10 +13,18 @@ import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority } from './authority.js'
 import { Draft, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
-import { newScratch, type Place, type Progress } from './place.js'
+import { type Listed, originFor } from './origin.js'
+import { listedIn, newScratch, type Place, type Progress } from './place.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
 
-type TakeOptions = Progress & Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>
+type TakeOptions = Progress &
+  Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'> & { readonly schedule?: string | undefined }
+
+/** A backup that was written, and how many of its place `keep` has left alone because they are of another series. */
+export interface Taken {
+  readonly manifest: Manifest
+  readonly foreign: number
+}
 
 /** How long a workload is waited for that moves, recovers or is taken over. */
 const PATIENCE_MS = 15_000
@@ -25,23 +34,30 @@ const SHOWN = 10
 const keysOfProgram = (name: string): readonly string[] => [`${ROOT}programs/${name}`, `${LIVE}stored/${name}`, `${LIVE}uploads/${name}`]
 
 /** Writes one backup, or nothing. @throws `ERR_CONTROL_BACKUP`, which says what it would lack */
-export async function takeBackup(parts: Parts, place: Place, options: TakeOptions): Promise<Manifest> {
+export async function takeBackup(parts: Parts, place: Place, options: TakeOptions): Promise<Taken> {
   const { node, store } = parts
-  const { keep, signal, tenant } = options
+  const { keep, schedule, signal, tenant } = options
   await store.sync(signal)
   if (await store.use(signal, (kv, within) => kv.get(node.backups.restoringKey, within))) throw backupError('a restore is not finished')
   if (tenant !== undefined && store.get(`specs/tenant/${tenant}`) === undefined) throw backupError(`no tenant ${tenant} is declared`)
   requireResidence(parts, place, options)
   const earlier = await place.prepare()
-  const foreign = earlier.find((id) => tenantOf(id) !== tenant)
+  const foreign = earlier.find(({ id }) => tenantOf(id) !== tenant)
   if (foreign !== undefined)
-    throw backupError(`${place.name} has the backups of ${tenantOf(foreign) ?? 'a whole cluster'}: choose another place`)
-  await using draft = await Draft.begin(place.directory, node.backups.directory + node.id, store.clock.nowMs(), signal)
+    throw backupError(`${place.name} has the backups of ${tenantOf(foreign.id) ?? 'a whole cluster'}: choose another place`)
+  const specs = [...(schedule ? [`specs/backup/${schedule}`] : []), ...(tenant ? [`specs/tenant/${tenant}`] : [])]
+  const origin = await originFor(parts, specs, signal)
+  const isOwn = (one: Listed): boolean => one.origin?.series === origin.series
+  const last = (place.repository === undefined ? earlier : await listedIn(place.directory)).findLast(isOwn)?.id
+  const writer = node.backups.directory + node.id + origin.cluster
+  await using draft = await Draft.begin(place.directory, { last, writer }, store.clock.nowMs(), signal)
   const taking = new Taking(parts, draft, options)
   await taking.authority()
   // A spec must not be older than its workload, or the loop would undo an upgrade. And no workload of a spec may be missing.
   await taking.workloads()
-  const digests = await taking.need('the store', () => taking.store())
+  // The loop compacts the store when it has deleted programs, which may take away the revision that is being read.
+  const again = (error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? taking.store() : Promise.reject(error))
+  const digests = await taking.need('the store', () => taking.store().catch(again).catch(again))
   await taking.need('the shared state', () => taking.state())
   await taking.workloads()
   await store.sync(signal)
@@ -50,20 +66,34 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const packed: Part[] = []
   for (const part of taking.parts) packed.push(await draft.pack(part))
   // A clock that has gone back must not hide the newest backup behind older ones.
-  const newest = [...earlier.slice(-1), ...(await idsIn(place.directory)).slice(-1)]
-  const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((last) => Date.parse(timeOf(last)) + 1)), tenant)
-  const manifest = { id, cluster: node.fleet.name, node: node.id, ...digests, parts: packed, leftOut: taking.leftOut }
+  const staged = await idsIn(place.directory)
+  const newest = [...earlier.slice(-1).map((one) => one.id), ...staged.slice(-1)]
+  const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((one) => Date.parse(timeOf(one)) + 1)), tenant)
+  const flags = tenant === undefined ? node.flags().fleet : undefined
+  const manifest = {
+    id,
+    cluster: node.fleet.name,
+    node: node.id,
+    origin,
+    schedule,
+    flags,
+    ...digests,
+    parts: packed,
+    leftOut: taking.leftOut,
+  }
   await draft.commit(id, sealManifest(manifest, node.backups.credentials()))
   if (place.repository !== undefined) {
-    await draft.keepLast(1)
+    await draft.delete(staged)
     options.onPart(place.name)
-    await place.upload(id)
+    await place.upload(manifest)
   }
-  if (keep !== undefined)
-    await (place.repository === undefined ? draft.keepLast(keep) : place.forgetAllBut(keep)).catch((error: unknown) => {
-      throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
-    })
-  return manifest
+  if (keep === undefined) return { manifest, foreign: 0 }
+  const own = earlier.filter(isOwn).map((one) => one.id)
+  const unwanted = [...own, id].slice(0, -keep)
+  await (place.repository === undefined ? draft.delete(unwanted) : place.forget(unwanted)).catch((error: unknown) => {
+    throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
+  })
+  return { manifest, foreign: earlier.length - own.length }
 }
 
 /** The data passes through this node's disk, so where that is counts too. */
@@ -99,7 +129,8 @@ class Taking {
     const { passphraseFile, tenant } = this.#options
     const directory = backups.identityDirectory
     if (backups.credentials() === undefined) this.leftOut.push(`a signature, since ${id} has no certificate`)
-    if (tenant !== undefined) return void this.leftOut.push('the shared state, the audit log and the authority, which belong to no tenant')
+    if (tenant !== undefined)
+      return void this.leftOut.push('the shared state, the flags, the audit log and the authority, which belong to no tenant')
     await this.need('the authority', async () => {
       if (directory !== undefined) this.parts.push(await this.#draft.add('trust', [await readFileLimited(join(directory, 'trust'), LIMIT)]))
       const isHolder = directory !== undefined && hasAuthority(directory)
@@ -205,11 +236,13 @@ class Taking {
 
   async #addStore(kv: Kv, revision: number): Promise<Pick<Manifest, 'storeDigest' | 'auditHead'>> {
     const { signal } = this.#options
-    this.parts.push(await this.#draft.add('store', kv.backup({ revision, signal })))
+    const part = await this.#draft.add('store', kv.backup({ revision, signal }))
     const { first, head } = await headAt(kv, revision, signal)
+    const storeDigest = await digestOfStore(kv, signal, revision)
+    this.parts.push(part)
     const next = Number.parseInt(lastOutcome(this.#control.store, 'backup')?.written?.auditHead ?? '', 10) + 1
     if (first > next) this.leftOut.push(`the records ${next} to ${first - 1}, which the audit log has dropped since the last backup`)
-    return { storeDigest: await digestOfStore(kv, signal, revision), auditHead: head }
+    return { storeDigest, auditHead: head }
   }
 }
 

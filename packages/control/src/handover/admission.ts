@@ -1,4 +1,5 @@
 // What a cluster checks before a workload leaves it, and before one comes.
+import { randomUUID } from 'node:crypto'
 import { isRecord } from '@dwcp/base'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
@@ -13,9 +14,12 @@ import { quotaOf, whyOverQuota } from '../tenants/quota.js'
 export interface Papers {
   readonly spec: WorkloadSpec<string>
   readonly tenant?: string | undefined
+  /** The same in all clusters. A workload gets it when it first leaves its home, unless that has an earlier version. */
+  readonly identity?: string | undefined
 }
 
 const MIB = 2 ** 20
+const IDENTITY_LENGTH_MAX = 64
 
 export const handOverRefusal = (message: string): Error => controlError('ERR_CONTROL_HAND_OVER', message)
 
@@ -59,16 +63,19 @@ export async function papersOf(
   // The target counts the demand against its quota.
   const isEnough = memoryBytes <= demandOf(spec).memoryBytes
   const demand = isEnough ? spec.demand : { ...spec.demand, memory: `${Math.ceil(memoryBytes / MIB)}MiB` }
-  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), program }
+  const { guestOf, identity = guestOf === undefined ? randomUUID() : undefined } = handOvers.get(name) ?? {}
+  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), identity, program }
 }
 
 /** Checks what another cluster has sent as papers. @throws `ERR_CONTROL_SPEC` */
 export function checkPapers(papers: unknown): Papers {
-  const { spec: given, tenant } = isRecord(papers) ? papers : {}
+  const { identity, spec: given, tenant } = isRecord(papers) ? papers : {}
   const [spec] = checkSpecs([given])
   const isOne = spec?.kind === 'workload' && spec.count === undefined && (spec.shards ?? 1) === 1 && spec.durable !== false
   if (!isOne || typeof spec.program !== 'string') throw handOverRefusal('the spec is not that of one durable program')
-  return { spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined }
+  if (identity !== undefined && (typeof identity !== 'string' || identity.length > IDENTITY_LENGTH_MAX))
+    throw handOverRefusal(`the identity is no text of up to ${IDENTITY_LENGTH_MAX} characters`)
+  return { spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined, identity }
 }
 
 /** Why this node does not take a workload from a cluster, if the workload has a memory of this size. */

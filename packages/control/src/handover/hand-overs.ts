@@ -12,6 +12,7 @@ import {
   type HandOverEvent,
   type HandOverRecord,
   hasAccepted,
+  isNamesake,
   NO_RECORD,
   stepsFor,
 } from '../store/hand-over-record.js'
@@ -87,7 +88,9 @@ export class HandOvers {
         durable: { ...(replicas !== undefined && { replicas }), ...(whenFewer && { whenFewer }) },
       },
       hold: async () => {
-        const { open } = await this.#write(name, 'arrive', attempt, () => this.#specSteps(attempt, papers))
+        const { open } = await this.#write(name, 'arrive', { ...attempt, identity: papers.identity }, () =>
+          this.#specSteps(attempt, papers),
+        )
         if (open?.id !== attempt.id) throw handOverRefusal(`another hand-over of ${name} is not settled yet`)
       },
       checkMemory: (memoryBytes) => this.#requireAdmitted(attempt, papers, memoryBytes),
@@ -142,6 +145,8 @@ export class HandOvers {
     const [former, { awayAt, open }] = [declared.get(spec.name), handOvers.get(spec.name) ?? NO_RECORD]
     this.#requireAdmitted(attempt, papers)
     if (open !== undefined) throw handOverRefusal(`another hand-over of ${spec.name} is not settled yet`)
+    if (isNamesake(handOvers.get(spec.name) ?? NO_RECORD, papers.identity))
+      throw handOverRefusal(`the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}`)
     const isBack = awayAt !== undefined && !former?.isDeleted
     // One of several workloads of a spec comes back under that spec.
     if (isBack && former?.spec.count !== undefined) return []
@@ -157,7 +162,7 @@ export class HandOvers {
   async #write(
     workload: string,
     event: HandOverEvent,
-    { cluster, id, life }: Attempt,
+    { cluster, id, identity, life }: Attempt,
     along?: () => Promise<readonly TransactionStep[]>,
   ): Promise<HandOverRecord> {
     const { audit, contents, node, store } = this.#parts
@@ -165,7 +170,7 @@ export class HandOvers {
     for (let isSynced = false; ; isSynced = true) {
       if (isSynced) await store.sync(undefined)
       const [former, conditions] = [contents.handOvers.get(workload) ?? NO_RECORD, [store.unchanged()]]
-      const record = after(former, event, { cluster, id, life })
+      const record = after(former, event, { cluster, id, identity, life })
       if (record === former && isSynced) return former
       if (record === former) continue
       const steps = [...stepsFor(workload, record, node.handOvers.holdKey(workload)), ...((await along?.()) ?? []), NEW_VERSION]

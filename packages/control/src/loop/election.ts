@@ -3,7 +3,7 @@ import { disposable, LinkedAbort, sleepUntilAborted, unlessLate } from '@dwcp/ba
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { POOL_LABEL } from '@dwcp/interface'
 import type { AuditEntry } from '../store/audit-log.js'
-import { LIVE } from '../store/store.js'
+import { LIVE, withRoom } from '../store/store.js'
 import { Leader } from './leader.js'
 import type { Parts } from './parts.js'
 
@@ -20,7 +20,7 @@ export interface DutyContext {
 /** Work that one member of the group does at a time. */
 export type Duty = (context: DutyContext) => Promise<void>
 
-export const ELECTION = 'dwcp/control'
+const ELECTION = 'dwcp/control'
 /** A successor leads this long after the leader has been killed. */
 const TTL_MS = 2000
 const RETRY_MS = 1000
@@ -40,18 +40,33 @@ export class Election {
   }
 
   /** A group that declares nothing has no election, whose lease would be written to its log for ever. */
+  get hasWork(): boolean {
+    return ['specs/', 'uploads/', 'memos/', 'duties/'].some((prefix) => this.#parts.store.has(prefix))
+  }
+
+  /** The member that leads, as this member's copy of the store says. */
+  async leaderName(signal?: AbortSignal): Promise<string | undefined> {
+    const line = { prefix: `election/${encodeURIComponent(ELECTION)}/` }
+    const { entries } = await this.#parts.store.use(signal, (kv, options) => kv.range(line, { ...options, stale: true }))
+    const [first] = entries.toSorted((one, other) => one.createRevision - other.createRevision)
+    return first && new TextDecoder().decode(first.value)
+  }
+
   run(): Promise<void> {
     const { node, store } = this.#parts
     // A rented machine would take the leader's work with it whenever it is given back.
     if (node.fleet.nodes().some(({ isSelf, labels }) => isSelf && POOL_LABEL in labels)) return Promise.resolve()
-    const hasWork = (): boolean => ['specs/', 'uploads/', 'memos/', 'duties/'].some((prefix) => store.has(prefix))
-    return this.#while(hasWork, store.closing, (signal) => this.#campaign(signal))
+    return this.#while(
+      () => this.hasWork,
+      store.closing,
+      (signal) => this.#campaign(signal),
+    )
   }
 
   async #campaign(wanted: AbortSignal): Promise<void> {
     const { audit, contents, node, store } = this.#parts
     const kv = await store.kv
-    const lock = await kv.elect(ELECTION, node.id, { ttlMs: TTL_MS, signal: wanted })
+    const lock = await withRoom(kv, wanted, () => kv.elect(ELECTION, node.id, { ttlMs: TTL_MS, signal: wanted }))
     using term = new LinkedAbort(wanted, lock.signal)
     const { signal } = term
     setMaxListeners(0, signal)

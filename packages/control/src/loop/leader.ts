@@ -1,15 +1,14 @@
-import { isRecord, messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { memoAfter } from '../plan/outcome.js'
 import type { Action, History } from '../plan/plan-types.js'
-import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
-import { specKey } from '../store/contents.js'
-import { deleteLive, isAtRevision, LIVE, NEW_VERSION, putLive } from '../store/store.js'
-import { deleteProgram, readProgram, storedAs, unusedPrograms } from '../store/stored-programs.js'
+import { NEW_VERSION, putLive } from '../store/store.js'
+import { readProgram, storedAs } from '../store/stored-programs.js'
 import { planNow } from './observe.js'
 import { carryOut, throwForTenant } from './orders.js'
 import type { Parts } from './parts.js'
+import { Tidier } from './tidy.js'
 
 /** Pauses and patience end without an event, so the plan is made at least this often. */
 const TICK_MS = 500
@@ -21,6 +20,9 @@ const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move
 
 /** The loop, while this node leads it. It records each decision before it acts, on condition that it still leads. */
 export class Leader {
+  /** Why the last round has failed, if it has. */
+  failure: string | undefined
+  readonly #tidier: Tidier
   readonly #parts: Parts
   readonly #leads: Condition
   readonly #signal: AbortSignal
@@ -37,6 +39,7 @@ export class Leader {
     this.#leads = leads
     this.#signal = signal
     this.#onDecision = onDecision
+    this.#tidier = new Tidier(parts, leads, signal, (workload) => this.#busy.has(workload))
   }
 
   get history(): Omit<History, 'memos'> {
@@ -45,7 +48,7 @@ export class Leader {
 
   /** Runs until the signal aborts, or a round fails. */
   async run(): Promise<void> {
-    const { contents, node, report, store } = this.#parts
+    const { node, report, store } = this.#parts
     const signal = this.#signal
     const follow = async (changes: AsyncIterable<unknown>): Promise<void> => {
       for await (const _ of changes) this.#wake.notify()
@@ -59,12 +62,14 @@ export class Leader {
       const startMs = store.clock.monotonicMs()
       const woken = this.#wake.wait()
       using _tick = store.clock.after(TICK_MS, () => this.#wake.notify())
-      if (contents.isPaused) this.#since = new Map()
-      else
-        await this.#round().catch((error: unknown) => {
-          report(error)
-          return sleepUntilAborted(store.clock, TICK_MS, signal)
-        })
+      try {
+        await this.#round()
+        this.failure = undefined
+      } catch (error) {
+        this.failure = messageOf(error)
+        report(error)
+        await sleepUntilAborted(store.clock, TICK_MS, signal)
+      }
       await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
       await unlessAborted(signal, woken).catch(() => undefined)
     }
@@ -73,6 +78,9 @@ export class Leader {
 
   async #round(): Promise<void> {
     const { contents, logger, node, store } = this.#parts
+    const version = await this.#tidier.settleDeletions()
+    if (contents.isPaused) this.#since = new Map()
+    if (contents.isPaused || version !== store.get('version')?.revision) return
     const { declared } = contents
     const { actions, since } = planNow(this.#parts, this.history)
     this.#since = since
@@ -80,11 +88,13 @@ export class Leader {
     const chosen = actions
       .toSorted((one, other) => Number(one.action === 'start') - Number(other.action === 'start'))
       .slice(0, ORDERS_MAX - this.#busy.size)
-    if (chosen.length === 0) return this.#tidy()
+    if (chosen.length === 0) return this.#tidier.removeLeftovers()
     const epochs = chosen.map(({ subject }) => node.ownership.known(subject)?.epoch)
     const steps = chosen.map(({ memo, node: learner, subject }) =>
       memo ? putLive(`memos/${subject}`, memo) : putLive('replacement', { voter: subject, learner }),
     )
+    // From here on, `apply` must not take the deletion back.
+    if (chosen.some(({ action }) => action === 'end')) steps.push(NEW_VERSION)
     if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)
@@ -112,25 +122,6 @@ export class Leader {
     this.#busy.delete(action.subject)
     if (this.#busy.size === 0) this.#modules.clear()
     this.#wake.notify()
-  }
-
-  /** Removes a deleted spec whose workloads have ended, a program that is not used, or what is left of workloads that are not declared. */
-  async #tidy(): Promise<void> {
-    const { contents, node, store } = this.#parts
-    const isOver = (name: string): boolean => !this.#busy.has(name) && (node.ownership.known(name) ?? { ended: '' }).ended !== undefined
-    const specs = contents.specs().filter(({ isDeleted, spec }) => isDeleted && namesOf(spec).every(isOver))
-    const memos = store.under('memos/').filter(([name]) => !contents.declared.has(name))
-    const unbound = store
-      .under('bindings/workload/')
-      .filter(([name, { value }]) => isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']))
-    const notes = [...memos.map(([name]) => `memos/${name}`), ...unbound.map(([name]) => `bindings/workload/${name}`)]
-    const steps = [...specs.map(({ spec }) => specKey(spec)), ...notes].slice(0, 100).map(deleteLive)
-    if (steps.length > 0) return void (await this.#commit([], [...steps, NEW_VERSION], [store.unchanged()]))
-    const [digest] = unusedPrograms(store, contents.programs())
-    if (digest === undefined) return
-    const key = `uploads/${digest}`
-    const entry = { who: 'loop', what: 'collect', subject: digest, why: 'no spec names this program' }
-    await this.#commit([entry], deleteProgram(digest), [store.unchanged(), isAtRevision(LIVE + key, store.get(key)?.revision)])
   }
 
   #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], conditions: readonly Condition[]): Promise<boolean> {

@@ -1,8 +1,7 @@
-import { sleep } from '@dwcp/base'
 import { type AddedOperation, defineOperation } from '@dwcp/core'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
-import { ELECTION, type Election } from '../loop/election.js'
+import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
 import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js'
@@ -10,25 +9,8 @@ import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
 import { recordsFor, Status } from './read-status.js'
+import { waitForSpecs } from './wait-for-specs.js'
 import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
-
-const POLL_MS = 25
-/** The states in which a spec needs nothing more, and those from which only its user can help it. */
-const SETTLED = [
-  'running',
-  'finished',
-  'handed over',
-  'written',
-  'linked',
-  'unlinked',
-  'declared',
-  'drained',
-  'alive',
-  'suspect',
-  'gone',
-  'unknown',
-]
-const STUCK = ['failed', 'halted']
 
 const Text = v.pipe(v.string(), v.minLength(1), v.maxLength(256))
 const Maybe = v.optional(v.string())
@@ -72,7 +54,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       ...deploying,
       args: v.object({ specs: v.array(SpecSchema), dryRun: Flag, retry: Flag }),
       result: v.object({
-        changes: v.array(v.object({ ...Named, change: v.string(), note: Maybe })),
+        changes: v.array(v.object({ ...Named, change: v.string(), digest: Maybe, note: Maybe })),
         plan: v.array(v.object({ action: v.string(), subject: v.string(), node: Maybe, why: v.string() })),
       }),
       handle: (args, call) => writeSpecs(parts, args, call),
@@ -82,8 +64,8 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       summary: 'Deletes a spec. The loop ends its workloads, and deletes their state.',
       ...deploying,
       args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
-      result: v.object({}),
-      handle: (args, call) => deleteSpec(parts, args, call).then(() => ({})),
+      result: v.object({ stays: Maybe }),
+      handle: (args, call) => deleteSpec(parts, args, call).then((stays) => ({ stays })),
     }),
 
     'spec.list': defineOperation({
@@ -104,46 +86,25 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
         isPaused: v.boolean(),
       }),
       async handle({ kind, name }, { signal, tenant }) {
+        await store.reach(0, signal)
+        if ((kind ?? 'tenant') === 'tenant') await parts.quota.measure().catch(parts.report)
         const now = await status(signal)
         const specs = contents
           .specs()
           .filter(({ spec }) => isOwnSpec(tenant, spec))
           .flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) && spec.name === (name ?? spec.name) ? [now.of(spec)] : []))
         if (name !== undefined && specs.length === 0) throw unknownSpec(parts, kind, name, tenant)
-        const line = { prefix: `election/${encodeURIComponent(ELECTION)}/` }
-        const { entries } = await store.use(signal, (kv, options) => kv.range(line, { ...options, stale: true }))
-        const [first] = entries.toSorted((one, other) => one.createRevision - other.createRevision)
-        return { specs, leader: first && new TextDecoder().decode(first.value), isPaused: contents.isPaused }
+        return { specs, leader: await election.leaderName(signal), isPaused: contents.isPaused }
       },
     }),
 
     'spec.wait': defineOperation({
       summary:
-        'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. Events tell each change of their states.',
+        'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states.',
       ...confined,
-      args: v.object({ specs: v.array(v.object(Named)) }),
+      args: v.object({ specs: v.array(v.object({ ...Named, digest: Maybe, isDeleted: Flag })) }),
       result: v.object({}),
-      async handle({ specs: named }, { send, signal, tenant }) {
-        const specs = named.filter((spec) => isOwnSpec(tenant, spec))
-        const told = new Map<string, string>()
-        // Ends when the caller cancels, at the latest.
-        for (;;) {
-          const startMs = store.clock.monotonicMs()
-          const now = await status(signal)
-          const all = specs.flatMap(({ kind, name }) => contents.spec(kind, name) ?? []).map(({ spec }) => now.of(spec))
-          const costMs = store.clock.monotonicMs() - startMs
-          for (const { spec: _, ...one } of all) {
-            const [key, text] = [`${one.kind} ${one.name}`, `${one.state} ${one.why}`]
-            if (told.get(key) !== text) await send(one)
-            told.set(key, text)
-          }
-          const stuck = all.find(({ state }) => STUCK.includes(state))
-          if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} has ${stuck.state}: ${stuck.why}`)
-          if (all.every(({ state }) => SETTLED.includes(state))) return {}
-          await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
-          store.closing.throwIfAborted()
-        }
-      },
+      handle: ({ specs }, call) => waitForSpecs(parts, specs, status, call).then(() => ({})),
     }),
 
     explain: defineOperation({

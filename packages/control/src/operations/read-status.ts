@@ -73,7 +73,7 @@ export class Status {
     if (kind === 'pool') return { kind, name, spec, ...this.#ofPool(name) }
     if (kind === 'peer') return { kind, name, spec, ...this.#ofPeer(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
-    const reports = namesOf(spec).map((one) => ({ name: one, ...this.#ofWorkload(one) }))
+    const reports = namesOf(spec).map((one) => ({ name: one, ...this.ofWorkload(one) }))
     const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
@@ -91,7 +91,7 @@ export class Status {
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
     const records = recordsFor(tenant, await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal))
-    if (declared !== undefined) return { name, ...this.#ofWorkload(name), nodes: this.plan.nodesFor(name), records }
+    if (declared !== undefined) return { name, ...this.ofWorkload(name), nodes: this.plan.nodesFor(name), records }
     if (spec !== undefined) {
       const { state, why } = this.of(spec)
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
@@ -108,10 +108,12 @@ export class Status {
   #describeUse({ name, quota = {} }: TenantSpec): string {
     const { cpuMilli, memoryBytes, workloads } = useOf(this.#parts.contents.declared, name)
     const of = (limit: string | number | undefined): string => (limit === undefined ? '' : ` of ${limit}`)
-    return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}`
+    const bytes = this.#parts.quota.usedBytes(name)
+    const store = bytes === undefined ? '' : `, store: ${Math.ceil(bytes / 1024)}KiB${of(quota.store)}`
+    return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}${store}`
   }
 
-  #ofWorkload(name: string): WorkloadReport {
+  ofWorkload(name: string): WorkloadReport {
     const report = this.plan.workloads.get(name) ?? { state: 'ending', why: 'it has ended' }
     if (!this.#parts.contents.isPaused || report.state === 'running') return report
     return { ...report, why: `the loop is paused (dwcp control resume); ${report.why}` }

@@ -11,8 +11,9 @@ import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
-import { specKey } from '../store/contents.js'
-import { NO_RECORD, stepsFor } from '../store/hand-over-record.js'
+import { digestOfSpec, specKey } from '../store/contents.js'
+import { forgetting } from '../store/hand-over-record.js'
+import { leftoversOf, some, whatStays } from '../store/leftovers.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
@@ -23,6 +24,8 @@ export interface SpecChange {
   readonly kind: string
   readonly name: string
   readonly change: 'created' | 'changed' | 'unchanged' | 'retried'
+  /** The digest of the spec as it is stored. With it, `wait` waits for this spec and for no other of its name. */
+  readonly digest?: string | undefined
   /** What its user may not expect. */
   readonly note?: string | undefined
 }
@@ -73,7 +76,7 @@ export async function writeSpecs(
     const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
     if (report === undefined || written.size === 0)
       report = {
-        changes: changes.map(({ spec: { kind, name }, ...change }) => ({ kind, name, ...change })),
+        changes: changes.map(({ spec, ...change }) => ({ kind: spec.kind, name: spec.name, ...change, digest: digestOfSpec(spec) })),
         plan: preview(parts, specs, due).filter(({ subject }) => isOwnName(tenant, subject)),
       }
     if (dryRun || due.length === 0) return report
@@ -95,8 +98,8 @@ export async function writeSpecs(
   }
 }
 
-/** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
-export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<void> {
+/** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. @returns what stays */
+export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<string | undefined> {
   const { audit, contents, store } = parts
   const { signal, tenant } = call
   requireRole(kind, call)
@@ -104,25 +107,27 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
   // Repeats until no other change has come first.
   for (;;) {
     await store.sync(signal)
-    const { isDeleted, spec } = contents.spec(kind, name) ?? {}
+    const { isDeleted, isInDoubt, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
     if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
-    if (isDeleted) return
+    const stays = whatStays(contents, { kind, name })
+    if (isDeleted && !isInDoubt) return stays
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
     if (inUse !== undefined) throw refusal([`the tenant ${name} still has ${inUse}: delete that first`])
     const key = specKey({ kind, name })
     const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
-    if (await audit.apply([entry], [step, ...forgotten, NEW_VERSION], { conditions: [unchanged], signal })) return
+    const steps = [step, ...forgotten, ...leftoversOf({ kind, name }), NEW_VERSION]
+    if (await audit.apply([entry], steps, { conditions: [unchanged], signal })) return stays
   }
 }
 
-/** Frees the name of a workload that another cluster has, and the quota of a guest. */
 function forgetHandOver({ contents, node }: Parts, name: string): readonly TransactionStep[] {
-  const { accepted, awayAt, guestOf, open } = contents.handOvers.get(name) ?? NO_RECORD
-  if (open !== undefined) throw controlError('ERR_CONTROL_HAND_OVER', `the hand-over of ${name} with ${open.cluster} is not settled yet`)
-  return (awayAt ?? guestOf) === undefined ? [] : stepsFor(name, { accepted }, node.handOvers.holdKey(name))
+  const record = contents.handOvers.get(name)
+  if (record?.open !== undefined)
+    throw controlError('ERR_CONTROL_HAND_OVER', `the hand-over of ${name} with ${record.open.cluster} is not settled yet`)
+  return forgetting(name, record, node.handOvers.holdKey(name))
 }
 
 export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string, tenant?: string): Error {
@@ -186,10 +191,12 @@ function changesOf(
   const applied = new Set(specs.map(specKey))
   const others = declaredBy(contents.specs().filter(({ spec }) => !applied.has(specKey(spec))))
   const mistakes: string[] = []
+  const memos = contents.memos()
   let count = others.size
   const changes = specs.map((spec): Change => {
-    const { isDeleted, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
-    const change = former === undefined ? 'created' : !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
+    const { isDeleted, revision, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
+    const change =
+      former === undefined ? 'created' : isDeleted || !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
     if (spec.kind === 'peer' && spec.name === node.fleet.name)
       mistakes.push(`${spec.name}: this cluster has that name itself; apply the card in the other one, which needs another name`)
     if (spec.kind === 'peer' && !spec.quota && !spec.tenants) return { spec, change, note: 'it has no quota, so it can run nothing here' }
@@ -207,7 +214,9 @@ function changesOf(
     const isKnown = isOwnName(tenant, stored) || (former?.kind === 'workload' && former.program === spec.program)
     const source = isKnown ? sourceOf(store, stored) : undefined
     count += names.size
-    if (isDeleted) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
+    // The loop notes each decision about a workload before it acts, so a deletion without such a note can be taken back.
+    const isEnding = isDeleted && former !== undefined && namesOf(former).some((name) => memos.get(name)?.revision === revision)
+    if (isEnding) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
     else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
     else if (fixed !== undefined)
       mistakes.push(`${spec.name}: "${fixed}" cannot change while the workload runs; dwcp delete ends it, and deletes its state`)
@@ -216,6 +225,7 @@ function changesOf(
     else if (source === '' && (spec.shards ?? 1) > 1) mistakes.push(`${spec.name}: "shards" is only for classes`)
     const left = before.filter((name) => !names.has(name))
     const adopted = former === undefined ? [...names].filter(runs) : []
+    if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
     return {
       spec,
@@ -254,10 +264,12 @@ function preview(parts: Parts, specs: readonly Spec<string>[], due: readonly Cha
   const waiting = [...workloads].filter(
     ([name, { node = '', state }]) => (names.has(name) || nodes.has(node)) && !subjects.has(name) && state !== 'running',
   )
+  // A spec of a node, a tenant or a peer may set other workloads going. What the loop would do anyway is left out.
+  const anyway = new Set(planNow(parts, { busy: new Map(), since: new Map() }).actions.map(({ action, subject }) => `${action} ${subject}`))
+  const isConcerned = ({ action, subject }: Action): boolean =>
+    names.has(subject) || nodes.has(workloads.get(subject)?.node ?? subject) || !anyway.has(`${action} ${subject}`)
   return [
-    ...actions.map(({ action, node, subject, why }) => ({ action, subject, node, why })),
+    ...actions.filter(isConcerned).map(({ action, node, subject, why }) => ({ action, subject, node, why })),
     ...waiting.map(([subject, { why }]) => ({ action: 'wait' as const, subject, why })),
   ]
 }
-
-const some = (names: readonly string[]): string => names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')

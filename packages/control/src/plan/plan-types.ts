@@ -8,6 +8,8 @@ export interface StoredSpec {
   readonly revision: number
   /** Set from the deletion of a spec until its workloads have ended. */
   readonly isDeleted?: boolean | undefined
+  /** Set beside `isDeleted` if the store may have been restored since. The deletion may then have been meant for earlier workloads. */
+  readonly isInDoubt?: boolean | undefined
 }
 
 /** A member of the group. */

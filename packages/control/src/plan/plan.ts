@@ -17,7 +17,7 @@ import type {
   WorkloadState,
 } from './plan-types.js'
 import { bestRoom, type Claim, greater, NOTHING, ONLY_ON_SPOT, Room } from './rooms.js'
-import { STATE_DURING, whyWait } from './states.js'
+import { IN_DOUBT, STATE_DURING, whyWait } from './states.js'
 
 const ATTEMPTS_MAX = 5
 const MOVES_MAX = 2
@@ -130,6 +130,7 @@ class Planner {
     const doing = this.#history.busy.get(name)
     if (doing !== undefined) return this.#tell(name, STATE_DURING[doing.action], doing.why)
     if (seen === undefined) return workload.isDeleted ? undefined : this.#start(workload)
+    if (workload.isInDoubt) return this.#tell(name, 'halted', IN_DOUBT)
     const { node, report } = seen
     const state = this.#rooms.get(node)?.node.state ?? 'no member'
     const trouble = workload.isDeleted ? 'ending' : 'degraded'

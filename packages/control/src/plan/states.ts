@@ -13,6 +13,9 @@ export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
   replace: 'waiting',
 }
 
+export const IN_DOUBT =
+  'its spec was deleted before the store was restored or compacted, maybe for an earlier workload: dwcp delete ends this one, and dwcp apply keeps it'
+
 /** Says what a workload waits for whose node is away. */
 export function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
   const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')

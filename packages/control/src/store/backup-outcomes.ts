@@ -1,6 +1,7 @@
 import * as v from 'valibot'
+import type { StoredSpec } from '../plan/plan-types.js'
 import { digestOf } from '../specs/modules.js'
-import type { BackupSpec } from '../specs/spec.js'
+import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import type { Rules } from '../tenants/rules.js'
 import type { Store } from './store.js'
 
@@ -29,6 +30,21 @@ export interface BackupStats {
   readonly succeededMs: number
 }
 
+/** The state of the backups of one spec. */
+export interface ScheduleStats extends Pick<BackupStats, 'hasFailed' | 'succeededMs'> {
+  readonly name: string
+}
+
+interface Schedule {
+  readonly spec: BackupSpec
+  readonly last: Outcome | undefined
+  /** Whether a whole interval has passed without the next backup, as when one hangs or its node is gone. */
+  readonly isOverdue: boolean
+}
+
+/** A backup may always take this long, however short its interval is. */
+const OVERDUE_MS = 3_600_000
+
 const Maybe = v.optional(v.string())
 const written = v.optional(v.object({ place: v.string(), jurisdiction: Maybe, auditHead: v.string() }))
 const Schema = v.object({ time: v.string(), place: v.string(), id: Maybe, error: Maybe, succeeded: Maybe, spec: Maybe, written })
@@ -40,23 +56,52 @@ export function lastOutcome(store: Store, kind: 'backup' | 'drill' | 'spec', nam
   return v.is(Schema, stored) ? stored : undefined
 }
 
+/** The revision in which a schedule was created. It tells the schedule from a former one of the same name. */
+export const createdAt = (store: Store, { name }: BackupSpec): number | undefined => store.get(`specs/backup/${name}`)?.createRevision
+
 /** The last outcome of a spec, unless the spec has changed since. */
 export function outcomeOf(store: Store, spec: BackupSpec): Outcome | undefined {
   const last = lastOutcome(store, 'spec', spec.name)
-  return last?.spec === digestOf(JSON.stringify(spec)) ? last : undefined
+  const isOwn = (store.get(outcomeKey('spec', spec.name))?.revision ?? 0) > (createdAt(store, spec) ?? 0)
+  return isOwn && last?.spec === digestOf(JSON.stringify(spec)) ? last : undefined
 }
 
-/** The last outcome for the whole cluster, which has no tenant, and for each tenant. */
+/** The last outcome for the whole cluster, which has no tenant, and for each tenant. Any cluster can drill the backup of any tenant. */
 export function outcomesOf(store: Store, kind: 'backup' | 'drill'): readonly (readonly [tenant: string | undefined, Outcome])[] {
-  return [...store.valuesUnder(outcomeKey(kind), Schema)].map(([rest, outcome]) => [rest.slice(1) || undefined, outcome])
+  return [...store.valuesUnder(outcomeKey(kind), Schema)]
+    .map(([rest, outcome]) => [rest.slice(1) || undefined, outcome] as const)
+    .filter(([tenant]) => tenant === undefined || kind === 'drill' || store.get(`specs/tenant/${tenant}`) !== undefined)
 }
 
-export function backupStats(store: Store): readonly BackupStats[] {
+/** How each schedule does. */
+export function schedulesOf(store: Store, specs: readonly StoredSpec[]): readonly Schedule[] {
+  return specs.flatMap(({ spec }) => {
+    if (spec.kind !== 'backup') return []
+    const last = outcomeOf(store, spec)
+    const lateMs = store.clock.nowMs() - Date.parse(last?.time ?? '') - millisecondsIn(spec.every)
+    return [{ spec, last, isOverdue: lateMs > Math.max(millisecondsIn(spec.every), OVERDUE_MS) }]
+  })
+}
+
+/** One schedule's success does not hide another's failure, and a schedule that was deleted or changed leaves no figure. */
+export function backupStats(store: Store, specs: readonly StoredSpec[]): readonly BackupStats[] {
+  const schedules = schedulesOf(store, specs)
   return (['backup', 'drill'] as const).flatMap((kind) =>
-    outcomesOf(store, kind).map(([tenant = '', { error, succeeded = '' }]) => {
-      return { kind, tenant, hasFailed: error !== undefined, succeededMs: Date.parse(succeeded) || 0 }
+    outcomesOf(store, kind).flatMap(([tenant, { error, spec, succeeded = '' }]) => {
+      const own = kind === 'backup' ? schedules.filter((one) => one.spec.tenant === tenant) : []
+      if (spec !== undefined && own.length === 0) return []
+      const hasFailed = (spec === undefined && error !== undefined) || own.some(({ last }) => last?.error !== undefined)
+      return [{ kind, tenant: tenant ?? '', hasFailed, succeededMs: Date.parse(succeeded) || 0 }]
     }),
   )
+}
+
+export function scheduleStats(store: Store, specs: readonly StoredSpec[]): readonly ScheduleStats[] {
+  return schedulesOf(store, specs).map(({ last, spec }) => ({
+    name: spec.name,
+    hasFailed: last?.error !== undefined,
+    succeededMs: Date.parse(last?.succeeded ?? '') || 0,
+  }))
 }
 
 /** Why a backup of one tenant, or of the whole cluster, may not be at a place or pass through it. */

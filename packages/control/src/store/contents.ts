@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { type Declared, declaredBy } from '../plan/declared.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
+import { digestOf } from '../specs/modules.js'
 import type { Spec, SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
@@ -30,6 +31,12 @@ const Usage = v.fallback(v.record(v.string(), Resources), {})
 const Replacement = v.object({ voter: v.string(), learner: v.string() })
 
 export const specKey = ({ kind, name }: SpecName): string => `specs/${kind}/${name}`
+
+/** The same for equal specs, in whatever order their keys were written. */
+export const digestOfSpec = (spec: Spec<string>): string =>
+  digestOf(JSON.stringify(spec, (_key, value) => (isRecord(value) ? Object.fromEntries(Object.entries(value).sort(byKey)) : value)))
+
+const byKey = ([one]: readonly [string, unknown], [other]: readonly [string, unknown]): number => (one < other ? -1 : 1)
 
 /** What the mirror of the store says. An entry that this version cannot read is left out, and so is left alone. */
 export class Contents {
@@ -111,9 +118,11 @@ export class Contents {
   #parse(entry: LiveEntry): readonly StoredSpec[] {
     const known = this.#parsed.get(entry)
     if (known !== undefined) return known
-    const { isDeleted, spec: written } = isRecord(entry.value) ? entry.value : {}
+    const { isDeleted, isInDoubt, spec: written } = isRecord(entry.value) ? entry.value : {}
     const { spec } = parseSpec(written)
-    const parsed = spec !== undefined && isStorable(spec) ? [{ spec, revision: entry.revision, isDeleted: isDeleted === true }] : []
+    // A deletion in doubt is stored without `isDeleted`, so that a leader of an earlier version ends nothing either.
+    const marks = isInDoubt === true ? { isDeleted: true, isInDoubt } : { isDeleted: isDeleted === true }
+    const parsed = spec !== undefined && isStorable(spec) ? [{ spec, revision: entry.revision, ...marks }] : []
     this.#parsed.set(entry, parsed)
     return parsed
   }

@@ -11,6 +11,8 @@ export interface Attempt {
   readonly cluster: string
   /** Tells this cluster's copy from any other workload of that name. */
   readonly life: string
+  /** The identity of the workload, which is the same in all clusters. Earlier versions send none. */
+  readonly identity?: string | undefined
 }
 
 /** It stays for ever, since the other cluster may ask about an attempt at any time. */
@@ -21,6 +23,8 @@ export interface HandOverRecord {
   readonly awayAt?: string | undefined
   /** The cluster against whose quota it counts here. */
   readonly guestOf?: string | undefined
+  /** The identity of the workload that has left or arrived. It tells that workload from a namesake when it comes back. */
+  readonly identity?: string | undefined
   /** The last attempt that this cluster has accepted from each other one. */
   readonly accepted: readonly (readonly [cluster: string, attempt: string])[]
 }
@@ -30,9 +34,12 @@ export type HandOverEvent = 'offer' | 'give' | 'keep' | 'arrive' | 'accept' | 'r
 
 const Text = v.string()
 export const RecordSchema: v.GenericSchema<HandOverRecord> = v.object({
-  open: v.optional(v.object({ id: Text, cluster: Text, life: Text, step: v.picklist(['offered', 'arriving', 'spare']) })),
+  open: v.optional(
+    v.object({ id: Text, cluster: Text, life: Text, identity: v.optional(Text), step: v.picklist(['offered', 'arriving', 'spare']) }),
+  ),
   awayAt: v.optional(Text),
   guestOf: v.optional(Text),
+  identity: v.optional(Text),
   accepted: v.array(v.tuple([Text, Text])),
 })
 
@@ -49,13 +56,13 @@ export function after(record: HandOverRecord, event: HandOverEvent, attempt: Att
   if (open.id !== id || open.cluster !== cluster) return record
   switch (`${open.step} ${event}`) {
     case 'offered give':
-      return { ...record, open: { ...open, step: 'spare' }, awayAt: cluster }
+      return { ...record, open: { ...open, step: 'spare' }, awayAt: cluster, identity: open.identity }
     case 'arriving refuse':
       return { ...record, open: { ...open, step: 'spare' } }
     case 'arriving accept': {
       const accepted = [...record.accepted.filter(([from]) => from !== cluster), [cluster, id] as const]
       // A workload that comes back is what it was before it left.
-      return { accepted, guestOf: awayAt === undefined ? cluster : record.guestOf }
+      return { accepted, guestOf: awayAt === undefined ? cluster : record.guestOf, identity: open.identity ?? record.identity }
     }
     case 'offered keep':
     case 'spare clear':
@@ -72,6 +79,19 @@ export const hasAccepted = ({ accepted }: HandOverRecord, { cluster, id }: Omit<
 export function stepsFor(workload: string, record: HandOverRecord, holdKey: string): readonly TransactionStep[] {
   const held = record.open?.life ?? (record.awayAt === undefined ? undefined : '')
   return [putLive(`handovers/${workload}`, record), held === undefined ? { delete: holdKey } : { put: holdKey, value: held }]
+}
+
+/** Frees the name of a workload that another cluster has, and the quota of a guest. It gives no steps if there is nothing to forget. */
+export function forgetting(workload: string, record: HandOverRecord | undefined, holdKey: string): readonly TransactionStep[] {
+  const { accepted, awayAt, guestOf, identity, open } = record ?? NO_RECORD
+  return open !== undefined || (awayAt ?? guestOf ?? identity) === undefined ? [] : stepsFor(workload, { accepted }, holdKey)
+}
+
+/** Whether an arriving workload is another than the one that has left under its name. Between earlier versions, that cannot be told. */
+export function isNamesake({ awayAt, guestOf, identity }: HandOverRecord, arriving: string | undefined): boolean {
+  if (awayAt === undefined || arriving === undefined) return false
+  // Only its home gives a workload an identity, so one that has left home without any comes back without.
+  return identity === undefined ? guestOf === undefined : identity !== arriving
 }
 
 /** The state of a workload that the loop must leave alone. */

@@ -3,22 +3,30 @@ import type { NodeRules } from '@dwcp/core'
 import { controlError } from '../errors.js'
 import { bytesIn } from '../specs/spec.js'
 import { whyOverQuota } from '../tenants/quota.js'
+import type { AuditLog } from './audit-log.js'
 import type { Contents } from './contents.js'
 import { isAtRevision, parseJson, ROOT, type Store } from './store.js'
-import { programsOf } from './stored-programs.js'
+import { collectProgram, programsOf, replacedPrograms } from './stored-programs.js'
 
 /** The rest of the store is kept for the cluster's own records. */
 const TENANTS_RATIO = 0.75
+/** Counting reads all of a tenant's bytes, so a figure is shown again for this many times as long as it took to count. */
+const SHOWN_RATIO = 20
+
+export const counterKey = (tenant: string): string => `${ROOT}counted/${tenant}`
 
 /** Bounds the bytes of each tenant's keys and programs. */
 export class StoreQuota {
   readonly #contents: Contents
   readonly #store: Store
   readonly #keys: Store
+  readonly #audit: AuditLog
   readonly #turns = new KeyedSerialQueue<string>()
+  #measured = { bytes: new Map<string, number>(), untilMs: 0 }
 
   /** @param keys - The group's store, which has the tenants' keys also if the control plane uses another. */
-  constructor(contents: Contents, store: Store, keys: Store) {
+  constructor(contents: Contents, store: Store, keys: Store, audit: AuditLog) {
+    this.#audit = audit
     this.#contents = contents
     this.#store = store
     this.#keys = keys
@@ -31,6 +39,22 @@ export class StoreQuota {
       await this.#reserve(tenant, key, key.length + bytes)
       return write()
     })
+
+  /** The bytes of a tenant that has a quota for them, as `measure` has found them. */
+  usedBytes(tenant: string): number | undefined {
+    return this.#measured.bytes.get(tenant)
+  }
+
+  /** Counts the bytes of those tenants in this member's copy of the store. */
+  async measure(): Promise<void> {
+    const { clock } = this.#store
+    const startMs = clock.monotonicMs()
+    const tenants = this.#contents.specs().flatMap(({ spec }) => (spec.kind === 'tenant' && spec.quota?.store ? [spec.name] : []))
+    if (startMs < this.#measured.untilMs && tenants.every((tenant) => this.#measured.bytes.has(tenant))) return
+    const bytes = new Map<string, number>()
+    for (const tenant of tenants) bytes.set(tenant, await this.#count(tenant, '', { stale: true }))
+    this.#measured = { bytes, untilMs: startMs + SHOWN_RATIO * (clock.monotonicMs() - startMs) }
+  }
 
   async hasKeys(tenant: string, signal: AbortSignal): Promise<boolean> {
     const { entries } = await this.#keys.use(signal, (kv, options) => kv.range({ prefix: `${tenant}/` }, { ...options, limit: 1 }))
@@ -55,7 +79,8 @@ export class StoreQuota {
     if (quota.store === undefined) return
     // Under another spec, it may have written without being counted.
     const since = this.#store.get(`specs/tenant/${tenant}`)?.revision
-    const counter = `${ROOT}counted/${tenant}`
+    const counter = counterKey(tenant)
+    let mayCollect = true
     // Repeats until no other node has come first.
     for (;;) {
       const entry = await this.#store.use(undefined, (kv, options) => kv.get(counter, options))
@@ -63,6 +88,16 @@ export class StoreQuota {
       const atMost = Array.isArray(noted) && noted[0] === since ? Number(noted[1]) + bytes : Number.NaN
       const storeBytes = atMost <= bytesIn(quota.store) ? atMost : (await this.#count(tenant, key)) + bytes
       const why = whyOverQuota(quota, { storeBytes })
+      if (why !== undefined && mayCollect) {
+        // Its former releases would be deleted in ten minutes anyway.
+        mayCollect = false
+        await this.#store.sync(undefined)
+        const parts = { audit: this.#audit, contents: this.#contents, store: this.#store }
+        const next = (): string | undefined => replacedPrograms(this.#store, tenant, this.#contents.programs())[0]
+        for (let left = this.#store.under(`uploads/${tenant}/`).length, digest = next(); left > 0 && digest; left--, digest = next())
+          await collectProgram(parts, digest)
+        continue
+      }
       if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${tenant} would pass ${why}`)
       const isSame = isAtRevision(counter, entry?.revision)
       const step = { put: counter, value: JSON.stringify([since, storeBytes]) }
@@ -70,8 +105,11 @@ export class StoreQuota {
     }
   }
 
-  async #count(tenant: string, replaced: string): Promise<number> {
-    const found = await Promise.all([this.#keys.readAll(`${tenant}/`), this.#store.readAll(programsOf(tenant))])
+  async #count(tenant: string, replaced: string, options?: { readonly stale: boolean }): Promise<number> {
+    const found = await Promise.all([
+      this.#keys.readAll(`${tenant}/`, undefined, options),
+      this.#store.readAll(programsOf(tenant), undefined, options),
+    ])
     return found
       .flatMap(({ entries }) => entries)
       .reduce((sum, { key, value }) => (key === replaced ? sum : sum + key.length + value.length), 0)

@@ -19,6 +19,8 @@ export interface LiveEntry {
   /** Undefined if it is no JSON. */
   readonly value: unknown
   readonly revision: number
+  /** The revision in which the key was created. It tells the entry from a former one with the same key. */
+  readonly createRevision: number
 }
 
 export const putLive = (key: string, value: unknown): TransactionStep => ({ put: LIVE + key, value: JSON.stringify(value) })
@@ -32,6 +34,20 @@ export function parseJson(bytes: Uint8Array | undefined): unknown {
     return JSON.parse(new TextDecoder().decode(bytes))
   } catch {
     return undefined
+  }
+}
+
+/** Healing counts for more than the history of the store, so a write that finds it full drops that. An etcd is left to its operator. */
+export async function withRoom<T>(kv: Kv, signal: AbortSignal, write: () => Promise<T>): Promise<T> {
+  try {
+    return await write()
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_KV_FULL')) throw error
+    const { keptRevision, revision } = await kv.status({ signal })
+    if ((keptRevision ?? revision) >= revision) throw error
+    // Another member may have compacted further meanwhile.
+    await kv.compact(revision, { signal }).catch(() => undefined)
+    return write()
   }
 }
 
@@ -93,14 +109,18 @@ export class Store {
     return isAtRevision(VERSION, this.get('version')?.revision)
   }
 
-  /** Runs `work` under a deadline. @throws `ERR_CONTROL_NO_STORE` */
+  /** Runs `work` under a deadline, and once more if the store was full and its history could be dropped. @throws `ERR_CONTROL_NO_STORE` */
   async use<T>(caller: AbortSignal | undefined, work: (kv: Kv, options: { readonly signal: AbortSignal }) => Promise<T>): Promise<T> {
     using ending = new LinkedAbort(caller, this.closing).abortAfter(this.clock, DEADLINE_MS, () =>
       controlError('ERR_CONTROL_NO_STORE', `the store has not answered for ${DEADLINE_MS / 1000} s: does the group have a majority?`),
     )
     const { signal } = ending
     try {
-      return await unlessAborted(signal, work(await unlessAborted(signal, this.kv), { signal }))
+      const kv = await unlessAborted(signal, this.kv)
+      return await unlessAborted(
+        signal,
+        withRoom(kv, signal, () => work(kv, { signal })),
+      )
     } catch (error) {
       // The roles of the store's administrators may have changed.
       if (isDwcpError(error, 'ERR_KV_DENIED')) this.#kv = undefined
@@ -121,17 +141,25 @@ export class Store {
     })
   }
 
-  /** Reads all keys with a prefix, as they are in one revision. */
-  async readAll(prefix: string, signal?: AbortSignal): Promise<{ readonly entries: readonly KvEntry[]; readonly revision: number }> {
-    let page = await this.use(signal, (kv, options) => kv.range({ prefix }, options))
-    const { revision } = page
-    const entries = [...page.entries]
-    while (page.isMore) {
-      const rest = { from: `${entries.at(-1)?.key}\0`, to: `${prefix.slice(0, -1)}0` }
-      page = await this.use(signal, (kv, options) => kv.range(rest, { ...options, revision }))
-      entries.push(...page.entries)
+  /** Reads all keys with a prefix, as they are in one revision. With `stale`, it reads this member's copy and needs no majority. */
+  async readAll(
+    prefix: string,
+    signal?: AbortSignal,
+    { stale = false }: { readonly stale?: boolean } = {},
+  ): Promise<{ readonly entries: readonly KvEntry[]; readonly revision: number }> {
+    const read = async (): ReturnType<Store['readAll']> => {
+      let page = await this.use(signal, (kv, options) => kv.range({ prefix }, { ...options, stale }))
+      const { revision } = page
+      const entries = [...page.entries]
+      while (page.isMore) {
+        const rest = { from: `${entries.at(-1)?.key}\0`, to: `${prefix.slice(0, -1)}0` }
+        page = await this.use(signal, (kv, options) => kv.range(rest, { ...options, revision, stale }))
+        entries.push(...page.entries)
+      }
+      return { entries, revision }
     }
-    return { entries, revision }
+    // The store may be compacted between two pages.
+    return read().catch((error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? read() : Promise.reject(error)))
   }
 
   /** Keeps the mirror up to date until the control plane closes. */
@@ -150,10 +178,13 @@ export class Store {
     }
   }
 
-  #apply(changes: readonly (Pick<KvEntry, 'key' | 'revision'> & { readonly value?: Uint8Array | undefined })[], to: number): void {
-    for (const { key, revision, value } of changes) {
+  #apply(
+    changes: readonly (Pick<KvEntry, 'key' | 'revision' | 'createRevision'> & { readonly value?: Uint8Array | undefined })[],
+    to: number,
+  ): void {
+    for (const { createRevision, key, revision, value } of changes) {
       if (value === undefined) this.#entries.delete(key.slice(LIVE.length))
-      else this.#entries.set(key.slice(LIVE.length), { value: parseJson(value), revision })
+      else this.#entries.set(key.slice(LIVE.length), { value: parseJson(value), revision, createRevision })
     }
     this.revision = to
     this.#changed.notify()

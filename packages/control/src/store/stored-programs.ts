@@ -1,11 +1,16 @@
 import { moduleTraits, type NodeRules, type OperationCall } from '@dwcp/core'
-import type { TransactionStep } from '@dwcp/core/consensus'
+import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { controlError } from '../errors.js'
 import { digestOf, type ProgramPart, requireModule } from '../specs/modules.js'
-import { deleteLive, LIVE, NEW_VERSION, putLive, ROOT, type Store } from './store.js'
+import type { AuditLog } from './audit-log.js'
+import type { Contents } from './contents.js'
+import { deleteLive, isAtRevision, LIVE, NEW_VERSION, putLive, ROOT, type Store } from './store.js'
 
 /** A program stays this long after its last upload, so that the spec which names it can follow. */
 const GRACE_MS = 600_000
+/** The key with the bytes of deleted programs that are still in the history, and how many there may be in a large store. */
+const COLLECTED = 'collected'
+const COLLECTED_BYTES_MAX = 64 << 20
 
 /** The hash of a stored class's own code, or '' for another program. Undefined if it is not stored. */
 export const sourceOf = (store: Store, digest: string): unknown => store.get(`stored/${digest}`)?.value
@@ -65,6 +70,40 @@ export function unusedPrograms(store: Store, used: ReadonlySet<unknown>): readon
     .flatMap(([digest, { value }]) => (used.has(digest) || store.clock.nowMs() - Number(value) < GRACE_MS ? [] : [digest]))
 }
 
-export function deleteProgram(digest: string): readonly TransactionStep[] {
-  return [{ delete: { prefix: prefixOf(digest) } }, deleteLive(`uploads/${digest}`), deleteLive(`stored/${digest}`), NEW_VERSION]
+/** The programs that a tenant has uploaded before its last change of a spec, and that no spec names. Those are former releases. */
+export function replacedPrograms(store: Store, tenant: string, used: ReadonlySet<unknown>): readonly string[] {
+  const changed = store.under(`specs/workload/${tenant}/`).reduce((last, [, { revision }]) => Math.max(last, revision), 0)
+  return store
+    .under(`uploads/${tenant}/`)
+    .flatMap(([digest, { revision }]) => (used.has(`${tenant}/${digest}`) || revision > changed ? [] : [`${tenant}/${digest}`]))
+}
+
+/** The steps that delete all programs of a tenant. */
+export const deleteProgramsOf = (tenant: string): readonly TransactionStep[] =>
+  [programsOf(tenant), `${LIVE}uploads/${tenant}/`, `${LIVE}stored/${tenant}/`].map((prefix) => ({ delete: { prefix } }))
+
+/**
+ * Deletes a program, unless a spec has changed or it was uploaded again since the call. Its bytes would stay in the history of the store
+ * for 100,000 revisions, so the store is compacted when enough of them have come together.
+ */
+export async function collectProgram(
+  { audit, contents, store }: { readonly audit: AuditLog; readonly contents: Contents; readonly store: Store },
+  digest: string,
+  leads: readonly Condition[] = [],
+): Promise<void> {
+  const upload = `uploads/${digest}`
+  const conditions = [...leads, store.unchanged(), isAtRevision(LIVE + upload, store.get(upload)?.revision)]
+  const { entries } = await store.readAll(prefixOf(digest))
+  const bytes = entries.reduce((sum, { value }) => sum + value.length, Number(store.get(COLLECTED)?.value ?? 0))
+  const { settings } = await store.use(undefined, (kv, options) => kv.status(options))
+  // A deletion that waits needs the history, which shows that the store was not restored since.
+  const isWaiting = contents.specs().some(({ isDeleted, isInDoubt }) => isDeleted && !isInDoubt)
+  const isDue = settings !== undefined && !isWaiting && bytes >= Math.min(COLLECTED_BYTES_MAX, settings.storeBytesMax / 8)
+  const steps = [{ delete: { prefix: prefixOf(digest) } }, deleteLive(upload), deleteLive(`stored/${digest}`), NEW_VERSION]
+  const entry = { who: 'loop', what: 'collect', subject: digest, why: 'no spec names this program' }
+  const revision = await audit.commit([entry], [...steps, isDue ? deleteLive(COLLECTED) : putLive(COLLECTED, bytes)], { conditions })
+  if (revision === undefined) return
+  await store.reach(revision, undefined)
+  // If this fails, the next compaction frees these bytes too.
+  if (isDue) await store.use(undefined, (kv, options) => kv.compact(revision, options)).catch(() => undefined)
 }

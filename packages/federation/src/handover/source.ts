@@ -111,7 +111,7 @@ export class Source {
     const { clock } = this.#parts
     const { signal, workload } = given
     const departure = await this.#parts.node.handOvers.depart(workload)
-    const attempt = { id: randomUUID(), cluster, life: departure.life }
+    const attempt = { id: randomUUID(), cluster, life: departure.life, identity: papers.identity }
     const shipment = { ...given, attempt, departure, records: 0, bytes: 0 }
     let stoppedMs: number | undefined
     let failure: string | undefined

@@ -1,0 +1,98 @@
+import { isRecord } from '@dwcp/base'
+import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { isDwcpError } from '@dwcp/interface'
+import { namesOf } from '../specs/spec.js'
+import type { AuditEntry } from '../store/audit-log.js'
+import { specKey } from '../store/contents.js'
+import { forgetting } from '../store/hand-over-record.js'
+import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
+import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
+import type { Parts } from './parts.js'
+
+/** A transaction has at most 128 steps. */
+const STEPS_MAX = 100
+const NO_VERSION = -1
+
+/** Removes from the store what is left of deleted things, while this node leads the loop. Each call does one step of that. */
+export class Tidier {
+  readonly #parts: Parts
+  readonly #leads: Condition
+  readonly #signal: AbortSignal
+  readonly #isBusy: (workload: string) => boolean
+  /** The deletions that are known to be later than any restore. A restore ends this leader's term. */
+  #trusted = new Set<string>()
+
+  constructor(parts: Parts, leads: Condition, signal: AbortSignal, isBusy: (workload: string) => boolean) {
+    this.#parts = parts
+    this.#leads = leads
+    this.#signal = signal
+    this.#isBusy = isBusy
+  }
+
+  /**
+   * Removes the deleted specs whose workloads have ended, so that they end no later namesake. It also puts in doubt a deletion that a
+   * restore may have brought back. A restore drops the store's history, so a deletion is trusted if the history reaches back to it.
+   *
+   * @returns the version of the specs in which each deletion is either trusted or in doubt.
+   */
+  async settleDeletions(): Promise<number | undefined> {
+    const { contents, node, store } = this.#parts
+    const [version, unchanged] = [store.get('version')?.revision, store.unchanged()]
+    const deleted = contents.specs().filter(({ isDeleted }) => isDeleted)
+    const over = deleted.filter(({ spec }) => namesOf(spec).every((name) => this.#isOver(name)))
+    const forget = (name: string): readonly TransactionStep[] =>
+      forgetting(name, contents.handOvers.get(name), node.handOvers.holdKey(name))
+    const steps = over.flatMap(({ spec }) => [...namesOf(spec).map(forget), [deleteLive(specKey(spec))]]).filter(({ length }) => length > 0)
+    if (steps.length > 0) return this.#commit([], steps.slice(0, STEPS_MAX / 2).flat(), unchanged).then(() => NO_VERSION)
+    const trusted = new Set<string>()
+    for (const { isInDoubt, revision, spec } of deleted) {
+      const [key, id] = [specKey(spec), `${revision} ${spec.name}`]
+      if (isInDoubt) continue
+      if (!this.#trusted.has(id) && !(await this.#hasHistory(key, revision))) {
+        const why = 'the store was restored or compacted since the deletion, which may have been meant for an earlier workload'
+        await this.#commit([{ who: 'loop', what: 'halt', subject: spec.name, why }], [putLive(key, { spec, isInDoubt: true })], unchanged)
+        return NO_VERSION
+      }
+      trusted.add(id)
+    }
+    this.#trusted = trusted
+    return version
+  }
+
+  /** Removes the notes about workloads, schedules and members that are gone, or else a program that is not used. */
+  async removeLeftovers(): Promise<void> {
+    const { contents, node, store } = this.#parts
+    const { incoming, learners, outgoing } = node.group.status().members
+    const keysUnder = (prefix: string, isLeft: (name: string, value: unknown) => boolean): readonly string[] =>
+      store.under(prefix).flatMap(([name, { value }]) => (isLeft(name, value) ? [prefix + name] : []))
+    const keys = [
+      ...keysUnder('memos/', (name) => !contents.declared.has(name)),
+      ...keysUnder(
+        'bindings/workload/',
+        (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),
+      ),
+      ...keysUnder('backups/spec/', (name) => store.get(`specs/backup/${name}`) === undefined),
+      ...keysUnder('usage/', (id) => ![...incoming, ...outgoing, ...learners].includes(id)),
+    ]
+    if (keys.length > 0) return this.#commit([], keys.slice(0, STEPS_MAX).map(deleteLive), store.unchanged())
+    const [digest] = unusedPrograms(store, contents.programs())
+    if (digest !== undefined) await collectProgram(this.#parts, digest, [this.#leads])
+  }
+
+  #isOver(name: string): boolean {
+    return !this.#isBusy(name) && (this.#parts.node.ownership.known(name) ?? { ended: '' }).ended !== undefined
+  }
+
+  #hasHistory(key: string, revision: number): Promise<boolean> {
+    return this.#parts.store
+      .use(this.#signal, (kv, options) => kv.get(LIVE + key, { ...options, revision }))
+      .then(
+        () => true,
+        (error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? false : Promise.reject(error)),
+      )
+  }
+
+  async #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], unchanged: Condition): Promise<void> {
+    await this.#parts.audit.apply(entries, [...steps, NEW_VERSION], { conditions: [this.#leads, unchanged], signal: this.#signal })
+  }
+}

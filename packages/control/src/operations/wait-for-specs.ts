@@ -1,0 +1,89 @@
+import { sleep } from '@dwcp/base'
+import type { OperationCall } from '@dwcp/core'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import type { StoredSpec } from '../plan/plan-types.js'
+import { digestOfSpec } from '../store/contents.js'
+import { isOwnSpec } from '../tenants/rules.js'
+import type { Status } from './read-status.js'
+import { unknownSpec } from './write-specs.js'
+
+/** A spec to wait for. With only its kind and name, any spec of that name will do, and so will its deletion. */
+export interface AwaitedSpec {
+  readonly kind: string
+  readonly name: string
+  /** The `digest` that `apply` has given. The wait fails if another spec takes this one's place, or if it is deleted. */
+  readonly digest?: string | undefined
+  /** Waits for its deletion, and fails if it is applied again. */
+  readonly isDeleted?: boolean | undefined
+}
+
+const POLL_MS = 25
+/** The states in which a spec needs nothing more, and those from which only its user can help it. */
+const SETTLED = [
+  'running',
+  'finished',
+  'handed over',
+  'written',
+  'linked',
+  'unlinked',
+  'declared',
+  'drained',
+  'alive',
+  'suspect',
+  'gone',
+  'unknown',
+]
+const STUCK = ['failed', 'halted']
+
+/** @throws `ERR_CONTROL_FAILED`, `ERR_CONTROL_REPLACED`; `ERR_CONTROL_UNKNOWN` for a name that neither a spec nor a record has. */
+export async function waitForSpecs(
+  parts: Parts,
+  named: readonly AwaitedSpec[],
+  status: (signal: AbortSignal) => Promise<Status>,
+  { send, signal, tenant }: Pick<OperationCall, 'send' | 'signal' | 'tenant'>,
+): Promise<void> {
+  const { audit, contents, store } = parts
+  const storedOf = (spec: AwaitedSpec): StoredSpec | undefined =>
+    isOwnSpec(tenant, spec) ? contents.spec(spec.kind, spec.name) : undefined
+  const whyReplaced = (): string | undefined => named.map((spec) => whyNotAwaited(spec, storedOf(spec))).find(Boolean)
+  await store.reach(0, signal)
+  // Another member may have written the spec a moment ago.
+  if (whyReplaced() !== undefined || !named.every(storedOf)) await store.sync(signal)
+  for (const spec of named.filter((one) => storedOf(one) === undefined && one.digest === undefined && !one.isDeleted)) {
+    const records = isOwnSpec(tenant, spec) ? await audit.list(1, ({ subject }) => subject === spec.name, signal) : []
+    if (records.length === 0) throw unknownSpec(parts, spec.kind, spec.name, tenant)
+  }
+  const told = new Map<string, string>()
+  // Ends when the caller cancels, at the latest.
+  for (;;) {
+    const startMs = store.clock.monotonicMs()
+    const now = await status(signal)
+    const why = whyReplaced()
+    if (why !== undefined) throw controlError('ERR_CONTROL_REPLACED', why)
+    const all = named.flatMap((spec) => storedOf(spec) ?? []).map(({ spec }) => now.of(spec))
+    const costMs = store.clock.monotonicMs() - startMs
+    for (const { spec: _, ...one } of all) {
+      const [key, text] = [`${one.kind} ${one.name}`, `${one.state} ${one.why}`]
+      if (told.get(key) !== text) await send(one)
+      told.set(key, text)
+    }
+    const stuck = all.find(({ state }) => STUCK.includes(state))
+    if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} has ${stuck.state}: ${stuck.why}`)
+    if (all.every(({ state }) => SETTLED.includes(state))) return
+    await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
+    store.closing.throwIfAborted()
+  }
+}
+
+function whyNotAwaited({ digest, isDeleted, kind, name }: AwaitedSpec, stored: StoredSpec | undefined): string | undefined {
+  const spec = stored?.isDeleted ? undefined : stored?.spec
+  const what = isDeleted
+    ? spec && 'applied again'
+    : digest === undefined || (spec && digestOfSpec(spec) === digest)
+      ? undefined
+      : spec
+        ? 'replaced by another'
+        : 'deleted'
+  return what && `the ${kind} spec ${name} was ${what} meanwhile: dwcp explain ${name} says by whom`
+}

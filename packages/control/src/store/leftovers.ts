@@ -1,0 +1,40 @@
+// What goes with a deleted spec, and what stays.
+import type { TransactionStep } from '@dwcp/core/consensus'
+import { namesOf, type SpecName } from '../specs/spec.js'
+import { outcomeKey } from './backup-outcomes.js'
+import type { Contents } from './contents.js'
+import { deleteLive } from './store.js'
+import { counterKey } from './store-quota.js'
+import { deleteProgramsOf } from './stored-programs.js'
+
+/** The steps that delete what the store has about a spec. The loop does that for workloads, once they have ended. */
+export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[] {
+  if (kind === 'backup') return [deleteLive(outcomeKey('spec', name))]
+  if (kind !== 'tenant') return []
+  const outcomes = [deleteLive(outcomeKey('backup', name)), deleteLive(outcomeKey('drill', name))]
+  return [...outcomes, { delete: counterKey(name) }, ...deleteProgramsOf(name)]
+}
+
+/** Says what the deletion of a spec does not reach. */
+export function whatStays(contents: Contents, { kind, name }: SpecName): string | undefined {
+  const { spec } = contents.spec(kind, name) ?? {}
+  const records = [...contents.handOvers]
+  if (spec?.kind === 'backup') return `its backups stay in ${spec.to}, and no later schedule deletes them`
+  if (kind === 'tenant') {
+    const schedules = contents.specs().flatMap(({ spec: one }) => (one.kind === 'backup' && one.tenant === name ? [one.name] : []))
+    return `any backups of it stay${schedules.length > 0 ? `, and so do the specs that write them, which now fail: ${some(schedules)}` : ''}`
+  }
+  if (kind === 'peer') {
+    const exchanged = records.flatMap(([one, { awayAt, guestOf }]) => ((awayAt ?? guestOf) === name ? [one] : []))
+    return exchanged.length > 0 ? `what was handed over to it or from it stays where it is: ${some(exchanged)}` : undefined
+  }
+  if (kind !== 'workload') return undefined
+  const names = new Set(spec === undefined ? [name] : namesOf(spec))
+  const away = records.flatMap(([one, { awayAt }]) => (names.has(one) && awayAt !== undefined ? [`${one} in ${awayAt}`] : []))
+  if (away.length > 0) return `what was handed over to another cluster runs on: ${some(away)}`
+  return spec?.kind === 'workload' && spec.machine !== undefined ? 'the disks of the machine stay on its node' : undefined
+}
+
+/** Lists the first few of some names. */
+export const some = (names: readonly string[]): string =>
+  names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')

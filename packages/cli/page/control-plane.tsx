@@ -1,6 +1,7 @@
 import { messageOf } from '@dwcp/base'
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { byUrgency, toneOf } from '../src/dashboard/spec-tones.js'
 import { PEER_COLUMNS, peerCells } from '../src/specs/peer-text.js'
 import { api } from './connection.js'
 import { clockTime } from './rate-chart.js'
@@ -15,7 +16,6 @@ const POLL_MS = 2000
 /** Without a majority, the store does not answer. */
 const TIMEOUT_MS = 8000
 const MAX_ROWS = 200
-const TONES: Readonly<Record<string, string>> = { running: 'alive', linked: 'alive', failed: 'gone', halted: 'gone' }
 
 /** Asks again and again while the node is live. After a failure it keeps the last answer. */
 function usePolled<T>(ask: (options: { readonly signal: AbortSignal }) => Promise<T>, isLive: boolean): Polled<T> {
@@ -72,7 +72,7 @@ export function Declared({ isLive }: { readonly isLive: boolean }): VNode {
   )
   const { specs = [], records = [], isPaused } = value ?? {}
   // What needs attention comes first, since the list is cut.
-  const shown = specs.toSorted((x, y) => Number(x.state === 'running') - Number(y.state === 'running')).slice(0, MAX_ROWS)
+  const shown = specs.toSorted(byUrgency).slice(0, MAX_ROWS)
   const note = isPaused ? 'The loop is paused.' : specs.length > MAX_ROWS ? `dwcp get lists all ${specs.length}.` : undefined
   return (
     <>
@@ -85,7 +85,7 @@ export function Declared({ isLive }: { readonly isLive: boolean }): VNode {
               </td>
               <td>{kind}</td>
               <td>
-                <span class={`badge ${TONES[state] ?? 'suspect'}`}>{state}</span>
+                <span class={`badge ${toneOf(state)}`}>{state}</span>
               </td>
               <td>{node}</td>
               <td class="muted prose">{why}</td>

@@ -11,8 +11,10 @@ export function reserved({ capacity, free }: FleetMember, resource: keyof NodeRe
   return capacity && free ? capacity[resource] - free[resource] : 0
 }
 
-export function Totals({ fleet: { nodes, workloads, group, down = [] } }: { readonly fleet: FleetView }): VNode {
+export function Totals({ fleet: { nodes, workloads, group, down = [], problems = [] } }: { readonly fleet: FleetView }): VNode {
   const stopped = workloads.filter(({ durable }) => durable?.condition === 'failed' || durable?.condition === 'recovering').length
+  const deviating = problems.filter(({ kind, workload }) => kind === 'spec' && workload !== undefined).length
+  const isCut = problems.some(({ kind, workload }) => kind === 'spec' && workload === undefined)
   const moving = workloads.filter(({ migration }) => migration !== undefined).length
   return (
     <dl class="totals">
@@ -21,7 +23,8 @@ export function Totals({ fleet: { nodes, workloads, group, down = [] } }: { read
         <dt>Workloads</dt>
         <dd>
           <b>{formatCount(workloads.length - stopped)}</b> {moving > 0 ? `with ${moving} moving` : 'running'}{' '}
-          {down.length + stopped > 0 && <span class="badge gone">{down.length + stopped} down</span>}
+          {down.length + stopped > 0 && <span class="badge gone">{down.length + stopped} down</span>}{' '}
+          {deviating > 0 && <span class="badge suspect">{`${deviating}${isCut ? '+' : ''} not as declared`}</span>}
         </dd>
       </div>
       {group && (

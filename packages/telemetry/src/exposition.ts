@@ -15,11 +15,17 @@ function linesOf(metric: Metric, sample: Sample): readonly string[] {
   const head = [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`]
   if (found instanceof Histogram) {
     const buckets = found.buckets().map(([bound, count]) => `${name}_bucket{le="${bound}"} ${count}`)
-    return [...head, ...buckets, `${name}_sum ${found.sum}`, `${name}_count ${found.count}`]
+    return [...head, ...buckets, `${name}_sum ${numberText(found.sum)}`, `${name}_count ${found.count}`]
   }
-  if (typeof found !== 'object') return [...head, `${name} ${Number(found)}`]
+  if (typeof found !== 'object') return [...head, `${name} ${numberText(found)}`]
   const pairsOf = (values: readonly string[]): string => values.map((value, at) => `${labels[at]}="${escaped(value)}"`).join(',')
-  return [...head, ...found.map(([value, ...values]) => `${name}{${pairsOf(values)}} ${Number(value)}`)]
+  return [...head, ...found.map(([value, ...values]) => `${name}{${pairsOf(values)}} ${numberText(value)}`)]
 }
 
 const escaped = (text: string): string => text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
+
+/** The format spells infinity in its own way. */
+const numberText = (value: number | boolean): string =>
+  String(Number(value))
+    .replace(/^Infinity/, '+Inf')
+    .replace('-Infinity', '-Inf')

@@ -1,25 +1,29 @@
 import { type FlaggedComponent, usesV3 } from '@dwcp/core'
-import type { Metric, Panel, Series } from './metric.js'
+import { CONTROL_METRICS } from './control-metrics.js'
+import type { Metric, Series } from './metric.js'
+import { countOf, graph, NODE, p99, rate, seriesOf } from './metric-parts.js'
 
 const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 const CONDITIONS = ['running', 'recovering', 'short of copies', 'held up', 'failed']
-const PROBLEMS = ['majority', 'member', 'workload', 'group', 'state', 'flags', 'certificate', 'authority', 'address', 'membership']
-const NODE = '{{ $labels.instance }}'
-
-/** The known values are listed also while nothing has them, so that their series do not come and go. */
-const countOf = (known: readonly string[], values: readonly string[]): readonly Series[] =>
-  [...new Set([...known, ...values])].map((value) => [values.filter((one) => one === value).length, value])
-const seriesOf = (counts: Readonly<Record<string, number>>): readonly Series[] => Object.entries(counts).map(([key, count]) => [count, key])
-
-const graph = (title: string, query: string, by: string, unit = 'short'): Panel => ({
-  title,
-  query,
-  legend: by.replace(/\w+/g, '{{$&}}'),
-  unit,
-})
-const rate = (name: string, by: string): string => `sum by (${by}) (rate(${name}{$nodes}[$__rate_interval]))`
-const p99 = (title: string, name: string): Panel =>
-  graph(`${title}, 99th percentile`, `histogram_quantile(0.99, ${rate(`${name}_bucket`, 'le, instance')})`, 'instance', 's')
+const PROBLEMS = [
+  'majority',
+  'member',
+  'workload',
+  'group',
+  'state',
+  'flags',
+  'certificate',
+  'authority',
+  'address',
+  'membership',
+  'calls',
+  'store',
+  'loop',
+  'audit',
+  'spec',
+  'backup',
+  'peer',
+]
 
 /** All metrics of a node. No label names a workload or a client, since there may be any number of these. */
 export const METRICS: readonly Metric[] = [
@@ -168,15 +172,15 @@ export const METRICS: readonly Metric[] = [
   {
     name: 'dwcp_requests_total',
     type: 'counter',
-    help: 'The requests that the workloads of this node have answered or failed.',
+    help: 'The requests that the workloads of this node have answered or failed. `threw` counts the calls that a class has answered with an error, or with a status from 500 on.',
     labels: ['outcome'],
-    read: ({ tally }) => seriesOf({ answered: tally.requests.count - tally.failedRequests, failed: tally.failedRequests }),
+    read: ({ tally }) => seriesOf(tally.requestEnds),
     panel: graph('Requests', rate('dwcp_requests_total', 'outcome'), 'outcome', 'reqps'),
     alerts: [
       {
         name: 'DwcpRequestsFail',
         query:
-          'sum by (job, instance) (rate(dwcp_requests_total{outcome="failed"}[5m])) / sum by (job, instance) (rate(dwcp_requests_total[5m])) > 0.05',
+          'sum by (job, instance) (rate(dwcp_requests_total{outcome!="answered"}[5m])) / sum by (job, instance) (rate(dwcp_requests_total[5m])) > 0.05',
         for: '5m',
         severity: 'warning',
         summary: `{{ $value | humanizePercentage }} of the requests on ${NODE} fail.`,
@@ -261,8 +265,25 @@ export const METRICS: readonly Metric[] = [
         section: 'Certificates',
       },
       {
+        name: 'DwcpStoreFull',
+        query: 'max by (job) (dwcp_problems{kind="store"}) > 0',
+        for: '1m',
+        severity: 'critical',
+        summary: 'The store is full, nearly full or cannot be read.',
+        section: 'The loop does not work',
+      },
+      {
+        name: 'DwcpLoopStandsStill',
+        query: 'max by (job) (dwcp_problems{kind="loop"}) > 0',
+        for: '1m',
+        severity: 'critical',
+        summary: 'The control loop heals nothing.',
+        section: 'The loop does not work',
+      },
+      {
+        // It takes each kind that has no alert of its own, so that no new kind goes unnoticed.
         name: 'DwcpNodeNeedsAttention',
-        query: 'dwcp_problems{kind=~"group|state|flags|address|membership"} > 0',
+        query: 'dwcp_problems{kind!~"majority|member|certificate|authority|store|loop"} > 0',
         for: '5m',
         severity: 'warning',
         summary: `${NODE} has a problem of the kind {{ $labels.kind }}, which "dwcp ps" describes.`,
@@ -309,73 +330,7 @@ export const METRICS: readonly Metric[] = [
     read: ({ tally }) =>
       [...tally.operations].flatMap(([name, counts]) => seriesOf(counts).map(([count, outcome = '']): Series => [count, name, outcome])),
   },
-  {
-    name: 'dwcp_declared_workloads',
-    type: 'gauge',
-    help: 'The declared workloads. Only the node that runs the control loop has it.',
-    labels: ['state'],
-    read: ({ control }) => (control?.isLeader ? seriesOf(control.states) : undefined),
-    panel: graph('Declared workloads', 'max by (state) (dwcp_declared_workloads{$nodes})', 'state'),
-    alerts: [
-      {
-        name: 'DwcpNotAsDeclared',
-        query: 'max by (job, state) (dwcp_declared_workloads{state!="running"}) > 0',
-        for: '10m',
-        severity: 'warning',
-        summary: '{{ $value }} declared workloads are in the state {{ $labels.state }}.',
-        section: 'A workload is not well',
-      },
-    ],
-  },
-  {
-    name: 'dwcp_control_decisions_total',
-    type: 'counter',
-    help: 'The decisions that the control loop has made on this node.',
-    labels: ['action'],
-    read: ({ control }) => control && seriesOf(control.decisions),
-    panel: graph('Decisions', rate('dwcp_control_decisions_total', 'action'), 'action', 'ops'),
-  },
-  { name: 'dwcp_control_paused', type: 'gauge', help: 'Is 1 while the control loop is paused.', read: ({ control }) => control?.isPaused },
-  {
-    name: 'dwcp_audit_unwritten_records',
-    type: 'gauge',
-    help: 'The records of the audit log that wait on this node for a majority.',
-    read: ({ control }) => control?.unwrittenRecords,
-  },
-  {
-    name: 'dwcp_backup_failed',
-    type: 'gauge',
-    help: 'Is 1 if the last backup or the last drill has failed. The tenant is empty for the whole cluster.',
-    labels: ['kind', 'tenant'],
-    read: ({ control }) => control?.backups?.map(({ hasFailed, kind, tenant }) => [hasFailed, kind, tenant]),
-    alerts: [
-      {
-        name: 'DwcpBackupFailed',
-        query: 'max by (job, kind, tenant) (dwcp_backup_failed) > 0',
-        for: '10m',
-        severity: 'warning',
-        summary: 'The last {{ $labels.kind }} has failed.',
-        section: 'Back up',
-      },
-    ],
-  },
-  {
-    name: 'dwcp_backup_last_success_timestamp_seconds',
-    type: 'gauge',
-    help: 'When a backup or a drill has last succeeded, or 0.',
-    labels: ['kind', 'tenant'],
-    read: ({ control }) => control?.backups?.map(({ kind, succeededMs, tenant }) => [succeededMs / 1000, kind, tenant]),
-    alerts: [
-      {
-        name: 'DwcpBackupOld',
-        query: 'time() - max by (job, tenant) (dwcp_backup_last_success_timestamp_seconds{kind="backup"}) > 2 * 86400',
-        for: '10m',
-        severity: 'warning',
-        summary: 'No backup has succeeded for two days.',
-        section: 'Back up',
-      },
-    ],
-  },
+  ...CONTROL_METRICS,
   {
     name: 'process_cpu_seconds_total',
     type: 'counter',

@@ -14,7 +14,8 @@ export interface MonitorPage {
 export interface Monitor extends Disposable {
   /**
    * `/healthz` fails only once the node is closed. `/readyz` also fails while the node is draining, or is a member without a majority.
-   * These two name nothing, so that they need no token.
+   * With any other problem the node still serves its callers, so `/readyz` succeeds and lists the kinds of the problems on a second line.
+   * These two name no node or workload, so that they need no token.
    */
   readonly pages: Readonly<Record<'/metrics' | '/healthz' | '/readyz', () => Promise<MonitorPage>>>
 }
@@ -47,7 +48,9 @@ export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monit
         const status = await healthOf('status')
         if (status === undefined) return closed
         if (node.fleet.nodes().some(({ isDraining, isSelf }) => isSelf && isDraining)) return plain('the node is draining')
-        return plain(status.group?.hasMajority === false ? 'the node reaches no majority of its group' : undefined)
+        if (status.group?.hasMajority === false) return plain('the node reaches no majority of its group')
+        const kinds = [...new Set(status.problems.map(({ kind }) => kind))]
+        return kinds.length === 0 ? plain() : { ...plain(), body: `ok\nproblems: ${kinds.join(', ')}\n` }
       },
     },
     [Symbol.dispose]: () => tally[Symbol.dispose](),

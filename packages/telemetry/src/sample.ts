@@ -15,6 +15,8 @@ export interface ControlFigures {
     readonly hasFailed: boolean
     readonly succeededMs: number
   }[]
+  readonly schedules?: readonly { readonly name: string; readonly hasFailed: boolean; readonly succeededMs: number }[]
+  readonly store?: { readonly bytes: number; readonly bytesMax: number } | undefined
 }
 
 /** All that one scrape reads. */
@@ -38,14 +40,14 @@ export class Tally implements Disposable {
   readonly operations: Map<string, { done: number; failed: number }> = new Map()
   readonly migrationEnds = { done: 0, failed: 0, cancelled: 0 }
   readonly migratedBytes = { raw: 0, wire: 0 }
-  failedRequests = 0
+  readonly requestEnds = { answered: 0, threw: 0, failed: 0 }
   readonly #listeners: readonly Disposable[]
 
   constructor(node: string) {
     this.#listeners = [
-      listen('dwcp:answer', node, ({ durationMs, hasFailed }) => {
+      listen('dwcp:answer', node, ({ durationMs, hasFailed, hasThrown }) => {
         this.requests.observe(durationMs / 1000)
-        if (hasFailed) this.failedRequests++
+        this.requestEnds[hasFailed ? 'failed' : hasThrown ? 'threw' : 'answered']++
       }),
       listen('tracing:dwcp:migration:asyncEnd', node, ({ result, signal }) => {
         this.migrationEnds[result ? 'done' : signal?.aborted ? 'cancelled' : 'failed']++

@@ -1,0 +1,13 @@
+/** The colours of the page: red, amber and green. */
+export type Tone = 'gone' | 'suspect' | 'alive'
+
+const BY_URGENCY: readonly Tone[] = ['gone', 'suspect', 'alive']
+const BROKEN = ['failed', 'halted', 'gone', 'unlinked']
+const WELL = ['running', 'finished', 'handed over', 'declared', 'written', 'linked', 'alive', 'drained']
+
+/** The colour of a spec's state. What waits or is under way is amber, and so is a state of a later version. */
+export const toneOf = (state: string): Tone => (BROKEN.includes(state) ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect')
+
+/** Puts first what needs attention. */
+export const byUrgency = (one: { readonly state: string }, other: { readonly state: string }): number =>
+  BY_URGENCY.indexOf(toneOf(one.state)) - BY_URGENCY.indexOf(toneOf(other.state))

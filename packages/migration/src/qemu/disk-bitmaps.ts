@@ -15,21 +15,30 @@ export interface DiskStatus {
   /** The room that its file takes. */
   readonly fileBytes: number
   readonly base: string | undefined
-  /** The bytes that each bitmap marks as written, the newest bitmap first. */
+  /** The bytes that each of the driver's bitmaps marks as written, the newest bitmap first. */
   readonly writtenBytes: ReadonlyMap<string, number>
+  /** The names of all other bitmaps, such as those of an incremental backup. */
+  readonly userBitmaps: readonly string[]
 }
 
 /** The bitmaps of an export: the writes since its last pass, and those that its present pass sends. Others are named by a state. */
-export const BITMAP = { live: 'live', pass: 'pass' } as const
+export const BITMAP = { live: 'dwcp-live', pass: 'dwcp-pass' } as const
+/** An export of an earlier version used these names. They are the driver's only as a pair of which the second does not record. */
+const FORMER_BITMAPS = ['live', 'pass']
+/** All bitmaps that an interrupted export can leave. */
+export const EXPORT_BITMAPS: readonly string[] = [BITMAP.live, BITMAP.pass, ...FORMER_BITMAPS]
+/** The digest of a transfer, or the name of a prefetch. */
+const STATE = /^(xxh3-128:[0-9a-f]{32}|sha-256:[0-9a-f]{64})$/
 
 /** A larger disk gets coarser bitmaps, so that none takes more than 2 MiB. */
 const MAX_BITS = 2 ** 24
+const Bitmap = v.object({ name: v.optional(v.string(), ''), count: v.number(), persistent: v.boolean(), recording: v.boolean() })
 const Nodes = v.array(
   v.object({
     'node-name': v.string(),
     backing_file: v.optional(v.string()),
     image: v.object({ 'virtual-size': v.number(), 'actual-size': v.optional(v.number(), 0) }),
-    'dirty-bitmaps': v.optional(v.array(v.object({ name: v.optional(v.string(), ''), count: v.number() })), []),
+    'dirty-bitmaps': v.optional(v.array(Bitmap), []),
   }),
 )
 
@@ -39,10 +48,21 @@ export async function readDisks(qmp: Qmp, { disks }: MachineDefinition): Promise
   return disks.map((_, index) => {
     const found = nodes.find((node) => node['node-name'] === diskNode(index))
     if (found === undefined) throw machineError('ERR_MACHINE_DISKS', `disk ${index} has been removed from QEMU`)
-    const writtenBytes = new Map(found['dirty-bitmaps'].map(({ name, count }) => [name, count]))
+    const bitmaps = found['dirty-bitmaps']
+    const own = ownBitmaps(bitmaps)
+    const writtenBytes = new Map(own.map(({ name, count }) => [name, count]))
+    // A bitmap without a name belongs to a job.
+    const userBitmaps = bitmaps.flatMap((bitmap) => (own.includes(bitmap) || bitmap.name === '' ? [] : [bitmap.name]))
     const { backing_file: base, image } = found
-    return { node: diskNode(index), sizeBytes: image['virtual-size'], fileBytes: image['actual-size'], base, writtenBytes }
+    return { node: diskNode(index), sizeBytes: image['virtual-size'], fileBytes: image['actual-size'], base, writtenBytes, userBitmaps }
   })
+}
+
+/** The driver stores none of its bitmaps in the image. */
+function ownBitmaps(all: readonly v.InferOutput<typeof Bitmap>[]): typeof all {
+  const passing = all.filter(({ persistent }) => !persistent)
+  const isFormerPair = FORMER_BITMAPS.every((each) => passing.some(({ name, recording }) => name === each && recording === (each === 'live')))
+  return passing.filter(({ name }) => (FORMER_BITMAPS.includes(name) ? isFormerPair : EXPORT_BITMAPS.includes(name) || STATE.test(name)))
 }
 
 /** A disk over another base than its definition names would arrive with other content. */
@@ -58,7 +78,7 @@ export function requireDefinedDisks(all: readonly DiskStatus[], files: MachineFi
 
 /** The states since which the writes to all disks are known, the newest first. */
 export function knownStates(disks: readonly DiskStatus[]): readonly Digest[] {
-  const names = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name): name is Digest => name.includes(':'))
+  const names = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name): name is Digest => STATE.test(name))
   return names.filter((name) => disks.every(({ writtenBytes }) => writtenBytes.has(name)))
 }
 
@@ -76,7 +96,7 @@ export async function addBitmap(qmp: Qmp, { disks }: MachineDefinition, name: st
   await Promise.all(calls)
 }
 
-/** Removes bitmaps from the disks that have them. */
+/** Removes bitmaps of the driver from the disks that have them. */
 export async function removeBitmaps(qmp: Qmp, definition: MachineDefinition, names: readonly string[]): Promise<void> {
   for (const { node, writtenBytes } of await readDisks(qmp, definition))
     for (const name of names) if (writtenBytes.has(name)) await qmp.call('block-dirty-bitmap-remove', { node, name })

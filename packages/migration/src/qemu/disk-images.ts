@@ -1,22 +1,28 @@
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
 import { messageOf } from '@dwcp/base'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
+import { type Base, requireRecordedBases } from './drives/base-record.js'
 import { digestOfFile } from './drives/file-content.js'
+import { filesOfImage, type Image, ImageSchema } from './drives/image-files.js'
 import { machineError, sizeText } from './errors.js'
 import { runTool } from './host.js'
 import type { MachineFiles } from './machine-files.js'
 
-const Image = v.object({ filename: v.string(), format: v.string(), 'virtual-size': v.number() })
-
 /** Copies an image into a disk that has just been created, and so holds only zeros. */
 const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '-O', 'qcow2']
 
-/** Creates the disks that are missing. A disk that arrives gets its content from the source, so its `from` is not needed. */
+/**
+ * Creates the disks that are missing, and checks the bases of the others. A disk that arrives gets its content from the source, so its
+ * `from` is not needed.
+ */
 export async function createDisks(files: MachineFiles, definition: MachineDefinition, isIncoming: boolean): Promise<void> {
+  const made = new Set<number>()
   for (const [index, { base, from, size }] of definition.disks.entries()) {
     if (existsSync(files.disk(index))) continue
+    made.add(index)
     const path = base ?? (isIncoming ? undefined : from)
     const [image] = path === undefined ? [] : await chainOf(path, definition)
     if (image !== undefined && image['virtual-size'] > size) {
@@ -34,18 +40,31 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
       await rm(part, { force: true })
     }
   }
+  await requireSameBases(files, definition, made)
+}
+
+/** @throws `ERR_MACHINE_DISKS` if a base holds other bytes than when its disk was made, unless that disk is among the new ones */
+export async function requireSameBases(files: MachineFiles, definition: MachineDefinition, made?: ReadonlySet<number>): Promise<void> {
+  const bases: Base[] = []
+  for (const [index, { base }] of definition.disks.entries())
+    if (base !== undefined) bases.push({ index, paths: await filesOfBase(base, definition), isNew: made?.has(index) === true })
+  await requireRecordedBases(files, bases)
 }
 
 /** A digest of the bytes of a base image and of those that it builds on. Each file is read again only when it has changed. */
 export async function digestOfBase(path: string, definition: MachineDefinition): Promise<string> {
-  const files = (await chainOf(path, definition)).map(({ filename }) => filename)
-  return (await Promise.all(files.map(digestOfFile))).join(' over ')
+  return (await Promise.all((await filesOfBase(path, definition)).map(digestOfFile))).join(' over ')
 }
 
-async function chainOf(path: string, { file }: MachineDefinition): Promise<readonly v.InferOutput<typeof Image>[]> {
+async function filesOfBase(path: string, definition: MachineDefinition): Promise<readonly string[]> {
+  const names = (await chainOf(path, definition)).flatMap((image) => filesOfImage(image).names)
+  return [...new Set(names)].map((name) => resolve(dirname(definition.file), name))
+}
+
+async function chainOf(path: string, { file }: MachineDefinition): Promise<readonly Image[]> {
   if (!existsSync(path)) throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which is missing on this node`)
   const text = await runTool('qemu-img', ['info', '--force-share', '--backing-chain', '--output=json', path]).catch((error: unknown) => {
     throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which cannot be read: ${messageOf(error)}`, error)
   })
-  return v.parse(v.array(Image), JSON.parse(text))
+  return v.parse(v.array(ImageSchema), JSON.parse(text))
 }

@@ -18,13 +18,14 @@ import { addBitmap, readDisks, requireDefinedDisks } from './disk-bitmaps.js'
 import { createDisks } from './disk-images.js'
 import { DiskImport } from './disk-import.js'
 import { inspectOldCopy } from './drives/old-copy.js'
+import { describeMedia, readDrives } from './drives/open-drives.js'
 import { machineError } from './errors.js'
-import { startGuest } from './guest-pause.js'
+import { saveFlash, startGuest } from './guest-pause.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
 import { MachineFiles, type MachineRecord } from './machine-files.js'
 import type { MachineSite } from './machine-site.js'
 import { type Launch, QemuProcess } from './qemu-process.js'
-import { readHardware, requireSameDefinition, requireSameHardware } from './requirements.js'
+import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
 import { StreamWriter } from './stream/stream-writer.js'
 import { createTransferDigest } from './stream/transfer-digest.js'
@@ -92,7 +93,7 @@ export class MachineTarget implements HostingTarget {
     // From here on the disks are the machine's own, whatever fails.
     this.#files = undefined
     const machine = new Machine(record, files, qemu)
-    if (this.#isToRun) await startGuest(qemu.qmp)
+    await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
     await files.removeMark()
     this.#qemu = undefined
     await this.discard()
@@ -253,6 +254,7 @@ async function requireSameMachine(
 ): Promise<Region> {
   const hardware = await readHardware(qemu.qmp, definition)
   requireSameHardware(hardware, requires, definition)
+  await requireSameMedia(async () => describeMedia(qemu, definition, await readDrives(qemu.qmp, definition)), requires, definition.file)
   return memoryOf(regions, definition, hardware.memoryBytes)
 }
 

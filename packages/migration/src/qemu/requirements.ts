@@ -1,10 +1,8 @@
 // What must be the same on both nodes. The source puts it into the manifest, and the target compares it with its own before any state is sent.
-import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
 import { digestOfBase } from './disk-images.js'
 import { differs, machineError, sizeText } from './errors.js'
-import { diskNode } from './qemu-process.js'
 import type { Qmp } from './qmp.js'
 
 type Requirements = Readonly<Record<string, string>>
@@ -17,6 +15,8 @@ export interface Hardware {
   readonly memoryBytes: number
   /** Features of the processor, devices and blocks of memory, each as a phrase. */
   readonly parts: readonly string[]
+  /** The vendor and the address bits of the processor. Under KVM it takes both from the host, whatever its model is. */
+  readonly processor: string
 }
 
 const Properties = v.array(v.object({ name: v.string(), type: v.string() }))
@@ -25,16 +25,17 @@ const Pci = v.array(
     devices: v.array(v.object({ slot: v.number(), function: v.number(), id: v.object({ vendor: v.number(), device: v.number() }) })),
   }),
 )
-const Drives = v.array(
-  v.object({ device: v.string(), inserted: v.optional(v.object({ ro: v.boolean(), file: v.string(), 'node-name': v.string() })) }),
-)
 const Model = v.object({ model: v.object({ props: v.record(v.string(), v.unknown()) }) })
 /** A value of a manifest has at most 1,024 characters. */
 const PART_OF_LIST = /.{1,1000}/gs
 const MAX_NAMED = 8
 
-/** Describes what a definition says of the guest's memory, processors and disks. */
-export async function requirementsOf(definition: MachineDefinition): Promise<Requirements> {
+/**
+ * Describes what a definition says of the guest's memory, processors and disks.
+ *
+ * @param bases - The digests of the bases that a running QEMU has open. Without them, the files that the definition names are read.
+ */
+export async function requirementsOf(definition: MachineDefinition, bases?: readonly string[]): Promise<Requirements> {
   const { cpu, cpus, disks, memory } = definition
   const all: Record<string, string> = {
     memory: sizeText(memory),
@@ -43,7 +44,7 @@ export async function requirementsOf(definition: MachineDefinition): Promise<Req
     disks: disks.map(({ size }) => sizeText(size)).join(', ') || 'none',
   }
   for (const [index, { base }] of disks.entries())
-    all[`disks[${index}].base`] = base === undefined ? 'none' : await digestOfBase(base, definition)
+    all[`disks[${index}].base`] = bases?.[index] ?? (base === undefined ? 'none' : await digestOfBase(base, definition))
   return all
 }
 
@@ -67,7 +68,12 @@ export async function readHardware(qmp: Qmp, { cpu }: MachineDefinition): Promis
     qmp.query(Properties, 'qom-list', { path: '/machine/peripheral' }),
     qmp.query(Properties, 'qom-list', { path: '/machine/peripheral-anon' }),
   ])
-  const lacking = await qmp.query(v.array(v.string()), 'qom-get', { path: first?.['qom-path'], property: 'unavailable-features' })
+  const path = first?.['qom-path']
+  const [lacking, vendor, addressBits] = await Promise.all([
+    qmp.query(v.array(v.string()), 'qom-get', { path, property: 'unavailable-features' }),
+    qmp.query(v.string(), 'qom-get', { path, property: 'vendor' }),
+    qmp.query(v.number(), 'qom-get', { path, property: 'phys-bits' }),
+  ])
   const features = Object.keys(model.model.props).filter((name) => model.model.props[name] === true)
   const memories = [...blocks.matchAll(/^\s*(\S+)\s+\d+ \w+\s+0x\w+ 0x\w+ (0x\w+)/gm)].map(([, name = '', size]) => ({
     name,
@@ -84,43 +90,58 @@ export async function readHardware(qmp: Qmp, { cpu }: MachineDefinition): Promis
     ...memories.filter(({ name }) => !name.startsWith('/rom@')).map(({ name, size }) => `memory or ROM ${name} of ${sizeText(size)}`),
   ]
   const memoryBytes = memories.reduce((sum, { size }) => sum + size, 0)
-  return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, parts }
+  const processor = `${vendor} with ${addressBits} address bits`
+  return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, parts, processor }
 }
 
-export function hardwareRequirements({ accelerator, parts, type }: Hardware): Requirements {
-  const pieces = parts.join('\n').match(PART_OF_LIST) ?? []
-  return { type, accelerator, ...Object.fromEntries(pieces.map((piece, index) => [`hardware ${index}`, piece])) }
+export function hardwareRequirements({ accelerator, parts, processor, type }: Hardware): Requirements {
+  return { type, accelerator, processor, ...listRequirements('hardware', parts) }
 }
 
 /** @throws `ERR_MACHINE_DIFFERS` with the parts that only one side has */
-export function requireSameHardware({ parts: own }: Hardware, theirs: Requirements, { file }: MachineDefinition): void {
+export function requireSameHardware({ parts, processor }: Hardware, theirs: Requirements, { file }: MachineDefinition): void {
+  // A source of an earlier version does not name its processor.
+  if (theirs['processor'] !== undefined && theirs['processor'] !== processor) {
+    const message = `the guest would find another processor here: ${processor}, and ${theirs['processor']} on the source`
+    const advice = `Move it to a host of the same kind, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
+    throw machineError('ERR_MACHINE_DIFFERS', `${message}. ${advice}`)
+  }
+  const differences = differencesOf(parts, listOf('hardware', theirs))
+  if (differences === '') return
+  const advice = `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
+  throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware here: ${differences}. ${advice}`)
+}
+
+/** @param media - What each read-only drive holds. */
+export function mediaRequirements(media: readonly string[]): Requirements {
+  return { media: `${media.length}`, ...listRequirements('media', media) }
+}
+
+/** @throws `ERR_MACHINE_DIFFERS` with the drives that hold other bytes here. A source of an earlier version does not describe its own. */
+export async function requireSameMedia(read: () => Promise<readonly string[]>, theirs: Requirements, file: string): Promise<void> {
+  const differences = theirs['media'] === undefined ? '' : differencesOf(await read(), listOf('media', theirs))
+  if (differences === '') return
+  const advice = `Copy the source's files to where ${file} names them. If a medium was ejected or changed there, make "args" here say so`
+  throw machineError('ERR_MACHINE_DIFFERS', `the guest would read other bytes from a read-only drive here: ${differences}. ${advice}`)
+}
+
+function listRequirements(key: string, lines: readonly string[]): Requirements {
+  const pieces = lines.join('\n').match(PART_OF_LIST) ?? []
+  return Object.fromEntries(pieces.map((piece, index) => [`${key} ${index}`, piece]))
+}
+
+function listOf(key: string, theirs: Requirements): readonly string[] {
   let list = ''
-  for (let index = 0; theirs[`hardware ${index}`] !== undefined; index++) list += theirs[`hardware ${index}`]
-  const parts = list.split('\n')
+  for (let index = 0; theirs[`${key} ${index}`] !== undefined; index++) list += theirs[`${key} ${index}`]
+  return list === '' ? [] : list.split('\n')
+}
+
+/** Names the lines that only one side has. It is empty if there are none. */
+function differencesOf(own: readonly string[], theirs: readonly string[]): string {
   const only = (who: string, these: readonly string[], others: readonly string[]): string[] => {
     const left = these.filter((part) => !others.includes(part))
     const more = left.length > MAX_NAMED ? ` and ${left.length - MAX_NAMED} more` : ''
     return left.length === 0 ? [] : [`only ${who} has ${left.slice(0, MAX_NAMED).join(', ')}${more}`]
   }
-  const differences = [...only('the source', parts, own), ...only('this node', own, parts)]
-  if (differences.length === 0) return
-  const advice = `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
-  throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware here: ${differences.join('; ')}. ${advice}`)
-}
-
-/** @throws `ERR_MIGRATION_UNSUPPORTED` if the machine has a device or a drive that no migration carries */
-export async function requireMovable(qmp: Qmp, { disks, name }: MachineDefinition): Promise<void> {
-  const [migration, drives] = await Promise.all([
-    qmp.query(v.object({ 'blocked-reasons': v.optional(v.array(v.string()), []) }), 'query-migrate'),
-    qmp.query(Drives, 'query-block'),
-  ])
-  const own = disks.map((_, index) => diskNode(index))
-  // The variables of UEFI travel as memory.
-  const others = drives.flatMap(({ device, inserted }) =>
-    inserted && !inserted.ro && !own.includes(inserted['node-name']) && !device.startsWith('pflash')
-      ? [`it writes to ${inserted.file}, which is not among its "disks" and would stay behind`]
-      : [],
-  )
-  const reasons = [...migration['blocked-reasons'], ...others]
-  if (reasons.length > 0) throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `the machine ${name} cannot move: ${reasons.join('; ')}`)
+  return [...only('the source', theirs, own), ...only('this node', own, theirs)].join('; ')
 }

@@ -1,0 +1,124 @@
+// The pauses of one export, which the test steers in the engine's place, so that they do not depend on how fast the guest writes.
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { HostedWorkload, StateChunk } from '@dwcp/interface'
+import { createQemuDriver } from '@dwcp/migration/qemu'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { host, moveChecked, openSite, type Site } from './tiny-machines.ts'
+
+async function recover(site: Site): Promise<HostedWorkload> {
+  const [machine] = (await createQemuDriver({ definitions: site.definitions, directory: dirname(site.directory) }).recover?.()) ?? []
+  if (machine === undefined) throw new Error('the machine is gone')
+  onTestFinished(() => machine.close())
+  return machine
+}
+
+/** Exports a guest up to its first round. It is throttled from then on, and stays in that round until the test reads on. */
+async function beginExport(throttleRatio: number) {
+  const site = await openSite('a', { definition: { disks: [{ size: '16MiB' }] } })
+  await site.run()
+  await site.node.close()
+  const machine = await recover(site)
+  await machine.describe()
+  const [stop, cancel] = [new AbortController(), new AbortController()]
+  const steering = { bytesPerSecond: Number.POSITIVE_INFINITY, downtimeMs: 300, throttleRatio }
+  const chunks = machine.export({ steering, stop: stop.signal, signal: cancel.signal })[Symbol.asyncIterator]()
+  const readTo = async (isLast: (chunk: StateChunk) => boolean): Promise<StateChunk> => {
+    for (let { done, value } = await chunks.next(); !done; { done, value } = await chunks.next()) if (isLast(value)) return value
+    throw new Error('the export has ended')
+  }
+  await readTo(({ kind }) => kind === 'opaque')
+  await readTo(({ kind }) => kind === 'opaque')
+  // With this much left, the throttle is worth it.
+  await site.onDisk('write -P 1 0 16M')
+  await readTo((chunk) => chunk.kind === 'pages' && chunk.region === 1)
+  /** Lets the export end. @returns whether the guest is to run on its target */
+  const finish = async (): Promise<boolean> => {
+    stop.abort()
+    await readTo(({ kind }) => kind === 'stopped')
+    const devices = await readTo(({ kind }) => kind === 'opaque')
+    await readTo(({ kind }) => kind === 'final')
+    await chunks.next()
+    return devices.kind === 'opaque' && devices.bytes[0] === 1
+  }
+  const abort = async (): Promise<void> => {
+    cancel.abort(new Error('cancelled'))
+    await expect(readTo(() => false)).rejects.toThrow('cancelled')
+  }
+  const throttled = (stops: number) => expect.poll(() => machine.standstill?.throttled.stops, { timeout: 30_000 }).toBeGreaterThan(stops)
+  return { site, machine, finish, abort, throttled }
+}
+
+// An earlier QEMU stops an idle guest by itself, so its export cannot be held in a round.
+describe.runIf(host.problem === undefined && Number.parseInt(host.version ?? '0', 10) >= 9)('an export', { timeout: 120_000 }, () => {
+  test('counts the stops of its throttle, and marks the disks only for the last one', async () => {
+    const { site, machine, finish, throttled } = await beginExport(0.8)
+    await throttled(3)
+    expect(existsSync(join(site.directory, 'mark.json'))).toBe(false)
+    expect(await finish()).toBe(true)
+    expect(existsSync(join(site.directory, 'mark.json'))).toBe(true)
+    const { stops = 0, totalMs = 0 } = machine.standstill?.throttled ?? {}
+    // Each stop is held for 40 ms. A timer may fire a little early.
+    expect(totalMs).toBeGreaterThan(stops * 35)
+    await machine.resume()
+    await site.expectRunning()
+  })
+
+  test.each([
+    ['is not throttled', 0],
+    ['the throttle holds nearly all the time', 0.99],
+  ])('keeps the pause that a user gives a guest that %s', async (_, ratio) => {
+    const { site, machine, finish, throttled } = await beginExport(ratio)
+    if (ratio > 0) await throttled(1)
+    await site.monitor('stop')
+    expect(await finish()).toBe(false)
+    await machine.resume()
+    expect(await site.status()).toBe('paused')
+  })
+
+  test.each([
+    ['paused', true],
+    ['running', false],
+  ])('that is cancelled in its throttle leaves the guest %s, as its user wants it', async (status, isPaused) => {
+    const { site, abort, throttled } = await beginExport(0.99)
+    await throttled(1)
+    if (isPaused) await site.monitor('stop')
+    await abort()
+    expect(await site.status()).toBe(status)
+  })
+
+  test('that ends with its node in a stop of the throttle is undone by the next node', async () => {
+    // This stop outlasts the test.
+    const { site, machine, abort } = await beginExport(10_000)
+    await expect.poll(() => site.status().catch(() => ''), { timeout: 30_000 }).toBe('paused')
+    await machine.detach()
+    await abort()
+    expect(await site.status()).toBe('paused')
+    await (await recover(site)).resume()
+    await site.expectRunning()
+  })
+
+  test('counts the flush within the stop as a part of the pause', async () => {
+    // The stop has to wait for this drive, which takes a second for each request.
+    const args = ['-blockdev', 'driver=null-co,node-name=slow,latency-ns=1000000000']
+    const [a, b] = [await openSite('a', { definition: { args } }), await openSite('b', { definition: { args } })]
+    await a.run()
+    let stoppedForMs = 0
+    await a.node.close()
+    const machine = await recover(a)
+    await machine.describe()
+    await a.monitor('human-monitor-command', { 'command-line': 'qemu-io slow "write 0 512"' })
+    const steering = { bytesPerSecond: Number.POSITIVE_INFINITY, downtimeMs: 300, throttleRatio: 0 }
+    for await (const { kind } of machine.export({ steering, stop: AbortSignal.abort(), signal: new AbortController().signal }))
+      if (kind === 'stopped') stoppedForMs = machine.standstill?.stoppedForMs ?? 0
+    expect(stoppedForMs).toBeGreaterThan(900)
+    await machine.resume()
+    await a.monitor('human-monitor-command', { 'command-line': 'qemu-io slow "write 0 512"' })
+    await machine.detach()
+    await a.restart()
+    await expect.poll(() => a.node.workloads()).toMatchObject([{ id: 'vm' }])
+    const { pause, throttled } = await moveChecked(a, b)
+    expect(pause.lastRoundMs).toBeGreaterThan(900)
+    expect(throttled).toEqual({ stops: 0, totalMs: 0 })
+  })
+})

@@ -71,6 +71,7 @@ export type {
   LentMemory,
   PageCopy,
   Region,
+  Standstill,
   StateChunk,
   Workload,
   WorkloadDriver,

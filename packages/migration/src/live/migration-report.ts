@@ -62,6 +62,8 @@ export interface MigrationReport {
    * journals); until the source learned that the target runs the workload.
    */
   readonly pause: { readonly lastRoundMs: number; readonly transferMs: number; readonly startMs: number }
+  /** How often a virtual machine was stopped before that pause, so that it changed less, and for how long in all. */
+  readonly throttled?: { readonly stops: number; readonly totalMs: number }
   readonly rawBytes: number
   readonly wireBytes: number
   /** The last entry is the round after the stop. */

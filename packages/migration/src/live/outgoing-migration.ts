@@ -69,6 +69,7 @@ export class OutgoingMigration {
       totalMs: nowMs - this.#startedMs,
       pausedMs: nowMs - state.stoppedMs,
       pause: { lastRoundMs: state.endedMs - state.stoppedMs, transferMs: movedMs - state.endedMs, startMs: nowMs - movedMs },
+      ...(state.throttled && { throttled: state.throttled }),
       rawBytes: state.rawBytes,
       wireBytes,
       rounds: state.rounds,

@@ -7,6 +7,7 @@ import {
   type ExportSteering,
   type ObjectProgress,
   type PageCopy,
+  type Standstill,
   type StateChunk,
   type Workload,
 } from '@dwcp/interface'
@@ -21,6 +22,7 @@ import type { TargetLink } from './target-link.js'
 export interface SentState {
   readonly digest: Digest
   readonly stoppedMs: number
+  readonly throttled: Standstill['throttled'] | undefined
   /** The time at which the last frame was queued. */
   readonly endedMs: number
   readonly rounds: readonly MigrationRound[]
@@ -130,11 +132,13 @@ export class StateSender {
       ...withoutUndefined({ since }),
     }
     let stoppedMs = 0
+    let standstill: Standstill | undefined
     for await (const chunk of workload.export(control)) {
       if (chunk.kind === 'round') await this.#endRound(chunk, decide)
       else if (chunk.kind === 'stopped') {
         this.stopped = true
-        stoppedMs = this.#parts.context.clock.monotonicMs()
+        standstill = workload.standstill
+        stoppedMs = this.#parts.context.clock.monotonicMs() - (standstill?.stoppedForMs ?? 0)
         this.#startRound()
         this.#parts.notify('stopped')
       }
@@ -145,6 +149,7 @@ export class StateSender {
         return {
           digest: chunk.digest,
           stoppedMs,
+          throttled: standstill?.throttled,
           endedMs: this.#parts.context.clock.monotonicMs(),
           rounds,
           rawBytes: this.#rawBytes,

@@ -7,6 +7,7 @@ import {
   type HostedWorkload,
   isDwcpError,
   type Region,
+  type Standstill,
   type StateChunk,
   type WorkloadId,
   type WorkloadManifest,
@@ -14,17 +15,20 @@ import {
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import type { MachineDefinition } from './definition.js'
-import { addBitmap, BITMAP, firstPassBytes, knownStates, readDisks, removeBitmaps, requireDefinedDisks } from './disk-bitmaps.js'
+import { addBitmap, EXPORT_BITMAPS, firstPassBytes, knownStates, readDisks, removeBitmaps, requireDefinedDisks } from './disk-bitmaps.js'
+import { requireMovable, requireStillMovable } from './drives/movable.js'
+import { type Drive, describeMedia, digestsOfOpenBases } from './drives/open-drives.js'
+import { stopOwnServer } from './drives/own-server.js'
 import { machineError } from './errors.js'
 import { GuestCondition } from './guest/guest-condition.js'
 import { GuestOrders } from './guest/guest-orders.js'
 import { restoreActions } from './guest/guest-power.js'
 import { SerialConsole } from './guest/serial-console.js'
-import { GuestPause, letGuestRun, startGuest } from './guest-pause.js'
+import { activateDrives, GuestPause, letGuestRun, startGuest } from './guest-pause.js'
 import { exportMachine } from './machine-export.js'
 import type { MachineFiles, MachineRecord } from './machine-files.js'
 import type { QemuProcess } from './qemu-process.js'
-import { hardwareRequirements, readHardware, requireMovable, requirementsOf } from './requirements.js'
+import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
 import { readAhead } from './stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from './stream/stream-format.js'
 import { createTransferDigest } from './stream/transfer-digest.js'
@@ -54,6 +58,9 @@ export class Machine implements HostedWorkload {
   readonly #orders: GuestOrders
   #isExporting = false
   #memory: Region = regionOf(0)
+  /** The drives as they were described to the target. */
+  #drives: readonly Drive[] = []
+  #pause: GuestPause | undefined
   /** The digest of the export that the guest is paused after. */
   #leftAs: Digest | undefined
   #letGo: Promise<void> | undefined
@@ -92,6 +99,10 @@ export class Machine implements HostedWorkload {
     this.#condition.look().catch(() => undefined)
   }
 
+  get standstill(): Standstill | undefined {
+    return this.#pause?.standstill
+  }
+
   async start(): Promise<void> {
     // The arguments may have QEMU load a saved machine.
     while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
@@ -107,11 +118,13 @@ export class Machine implements HostedWorkload {
     this.#orders.requireIdle()
     const { qmp } = this.#qemu
     const definition = this.#definition
-    const [hardware, defined, disks] = await Promise.all([
+    const drives = await requireMovable(this.#qemu, this.#files, definition)
+    this.#drives = drives
+    const [hardware, defined, disks, media] = await Promise.all([
       readHardware(qmp, definition),
-      requirementsOf(definition),
+      digestsOfOpenBases(this.#qemu, definition, drives).then((bases) => requirementsOf(definition, bases)),
       readDisks(qmp, definition),
-      requireMovable(qmp, definition),
+      describeMedia(this.#qemu, definition, drives),
     ])
     requireDefinedDisks(disks, this.#files, definition)
     this.knownStates = knownStates(disks)
@@ -123,6 +136,7 @@ export class Machine implements HostedWorkload {
       run: this.#run,
       ...defined,
       ...hardwareRequirements(hardware),
+      ...mediaRequirements(media),
       ...Object.fromEntries(room),
     }
     return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
@@ -137,10 +151,12 @@ export class Machine implements HostedWorkload {
     const hash = await loadHash()
     const digest = createTransferDigest(hash)
     const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
+    this.#pause = pause
     let unusedState = prefetchAs
     try {
       this.#isExporting = true
       over.signal.throwIfAborted()
+      await activateDrives(qemu.qmp, definition)
       if (prefetchAs !== undefined) {
         await removeBitmaps(
           qemu.qmp,
@@ -158,6 +174,7 @@ export class Machine implements HostedWorkload {
         yield chunk
         control.signal.throwIfAborted()
       }
+      await requireStillMovable(qemu.qmp, definition, this.#drives)
       this.#leftAs = digest.value()
       yield { kind: 'final', digest: this.#leftAs }
     } catch (error) {
@@ -165,7 +182,7 @@ export class Machine implements HostedWorkload {
       throw await this.#causeOf(error)
     } finally {
       this.pendingBytes = undefined
-      await pause.endThrottle()
+      await pause.close()
       const undone = this.#leftAs === undefined ? this.#undoExport(unusedState === undefined ? [] : [unusedState]) : Promise.resolve()
       await undone.finally(() => (this.#isExporting = false))
     }
@@ -211,9 +228,8 @@ export class Machine implements HostedWorkload {
     try {
       await letGuestRun(qmp, this.#files)
       await restoreActions(qmp, this.#definition)
-      // This is refused if no server runs.
-      await qmp.call('nbd-server-stop').catch(() => undefined)
-      await removeBitmaps(qmp, this.#definition, [BITMAP.live, BITMAP.pass, ...states])
+      await stopOwnServer(this.#qemu)
+      await removeBitmaps(qmp, this.#definition, [...EXPORT_BITMAPS, ...states])
     } catch (error) {
       // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
       if (!qmp.closed.aborted) throw error

@@ -35,7 +35,7 @@ export function roundLines({ rounds }: Pick<MigrationReport, 'rounds'>): readonl
 
 /** The summary of a migration, in one line each for bytes, throughput, encoding and pause. */
 export function migrationLines(
-  report: Pick<MigrationReport, 'rawBytes' | 'wireBytes' | 'totalMs' | 'pausedMs' | 'pause' | 'budgetMs' | 'encoding'>,
+  report: Pick<MigrationReport, 'rawBytes' | 'wireBytes' | 'totalMs' | 'pausedMs' | 'pause' | 'throttled' | 'budgetMs' | 'encoding'>,
 ): readonly string[] {
   const { rawBytes, wireBytes, totalMs, pausedMs, pause, budgetMs, encoding } = report
   const ratio = wireBytes > 0 ? ` (${(rawBytes / wireBytes).toFixed(2)} : 1)` : ''
@@ -45,7 +45,15 @@ export function migrationLines(
     `${formatDuration(totalMs)} in all: ${rate(rawBytes)} of state, ${rate(wireBytes)} on the wire`,
     packedLine(encoding),
     `paused for ${formatDuration(pausedMs)} of a budget of ${formatDuration(budgetMs)}: last round ${formatDuration(pause.lastRoundMs)}, hand-over ${formatDuration(pause.transferMs)}, start ${formatDuration(pause.startMs)}`,
+    ...throttleLines(report),
   ]
+}
+
+/** What a machine stood still for before its pause. There is no line if it was not throttled. */
+function throttleLines({ throttled }: Pick<MigrationReport, 'throttled'>): readonly string[] {
+  if (!throttled?.stops) return []
+  const times = throttled.stops === 1 ? 'once' : `${throttled.stops.toLocaleString('en')} times`
+  return [`before that it was stopped ${times} to slow it down, for ${formatDuration(throttled.totalMs)} in all`]
 }
 
 /** How the pages were encoded, and how many bytes each codec produced. Entries that are zero are left out. */

@@ -71,7 +71,6 @@ export type {
   LentMemory,
   PageCopy,
   Region,
-  Standstill,
   StateChunk,
   Workload,
   WorkloadDriver,

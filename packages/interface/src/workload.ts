@@ -87,14 +87,6 @@ export interface WorkloadTiming {
   readonly patience: number
 }
 
-/** How long an export has kept a workload from running, as its driver has measured it. */
-export interface Standstill {
-  /** For how long it has been stopped by now. A stop can take effect well before the export yields `stopped`. */
-  readonly stoppedForMs: number
-  /** The earlier stops by which it was throttled, and their length in all. */
-  readonly throttled: { readonly stops: number; readonly totalMs: number }
-}
-
 /**
  * A running workload, as its driver presents it to the migration engine. The driver tracks changed pages, makes the rounds and pushes
  * the chunks; the engine controls it. State that is not in pages is opaque to the engine.
@@ -111,8 +103,15 @@ export interface Workload {
   readonly timing?: WorkloadTiming
   /** During an export, an estimate of the state that has yet to be sent. */
   readonly pendingBytes?: number | undefined
-  /** This is read when an export has yielded `stopped`. */
-  readonly standstill?: Standstill | undefined
+  /** How long the export has kept it from running, as the driver has measured it. This is read when `stopped` has been yielded. */
+  readonly standstill?:
+    | {
+        /** For how long it has been stopped by now. A stop can take effect well before the export yields `stopped`. */
+        readonly stoppedForMs: number
+        /** The earlier stops by which it was throttled, and their length in all. */
+        readonly throttled: { readonly stops: number; readonly totalMs: number }
+      }
+    | undefined
   describe(): Promise<WorkloadManifest>
   /**
    * Exports the state: first all pages, then rounds of changed ones, with a `round` after each pass. When `stop` is aborted, the

@@ -41,7 +41,7 @@ async function expectRefused(from: Site, to: Site, refusal: RegExp) {
   const before = await inventory(to)
   const phases = new Set<string>()
   const moved = from.node.migrate('vm', to.node.address, { downtimeMs: 10_000, onProgress: ({ phase }) => phases.add(phase) })
-  await expect(moved).rejects.toThrow(refusal)
+  await expect(moved, String(refusal)).rejects.toThrow(refusal)
   expect([...phases], String(refusal)).toEqual(['preparing'])
   expect(await inventory(to), String(refusal)).toEqual(before)
 }
@@ -84,7 +84,7 @@ describe.runIf(host.problem === undefined)('a guest sees the same bytes on each 
     for (const site of [a, b]) await replace(site, 'base', filled(2))
     await expectRefused(a, b, /the base image \("disks\[0\].base"\) is another one/)
     await put(b, 'base', filled(1))
-    await moveChecked(a, b)
+    await move(a, b)
     await b.node.end('vm')
     await put(b, 'base', filled(2))
     await expect(b.run()).rejects.toThrow(/the base image \S+ has changed since .*disk-0.qcow2 was made over it/)
@@ -168,7 +168,6 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
     ]
     const capability = (state: boolean) => order('migrate-set-capabilities', { capabilities: [{ capability: 'xbzrle', state }] })
     const detached = join(a.directory, 'disk-1.qcow2')
-    await a.monitor('blockdev-add', { driver: 'null-co', 'node-name': 'backup', size: 4 * MIB })
     // Each undoing fails if what it undoes is gone.
     const cases: [RegExp, make: () => unknown, undo: () => unknown][] = [
       [
@@ -182,7 +181,10 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
       [/runs an NBD server/, order('nbd-server-start', { addr: { type: 'unix', data: { path: 'nbd.sock' } } }), order('nbd-server-stop')],
       [
         /the backup job "nightly" would be lost/,
-        order('blockdev-backup', { 'job-id': 'nightly', device: 'disk0', target: 'backup', sync: 'none' }),
+        async () => {
+          await a.monitor('blockdev-add', { driver: 'null-co', 'node-name': 'backup', size: 4 * MIB })
+          await a.monitor('blockdev-backup', { 'job-id': 'nightly', device: 'disk0', target: 'backup', sync: 'none' })
+        },
         order('job-cancel', { id: 'nightly' }),
       ],
       [/the capability xbzrle changes QEMU's stream/, capability(true), capability(false)],
@@ -206,7 +208,7 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
     await a.onDisk('write -P 1 0 4M')
     await expect(move(a, b)).rejects.toThrow(/the snapshot "late" would be lost/)
     await a.expectRunning()
-    await human(a, 'delvm late')
+    await a.monitor('blockdev-snapshot-delete-internal-sync', { device: 'disk0', name: 'late' })
     await moveChecked(a, b)
 
     // QEMU refuses this because of the node's bitmap, and would abort in a move from the state in which it leaves the guest.

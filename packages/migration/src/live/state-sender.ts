@@ -7,13 +7,12 @@ import {
   type ExportSteering,
   type ObjectProgress,
   type PageCopy,
-  type Standstill,
   type StateChunk,
   type Workload,
 } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
-import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationRound } from './migration-report.js'
+import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './migration-report.js'
 import { createPrecopyPolicy } from './precopy-policy.js'
 import { frameHeader } from './state-framing.js'
 import type { TargetLink } from './target-link.js'
@@ -22,7 +21,7 @@ import type { TargetLink } from './target-link.js'
 export interface SentState {
   readonly digest: Digest
   readonly stoppedMs: number
-  readonly throttled: Standstill['throttled'] | undefined
+  readonly throttled: MigrationReport['throttled']
   /** The time at which the last frame was queued. */
   readonly endedMs: number
   readonly rounds: readonly MigrationRound[]
@@ -132,7 +131,7 @@ export class StateSender {
       ...withoutUndefined({ since }),
     }
     let stoppedMs = 0
-    let standstill: Standstill | undefined
+    let standstill: Workload['standstill']
     for await (const chunk of workload.export(control)) {
       if (chunk.kind === 'round') await this.#endRound(chunk, decide)
       else if (chunk.kind === 'stopped') {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SerialQueue, sleepUntilAborted } from '@dwcp/base'
-import { type Standstill, systemClock } from '@dwcp/interface'
+import { systemClock, type Workload } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
 import { MIGRATION_OVER } from './drives/movable.js'
@@ -56,7 +56,7 @@ export class GuestPause {
     for (const [event, listener] of Object.entries(this.#listeners)) qmp.events.on(event, listener)
   }
 
-  get standstill(): Standstill {
+  get standstill(): Workload['standstill'] {
     const sinceMs = this.#haltedAtMs ?? (this.wasRunning ? this.#announcedAtMs : undefined)
     return { stoppedForMs: sinceMs === undefined ? 0 : performance.now() - sinceMs, throttled: this.#throttled }
   }

@@ -7,7 +7,6 @@ import {
   type HostedWorkload,
   isDwcpError,
   type Region,
-  type Standstill,
   type StateChunk,
   type WorkloadId,
   type WorkloadManifest,
@@ -99,7 +98,7 @@ export class Machine implements HostedWorkload {
     this.#condition.look().catch(() => undefined)
   }
 
-  get standstill(): Standstill | undefined {
+  get standstill(): HostedWorkload['standstill'] {
     return this.#pause?.standstill
   }
 

@@ -125,7 +125,10 @@ describe.runIf(host.problem === undefined)('a guest sees the same bytes on each 
   })
 
   test.each([
-    ['by its default name', ['-drive', 'if=pflash,unit=0,format=raw,readonly=on,file=rom', '-drive', 'if=pflash,unit=1,format=raw,file=vars']],
+    [
+      'by its default name',
+      ['-drive', 'if=pflash,unit=0,format=raw,readonly=on,file=rom', '-drive', 'if=pflash,unit=1,format=raw,file=vars'],
+    ],
     ['with an id', ['-drive', 'if=pflash,format=raw,readonly=on,file=rom', '-drive', 'if=pflash,id=drive-efidisk0,format=raw,file=vars']],
     [
       'as a block node',

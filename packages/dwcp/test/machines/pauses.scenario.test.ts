@@ -91,7 +91,7 @@ describe.runIf(host.problem === undefined && Number.parseInt(host.version ?? '0'
     // This stop outlasts the test.
     const { site, machine, abort } = await beginExport(10_000)
     await expect.poll(() => site.status().catch(() => ''), { timeout: 30_000 }).toBe('paused')
-    await machine.detach()
+    await machine.detach?.()
     await abort()
     expect(await site.status()).toBe('paused')
     await (await recover(site)).resume()
@@ -114,7 +114,7 @@ describe.runIf(host.problem === undefined && Number.parseInt(host.version ?? '0'
     expect(stoppedForMs).toBeGreaterThan(900)
     await machine.resume()
     await a.monitor('human-monitor-command', { 'command-line': 'qemu-io slow "write 0 512"' })
-    await machine.detach()
+    await machine.detach?.()
     await a.restart()
     await expect.poll(() => a.node.workloads()).toMatchObject([{ id: 'vm' }])
     const { pause, throttled } = await moveChecked(a, b)

@@ -61,7 +61,9 @@ export async function readDisks(qmp: Qmp, { disks }: MachineDefinition): Promise
 /** The driver stores none of its bitmaps in the image. */
 function ownBitmaps(all: readonly v.InferOutput<typeof Bitmap>[]): typeof all {
   const passing = all.filter(({ persistent }) => !persistent)
-  const isFormerPair = FORMER_BITMAPS.every((each) => passing.some(({ name, recording }) => name === each && recording === (each === 'live')))
+  const isFormerPair = FORMER_BITMAPS.every((each) =>
+    passing.some(({ name, recording }) => name === each && recording === (each === 'live')),
+  )
   return passing.filter(({ name }) => (FORMER_BITMAPS.includes(name) ? isFormerPair : EXPORT_BITMAPS.includes(name) || STATE.test(name)))
 }
 

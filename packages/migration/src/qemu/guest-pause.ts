@@ -182,7 +182,9 @@ export async function letGuestRun(qmp: Qmp, files: MachineFiles): Promise<void> 
   // QEMU refuses to migrate a guest again that it has left in this state, and only running leads out of it.
   else if (hasExported && status === 'postmigrate') await runForAMoment(qmp)
   if (isThrottled) await qmp.call('object-del', { id: THROTTLED.id })
-  const exported = capabilities.filter(({ capability }) => ['pause-before-switchover', 'return-path', 'switchover-ack'].includes(capability))
+  const exported = capabilities.filter(({ capability }) =>
+    ['pause-before-switchover', 'return-path', 'switchover-ack'].includes(capability),
+  )
   if (hasExported) await qmp.setCapabilities(Object.fromEntries(exported.map(({ capability }) => [capability, false])))
 }
 

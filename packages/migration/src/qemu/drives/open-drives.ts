@@ -47,7 +47,7 @@ export async function readDrives(qmp: Qmp, { disks }: Pick<MachineDefinition, 'd
 /** The digest of the base of each disk, or `none`. It is that of the files that QEMU has open. */
 export function digestsOfOpenBases(qemu: QemuProcess, definition: MachineDefinition, drives: readonly Drive[]): Promise<string[]> {
   const bases = definition.disks.map((_, index) => drives.find(({ node }) => node === diskNode(index))?.image['backing-image'])
-  return Promise.all(bases.map((base) => (base === undefined ? 'none' : digestOfOpenImage(qemu, definition, base))))
+  return Promise.all(bases.map(async (base) => (base === undefined ? 'none' : digestOfOpenImage(qemu, definition, base))))
 }
 
 /** What each read-only drive holds, as a phrase: a CD-ROM, cloud-init's seed, a disk with data. */

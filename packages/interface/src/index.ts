@@ -60,6 +60,7 @@ export {
   TRAFFIC_CLASSES,
   type TrafficClass,
 } from './transport.js'
+export type { UpgradeReport, UpgradeWork } from './upgrade-report.js'
 export type {
   DriverCapabilities,
   ExportControl,

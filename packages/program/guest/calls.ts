@@ -1,12 +1,18 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
 import { type Failure, failureOf, type ProgramErrorCode } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
+import { log } from './console.js'
 import { ANSWER, BUSY, host, NOTE } from './host.js'
 import { framesOf } from './stack.js'
 
 /** A request that the node holds for us. */
 export interface Held {
-  readonly ticket: number
+  /** Is -1 while the request is open and the node has no room to hold it, and undefined if nobody waits for the answer. */
+  ticket: number | undefined
+  /** The method that was called. */
+  method: string
+  /** Calls with the same route are likely to wait alike. It is the method, or the verb and the path of an HTTP request. */
+  route: string
   isAnswered: boolean
 }
 
@@ -35,28 +41,37 @@ export class Refusal extends Error {
   }
 }
 
+/**
+ * How far the program has made way for an upgrade. From stage 1 on, intervals and schedules pause. In stage 2, effects that no call
+ * waits for stay in the outbox, and the next program sends them.
+ */
+export const drain = { stage: 0, unsentEffects: 0 }
+/** The calls that have not been answered in their first turn. */
+export const waiting: Set<Held> = new Set()
+
 let underWay = 0
 
 /** Counts the calls and effects for which an upgrade has to wait. */
-export function countUnderWay(change: number): number {
+export function countUnderWay(change: number): void {
   underWay += change
-  if (change !== 0) host(BUSY, underWay)
-  return underWay
+  host(BUSY, underWay - (drain.stage > 1 ? drain.unsentEffects : 0))
 }
 
 export function answer(held: Held, head: string, body?: Uint8Array): void {
   if (held.isAnswered) return
-  const lengthBytes = body === undefined ? host(ANSWER, held.ticket, head) : host(ANSWER, held.ticket, head, body.slice().buffer)
-  if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the answer', lengthBytes)
+  const { ticket } = held
+  if (ticket !== undefined) {
+    const lengthBytes = body === undefined ? host(ANSWER, ticket, head) : host(ANSWER, ticket, head, body.slice().buffer)
+    if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the answer', lengthBytes)
+  }
   held.isAnswered = true
   if (waiting.delete(held)) countUnderWay(-1)
 }
 
 export function refuse(held: Held, thrown: unknown): void {
+  if (held.ticket === undefined) log(`uncaught in ${held.method}:`, thrown)
   answer(held, `E${JSON.stringify(thrown instanceof Refusal ? thrown.failure : failureOf(thrown, framesOf(thrown)))}`)
 }
-
-const waiting = new Set<Held>()
 
 /** Passes the result to `finish`, at once or when it has come. An error of either refuses the call. */
 export function whenDone(held: Held, result: unknown, finish: (value: unknown) => unknown): void {

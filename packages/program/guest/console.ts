@@ -2,6 +2,9 @@ import { toJson } from '../src/messages/values.js'
 import { host, LOG } from './host.js'
 import { errorText } from './stack.js'
 
+/** What stands behind a proxy that notes which fields are read. A line of the log is no such use. */
+export const unwatched: Map<unknown, object> = new Map()
+
 /** Writes one line of the workload's log. */
 export function log(...values: unknown[]): void {
   const [first, ...rest] = values
@@ -25,7 +28,7 @@ function show(value: unknown): string {
   // oxlint-disable-next-line typescript/no-base-to-string -- It is no object.
   if (typeof value !== 'object') return String(value)
   try {
-    return toJson(value)
+    return toJson(unwatched.get(value) ?? value)
   } catch {
     return `{ ${Object.keys(value ?? {}).join(', ')} } (contains itself)`
   }

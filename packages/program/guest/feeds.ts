@@ -1,7 +1,7 @@
 // Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal, refuse } from './calls.js'
-import { dropTimer, setTimeout } from './timers.js'
+import { addTimer, dropTimer } from './timers.js'
 
 /** A reader that has gone away is forgotten after this time. */
 const LONGEST_WAIT_MS = 20_000
@@ -23,19 +23,34 @@ export function readFeed(held: Held, feed: Feed<never>, position: unknown): void
   if (typeof from !== 'number' || !Number.isSafeInteger(from))
     throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'a feed is read from a whole number')
   if (position !== feed.next) return send(held, feed, from)
+  if (held.ticket === -1) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many calls and readers wait; ask again later', { isFull: true })
   const waiting = readers.get(feed) ?? new Set()
   const serve = (): void => {
-    dropTimer(timer)
+    dropTimer(timer.id)
     waiting.delete(serve)
     if (readers.get(feed)?.size === 0) readers.delete(feed)
     send(held, feed, from)
   }
-  const timer = setTimeout(serve, LONGEST_WAIT_MS)
+  const timer = addTimer(serve, { owner: 'runtime', dueMs: Date.now() + LONGEST_WAIT_MS })
   readers.set(feed, waiting.add(serve))
 }
 
+/** Answers one reader without events, so that the node has room to hold a call. The reader asks again. */
+export function dismissReader(): void {
+  const [waiting = []] = readers.values()
+  const [serve] = waiting
+  serve?.()
+}
+
+/** Gives a feed room for more events. */
+export function widenFeed(feed: Feed<never>, keep: number): void {
+  const [first, texts] = [oldestOf(feed), feed.texts.splice(0)]
+  for (let number = first; number < feed.next; number++) feed.texts[number % keep] = texts[number % feed.keep] ?? 'J'
+  Object.assign(feed, { keep, first })
+}
+
 function oldestOf(feed: Feed<never>): number {
-  return Math.max(0, feed.next - feed.keep)
+  return Math.max(feed.first ?? 0, feed.next - feed.keep)
 }
 
 function send(held: Held, feed: Feed<never>, from: number): void {

@@ -1,7 +1,11 @@
 // The runtime's way out of the engine. assembly/glue.ts has the same numbers.
 
 interface Host {
-  (operation: typeof RANDOM): number
+  (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING): number
+  /** Runs the jobs of promises until there are none. */
+  (operation: typeof RUN_JOBS): void
+  /** The value of a promise that is fulfilled, or else undefined. */
+  (operation: typeof RESULT_OF, promise: Promise<unknown>): unknown
   (operation: typeof WAKE | typeof BUSY, number: number): void
   (operation: typeof LOG | typeof FAIL | typeof NOTE, text: string): void
   /** Returns the length in bytes, and sends nothing if that is too much. */
@@ -40,3 +44,7 @@ export const NEXT_PART = 6
 export const CLASS_OF = 7
 export const PRIVATE_KEYS = 8
 export const NOTE = 9
+export const HOLD = 10
+export const RUN_JOBS = 11
+export const IS_ENTERING = 12
+export const RESULT_OF = 13

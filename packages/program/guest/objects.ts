@@ -1,6 +1,7 @@
 // The instances of the user's class, by name, and which of their members a client may reach.
 import { Feed } from '../src/feed.js'
-import { Refusal, turn } from './calls.js'
+import { Refusal } from './calls.js'
+import { construct } from './set-up.js'
 
 export type Fields = Record<string | symbol, unknown>
 export type Class = (new (name?: string) => Fields) & { readonly transient?: unknown }
@@ -13,8 +14,12 @@ export const objects: Map<string, Fields> = new Map()
 /** The classes that the user's file exports, by name. */
 export const classes: Map<string, Class> = new Map()
 
-export function isClass(value: unknown): value is Class {
-  return typeof value === 'function' && Object.getOwnPropertyDescriptor(value, 'prototype')?.writable === false
+/** Takes the exports of the user's file. Beside the default one, a class may be a function, as those of older libraries are. */
+export function addClasses(exported: object): void {
+  for (const [name, value] of Object.entries(exported)) {
+    const prototype = typeof value === 'function' ? Object.getOwnPropertyDescriptor(value, 'prototype') : undefined
+    if (prototype !== undefined && (name !== 'default' || !prototype.writable)) classes.set(name, value)
+  }
 }
 
 export function objectNamed(name: unknown): Fields {
@@ -24,11 +29,7 @@ export function objectNamed(name: unknown): Fields {
   if (known !== undefined) return known
   const Main = classes.get('default')
   if (Main === undefined) throw new Error('the program has no class')
-  // What a constructor begins belongs to the object, and not to the call that happened to be its first.
-  const { call } = turn
-  turn.call = undefined
-  const made = new Main(name)
-  turn.call = call
+  const made = construct(() => new Main(name))
   objects.set(name, made)
   return made
 }

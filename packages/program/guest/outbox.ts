@@ -3,25 +3,35 @@
 import type { Failure } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
-import { answer, blame, checkStarted, countUnderWay, type Held, tooLong, turn } from './calls.js'
+import { answer, blame, checkStarted, countUnderWay, drain, type Held, tooLong, turn } from './calls.js'
+import { log } from './console.js'
+import { beginStep, resumeStep, type Step } from './set-up.js'
 
 /** What came back, in the form of an answer. */
 export type Outcome = readonly [head: string, body: Uint8Array]
 
-interface Effect {
+/** What an upgrade carries of an effect. */
+export interface Order {
   id: number
+  /** JSON, without the lane. */
   readonly fields: string
   readonly body: Uint8Array
+  lane: number | undefined
+}
+
+interface Effect extends Order {
   readonly lengthBytes: number
   readonly call: Held | undefined
-  readonly lane: number | undefined
+  readonly step: Step | undefined
+  /** Whether the node has been given it. */
+  isSent: boolean
   resolve(outcome: Outcome): void
 }
 
 /** The rest of an answer is for the incarnation and the brackets. */
 const MAX_EFFECT_BYTES = MAX_MESSAGE_BYTES - 64
-/** Is room for an effect's id and the length of its body. */
-const NUMBERS_BYTES = 32
+/** Is room for an effect's id, its lane and the length of its body. */
+const NUMBERS_BYTES = 48
 const ERRORS: Readonly<Record<string, ErrorConstructor>> = { TypeError, RangeError, SyntaxError }
 
 /** Is carried through an upgrade, so that no key is used twice. */
@@ -29,7 +39,8 @@ export const numbering = { incarnation: '', lastId: 0, lastLane: 0 }
 /** The arguments with which each stand-in for functions or for a workload was made. */
 export const standIns: WeakMap<object, readonly string[]> = new WeakMap()
 
-const outbox = new Map<number, Effect>()
+/** The effects without a result, in the order of their ids. */
+export const outbox: Map<number, Effect> = new Map()
 const freeLanes: number[] = []
 let poll: { readonly held: Held; readonly after: number } | undefined
 
@@ -38,17 +49,15 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   checkStarted('an effect')
   signal?.throwIfAborted()
   const { stack } = new Error()
-  const lane = 'workload' in fields ? (freeLanes.at(-1) ?? numbering.lastLane + 1) : undefined
-  const text = JSON.stringify({ ...fields, lane })
-  const lengthBytes = utf8(text).length + NUMBERS_BYTES + body.length
+  const text = JSON.stringify(fields)
+  const lengthBytes = lengthOf(text, body)
   if (lengthBytes > MAX_EFFECT_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
-  if (lane !== undefined && freeLanes.pop() === undefined) numbering.lastLane = lane
-  countUnderWay(1)
+  const [lane, step] = ['workload' in fields ? takeLane() : undefined, beginStep()]
   queueMicrotask(servePoll)
   let abort = (): void => {}
   const outcome = await new Promise<Outcome>((resolve, reject) => {
-    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call: turn.call, lane, resolve }
-    outbox.set(effect.id, effect)
+    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call: turn.call, lane, step, isSent: false, resolve }
+    addEffect(effect)
     abort = () => {
       dropEffect(effect.id)
       reject(signal?.reason)
@@ -65,15 +74,26 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   throw Object.assign(error, code === 'ERR_PROGRAM_THREW' ? details['thrown'] : { code })
 }
 
-/** After an upgrade, what the new constructor has begun already comes after the former program's effects. */
-export function continueNumbering(incarnation: string, lastId: number): void {
+/**
+ * Takes over the former program's numbers, and its effects without a result. Those keep their keys, and nobody waits for them. What the
+ * new constructor has begun already comes after them.
+ */
+export function continueNumbering(incarnation: string, lastId: number, carried: readonly Order[]): void {
   const begun = [...outbox.values()]
-  outbox.clear()
-  Object.assign(numbering, { incarnation, lastId })
-  for (const effect of begun) {
-    effect.id = ++numbering.lastId
-    outbox.set(effect.id, effect)
+  for (const { id } of begun) dropEffect(id)
+  const lanes = new Set(carried.map(({ lane }) => lane ?? 0))
+  Object.assign(numbering, { incarnation, lastId, lastLane: [...lanes].reduce((one, other) => Math.max(one, other), 0) })
+  freeLanes.length = 0
+  for (let lane = numbering.lastLane; lane > 0; lane--) if (!lanes.has(lane)) freeLanes.push(lane)
+  for (const { id, fields, body, lane } of carried) {
+    const lengthBytes = lengthOf(fields, body)
+    addEffect({ id, fields, body, lane, lengthBytes, call: undefined, step: undefined, isSent: false, resolve: logFailure })
   }
+  for (const effect of begun) addEffect(Object.assign(effect, { id: ++numbering.lastId, lane: effect.lane && takeLane() }))
+}
+
+function logFailure([head]: Outcome): void {
+  if (head.startsWith('E')) log(`an effect from before the upgrade has failed: ${JSON.parse(head.slice(1)).message}`)
 }
 
 export function pollEffects(held: Held, after: number): void {
@@ -89,7 +109,8 @@ export function settleEffect(id: number, result: Uint8Array): void {
   turn.call = dropEffect(id)
   blame({ effect: id })
   const zero = result.indexOf(0)
-  effect.resolve(zero < 0 ? [textOf(result), new Uint8Array(0)] : [textOf(result.subarray(0, zero)), result.slice(zero + 1)])
+  const outcome: Outcome = zero < 0 ? [textOf(result), new Uint8Array(0)] : [textOf(result.subarray(0, zero)), result.slice(zero + 1)]
+  resumeStep(effect.step, () => effect.resolve(outcome))
 }
 
 /** Returns the call that began the effect. */
@@ -98,6 +119,7 @@ export function dropEffect(id: number): Held | undefined {
   if (effect === undefined) return undefined
   outbox.delete(id)
   if (effect.lane !== undefined) freeLanes.push(effect.lane)
+  if (!effect.isSent) drain.unsentEffects--
   countUnderWay(-1)
   return effect.call
 }
@@ -133,21 +155,43 @@ function standIn(madeWith: readonly string[], start: (name: string, args: unknow
   return made
 }
 
-function servePoll(): void {
-  if (poll === undefined || numbering.lastId <= poll.after) return
+function addEffect(effect: Effect): void {
+  outbox.set(effect.id, effect)
+  drain.unsentEffects++
+  countUnderWay(1)
+}
+
+function takeLane(): number {
+  return freeLanes.pop() ?? ++numbering.lastLane
+}
+
+function lengthOf(fields: string, body: Uint8Array): number {
+  return utf8(fields).length + NUMBERS_BYTES + body.length
+}
+
+/** The node asks for what follows the last id that it has got, so only the end of the outbox can be held back for an upgrade. */
+function lastIdToSend(): number {
+  if (drain.stage < 2) return numbering.lastId
+  return [...outbox.values()].findLast(({ isSent, call }) => isSent || call?.isAnswered === false)?.id ?? 0
+}
+
+/** Gives the node the effects that it has asked for, if there are any. */
+export function servePoll(): void {
+  const lastId = poll === undefined ? 0 : lastIdToSend()
+  if (poll === undefined || lastId <= poll.after) return
   const fresh: Effect[] = []
   let lengthBytes = 0
   for (const [id, effect] of outbox) {
     if (id <= poll.after) continue
     lengthBytes += effect.lengthBytes
-    if (lengthBytes > MAX_EFFECT_BYTES) break
+    if (id > lastId || lengthBytes > MAX_EFFECT_BYTES) break
     fresh.push(effect)
+    if (!effect.isSent) drain.unsentEffects--
+    effect.isSent = true
   }
   if (fresh.length === 0) return
-  answer(
-    poll.held,
-    `X["${numbering.incarnation}",[${fresh.map(({ id, body, fields }) => `[${id},${body.length},${fields}]`).join()}]]`,
-    joinBytes(fresh.map(({ body }) => body)),
-  )
+  countUnderWay(0)
+  const heads = fresh.map(({ id, body, fields, lane }) => `[${id},${body.length},${lane ? `{"lane":${lane},${fields.slice(1)}` : fields}]`)
+  answer(poll.held, `X["${numbering.incarnation}",[${heads.join()}]]`, joinBytes(fresh.map(({ body }) => body)))
   poll = undefined
 }

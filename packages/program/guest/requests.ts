@@ -1,13 +1,14 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
-import { answer, type Held, Refusal, refuse, turn, whenDone } from './calls.js'
+import { answer, countUnderWay, drain, type Held, Refusal, refuse, turn, waiting, whenDone } from './calls.js'
 import { log } from './console.js'
-import { readFeed } from './feeds.js'
+import { dismissReader, readFeed } from './feeds.js'
+import { HOLD, host, RUN_JOBS } from './host.js'
 import { Received, Request, Response } from './http.js'
 import { callMethod, feedOf, objectNamed } from './objects.js'
-import { dropEffect, pollEffects, settleEffect } from './outbox.js'
-import { dropTimer } from './timers.js'
+import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
+import { addTimer, dropTimer } from './timers.js'
 
 /** What the runtime tells itself through a trap, which undoes everything else. */
 export interface Note {
@@ -19,22 +20,54 @@ export interface Note {
 
 const UNEXPLAINED = 'the program was stopped because it did not return in time (stopTimeoutMs), as in an endless loop, or has crashed'
 
+/** The node repeats its notice of an upgrade within this time. So the program goes on by itself if the upgrade fails or the node dies. */
+const DRAIN_MS = 1000
+
+let drainTimer: number | undefined
+
 export function serveRequest(ticket: number, head: string, body?: Uint8Array): void {
-  const held = { ticket, isAnswered: false }
+  const held: Held = { ticket, method: '', route: '', isAnswered: false }
   const kind = head[0]
   turn.call = kind === 'F' || kind === '!' ? undefined : held
   turn.cause = undefined
   try {
-    if (ticket < 0) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many calls wait for their answer; this one was not carried out')
     const list = listOf(head)
     if (kind === '!') return serveNode(held, list, body ?? new Uint8Array(0))
     if (kind === 'F') return readFeed(held, feedOf(objectNamed(list[0]), list[1]), list[2])
-    if (kind === 'H') return serveHttp(held, list, body)
-    const result = callMethod(objectNamed(list[0]), list[1], list.slice(2))
-    whenDone(held, result, (value) => answer(held, kind === 'J' && value !== undefined ? `J${toJson(value)}` : writeValue(value)))
+    held.method = kind === 'H' ? 'fetch' : String(list[1])
+    held.route = kind === 'H' ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
+    if (ticket < 0) admit(held)
+    if (kind === 'H') serveHttp(held, list, body)
+    else {
+      const result = callMethod(objectNamed(list[0]), list[1], list.slice(2))
+      whenDone(held, result, (value) => answer(held, kind === 'J' && value !== undefined ? `J${toJson(value)}` : writeValue(value)))
+    }
+    if (held.ticket === -1) answerInThisTurn(held)
   } catch (thrown) {
     refuse(held, thrown)
   }
+}
+
+/** Decides on a call that the node has no room to hold. It may be the one that lets the others go, unless it is one more of them. */
+function admit(held: Held): void {
+  dismissReader()
+  held.ticket = host(HOLD)
+  if (held.ticket >= 0) return
+  for (const { route } of waiting) {
+    if (route === held.route)
+      throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many calls wait for their answer; this one was not carried out', { isFull: true })
+  }
+}
+
+function answerInThisTurn(held: Held): void {
+  host(RUN_JOBS)
+  if (held.isAnswered) return
+  // The call may have let others go.
+  held.ticket = host(HOLD)
+  if (held.ticket >= 0) return
+  const message = 'too many calls wait for their answer; this one has begun and goes on, but its result cannot be awaited'
+  refuse({ ...held }, new Refusal('ERR_PROGRAM_INTERRUPTED', message))
+  held.ticket = undefined
 }
 
 function listOf(head: string): unknown[] {
@@ -69,17 +102,28 @@ function serveHttp(held: Held, [name, method, url, pairs]: unknown[], body: Uint
 }
 
 function serveNode(held: Held, [what, number]: unknown[], body: Uint8Array): void {
+  if (what === 'effects' && held.ticket === -1) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many requests of the node wait')
   if (what === 'effects') return pollEffects(held, Number(number))
   if (what === 'result') settleEffect(Number(number), body)
+  else if (what === 'drain') setDrain(Number(number))
   else if (what === 'trapped') giveUp(JSON.parse(textOf(body)))
   else throw new Refusal('ERR_PROGRAM_BAD_REQUEST', `the program is older than the request ${JSON.stringify(what)}`)
   answer(held, 'J')
+}
+
+function setDrain(stage: number): void {
+  dropTimer(drainTimer)
+  drain.stage = stage
+  countUnderWay(0)
+  if (stage === 0) servePoll()
+  else drainTimer = addTimer(() => setDrain(0), { owner: 'runtime', dueMs: Date.now() + DRAIN_MS }).id
 }
 
 /** Drops the timer or the effect that has led to a trap, since it would do so again, and fails the call that waited for it. */
 function giveUp({ timer, effect, message = UNEXPLAINED, stack = '' }: Note): void {
   const call = effect === undefined ? dropTimer(timer) : dropEffect(effect)
   const { failure } = new Refusal('ERR_PROGRAM_STOPPED', message)
-  if (call !== undefined && !call.isAnswered) answer(call, `E${JSON.stringify({ ...failure, stack })}`)
-  else log(`${effect === undefined ? 'a timer' : 'the result of an effect'} was dropped: ${message}\n${stack}`)
+  if (call?.ticket === undefined || call.isAnswered)
+    log(`${effect === undefined ? 'a timer' : 'the result of an effect'} was dropped: ${message}\n${stack}`)
+  if (call !== undefined) answer(call, `E${JSON.stringify({ ...failure, stack })}`)
 }

@@ -5,9 +5,11 @@ import { checkStarted, turn } from './calls.js'
 import { console, log } from './console.js'
 import { FAIL, host, RANDOM, shared } from './host.js'
 import { fetch, Request, Response } from './http.js'
-import { classes, isClass, objectNamed } from './objects.js'
+import { addClasses, classes, objectNamed } from './objects.js'
 import { effects, numbering, program } from './outbox.js'
 import { type Note, serveRequest } from './requests.js'
+import { schedule, schedules, unschedule } from './schedules.js'
+import { isUpgrading } from './set-up.js'
 import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { enter } from './upgrade/enter.js'
@@ -77,11 +79,11 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
 ]
 
 Object.assign(shared, {
-  api: { Feed, effects, program },
+  api: { Feed, effects, program, schedule, schedules, unschedule, isUpgrading },
   entry: (event: number, first: never, second: never, third: never) => void handlers[event]?.(first, second, third),
   /** The user's bundle ends in a call of this. */
   serve(exported: object): void {
-    for (const [name, value] of Object.entries(exported)) if (isClass(value)) classes.set(name, value)
+    addClasses(exported)
     if (!classes.has('default')) throw new Error('the file must have a class as its default export: write `export default class …`')
     Reflect.deleteProperty(globalThis, '$dwcp')
   },

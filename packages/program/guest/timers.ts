@@ -1,20 +1,33 @@
 import TinyQueue from 'tinyqueue'
-import { blame, checkStarted, type Held, turn } from './calls.js'
+import { blame, checkStarted, drain, type Held, turn, waiting } from './calls.js'
 import { host, WAKE } from './host.js'
+import { beginStep, constructing, resumeStep, type Step } from './set-up.js'
 
-interface Timer {
+export interface Timer {
   readonly id: number
+  /** Who has set it. An upgrade ends the timers of `code`, runs the `constructor` again, and carries a `schedule`. */
+  readonly owner: 'code' | 'constructor' | 'schedule' | 'runtime'
   readonly everyMs: number | undefined
   readonly call: Held | undefined
+  readonly step: Step | undefined
+  /** Is called when the timer has been dropped. */
+  readonly onDropped: (() => void) | undefined
+  dueMs: number
+  /** When it is looked at next. That is after `dueMs` while it waits for an upgrade. */
   atMs: number
   run: (() => void) | undefined
 }
 
+/** How often a timer that waits for an upgrade looks whether that has failed. */
+const PAUSE_MS = 250
+
 const earlier = (one: Timer, other: Timer): number => one.atMs - other.atMs || one.id - other.id
-const timers = new Map<number, Timer>()
+const byId = new Map<number, Timer>()
 /** Has cleared timers too, until they come first or are the majority. */
 let queue = new TinyQueue<Timer>([], earlier)
 let lastId = 0
+
+export const timers: ReadonlyMap<unknown, Timer> = byId
 
 export function setTimeout(run: unknown, delayMs?: unknown, ...values: unknown[]): number {
   return add(run, delayMs, values, false)
@@ -24,17 +37,28 @@ export function setInterval(run: unknown, delayMs?: unknown, ...values: unknown[
   return add(run, delayMs, values, true)
 }
 
-export function isTimer(id: unknown): boolean {
-  return typeof id === 'number' && timers.has(id)
+/** Sets a timer. The clock stands still in a slice, so a timer never fires in the slice that set it. */
+export function addTimer(
+  run: () => void,
+  { owner, dueMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
+): Timer {
+  // An id that an upgrade has carried in a field must not be that of a new timer.
+  lastId ||= Math.floor((1 + Math.random()) * 2 ** 48)
+  const timer = { id: ++lastId, owner, everyMs, call, step, onDropped, dueMs, atMs: Math.max(dueMs, Date.now() + 1), run }
+  byId.set(timer.id, timer)
+  queue.push(timer)
+  rewind()
+  return timer
 }
 
 /** Returns the call that began the timer. */
 export function dropTimer(id: unknown): Held | undefined {
-  const timer = timers.get(Number(id))
+  const timer = byId.get(Number(id))
   if (timer === undefined) return undefined
-  timers.delete(timer.id)
+  byId.delete(timer.id)
   timer.run = undefined
-  if (queue.length > 2 * timers.size + 32) queue = new TinyQueue([...timers.values()], earlier)
+  timer.onDropped?.()
+  if (queue.length > 2 * byId.size + 32) queue = new TinyQueue([...byId.values()], earlier)
   rewind()
   return timer.call
 }
@@ -43,36 +67,42 @@ export function dropTimer(id: unknown): Held | undefined {
 export function fireTimer(): void {
   const timer = queue.pop()
   if (timer === undefined) return
-  if (timer.everyMs === undefined) timers.delete(timer.id)
-  else {
-    const nextMs = timer.atMs + timer.everyMs
-    timer.atMs = nextMs > Date.now() ? nextMs : Date.now() + timer.everyMs
-    queue.push(timer)
-  }
+  const waits = waitsForUpgrade(timer)
+  if (waits) timer.atMs = Date.now() + PAUSE_MS
+  else if (timer.everyMs !== undefined) timer.atMs = timer.dueMs = nextAfter(timer, timer.everyMs)
+  if (waits || timer.everyMs !== undefined) queue.push(timer)
+  else byId.delete(timer.id)
   rewind()
+  if (waits) return
   turn.call = timer.call
   blame({ timer: timer.id })
-  timer.run?.()
+  if (timer.run !== undefined) resumeStep(timer.step, timer.run)
 }
 
-/** How many timers were set by a call, or by what followed from one. A constructor sets the others again. */
-export function timersOfCalls(): number {
-  return [...timers.values()].filter(({ call }) => call !== undefined).length
+/** Intervals and schedules begin new work, so they pause before an upgrade. A call that waits may need them, and gets some time. */
+function waitsForUpgrade({ everyMs, owner, call }: Timer): boolean {
+  if (drain.stage === 0 || (everyMs === undefined && owner !== 'schedule') || call?.isAnswered === false) return false
+  return drain.stage > 1 || waiting.size === 0
+}
+
+/** A schedule keeps its time of day, however late it has run. */
+function nextAfter({ dueMs, owner }: Timer, everyMs: number): number {
+  const lateMs = Date.now() - dueMs
+  if (lateMs < everyMs) return dueMs + everyMs
+  return Date.now() + everyMs - (owner === 'schedule' ? lateMs % everyMs : 0)
 }
 
 function add(run: unknown, delay: unknown, values: unknown[], repeats: boolean): number {
   checkStarted('a timer')
   if (typeof run !== 'function') throw new TypeError('a timer needs a function')
-  // The clock stands still in a slice, so a timer never fires in the slice that set it.
   const delayMs = Math.max(1, Math.ceil(Number(delay)) || 0)
-  const everyMs = repeats ? delayMs : undefined
-  // An id that an upgrade has carried in a field must not be that of a new timer.
-  lastId ||= Math.floor((1 + Math.random()) * 2 ** 48)
-  const timer = { id: ++lastId, atMs: Date.now() + delayMs, everyMs, call: turn.call, run: () => run(...values) }
-  timers.set(timer.id, timer)
-  queue.push(timer)
-  rewind()
-  return timer.id
+  return addTimer(() => run(...values), {
+    owner: constructing.depth > 0 ? 'constructor' : 'code',
+    dueMs: Date.now() + delayMs,
+    everyMs: repeats ? delayMs : undefined,
+    call: turn.call,
+    step: repeats ? undefined : beginStep(delayMs),
+  }).id
 }
 
 function rewind(): void {

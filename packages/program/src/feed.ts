@@ -30,6 +30,8 @@ export class Feed<Event = unknown> {
   readonly keep: number
   /** The number that the next event gets. The first has 0. */
   next = 0
+  /** It has no event before this one, even if `keep` has room for it. Feeds of former versions lack it. @internal */
+  declare first?: number
   /** Event n is at n % keep. @internal */
   readonly texts: string[] = []
 

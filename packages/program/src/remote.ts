@@ -40,6 +40,7 @@ export function program<Class>(_workload: string, _object?: string): Methods<Cla
   throw outside('program')
 }
 
-function outside(name: string): Error {
+/** The error of a function that only the runtime has. */
+export function outside(name: string): Error {
   return new Error(`${name}() works only inside a program that a node runs; build the class with buildProgram or \`dwcp run\``)
 }

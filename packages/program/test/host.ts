@@ -3,6 +3,7 @@ import { randomFillSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { UpgradeReport } from '@dwcp/interface'
 import { type BuildOptions, buildProgram } from '../src/index.ts'
 import { decodeResult, encodeCall } from '../src/wire.ts'
 
@@ -39,13 +40,17 @@ export async function buildText(text: string | Uint8Array, others: Readonly<Reco
 export class Host {
   readonly logged: string[] = []
   readonly exports: Exports
-  nowMs: number = Date.UTC(2030, 0, 1)
+  /** The report of the upgrade with which it began. */
+  readonly report: UpgradeReport | undefined
+  nowMs: number
   readonly #inbox: Uint8Array[] = []
   readonly #replies: Uint8Array[] = []
   readonly #answers = new Map<number, Uint8Array>()
   #tickets = 0
 
-  constructor(module: Uint8Array) {
+  /** @param former - The program from which it takes over, or the time at which it starts. */
+  constructor(module: Uint8Array, former?: Host | { readonly nowMs: number }) {
+    this.nowMs = former?.nowMs ?? Date.UTC(2030, 0, 1)
     const view = (at: number, length: number): Buffer => Buffer.from(this.exports.memory.buffer, at, length)
     const dwcp = {
       random: Math.random,
@@ -73,6 +78,17 @@ export class Host {
     if (!compiled.has(module)) compiled.set(module, new WebAssembly.Module(module))
     this.exports = new WebAssembly.Instance(compiled.get(module) ?? {}, { dwcp, wasi_snapshot_preview1: wasi }).exports
     this.exports.init()
+    if (!(former instanceof Host)) {
+      this.pass(0)
+      return
+    }
+    this.#inbox.push(...former.#replies)
+    this.exports.enter()
+    const { report, obstacles = [] } = JSON.parse(Buffer.from(this.#replies.pop() ?? '{}').toString())
+    if (obstacles.length > 0) throw new Error(`under way: ${obstacles.join(', ')}`)
+    this.report = report
+    for (const [ticket, answer] of this.#answers) former.#answers.set(ticket, answer)
+    this.#answers.clear()
   }
 
   /** Returns a function that gives the answer, once there is one. */
@@ -109,9 +125,6 @@ export class Host {
   upgrade(module: Uint8Array): Host {
     this.#replies.length = 0
     this.exports.leave()
-    const next = new Host(module)
-    next.#inbox.push(...this.#replies)
-    next.exports.enter()
-    return next
+    return new Host(module, this)
   }
 }

@@ -210,7 +210,7 @@ describe('an effect', () => {
     const host = new Host(module)
     host.begin('pay')
     const [first] = poll(host)
-    expect(() => host.upgrade(module)).toThrow('2 calls and effects are under way')
+    expect(() => host.upgrade(module)).toThrow('under way: pay')
     host.ask(wire.encodeEffectResult(1, wire.encodeResult(1)))
     const next = host.upgrade(module)
     next.begin('pay')

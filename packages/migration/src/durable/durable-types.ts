@@ -1,4 +1,4 @@
-import type { DwcpError, Grant, WorkloadTarget } from '@dwcp/interface'
+import type { DwcpError, Grant, UpgradeReport, WorkloadTarget } from '@dwcp/interface'
 import type { WasmRunOptions } from '../wasm/driver/wasm-driver.js'
 import type { WasmWorkload } from '../wasm/driver/wasm-workload.js'
 import type { DiskContent, StateDisk } from './state-disk.js'
@@ -91,11 +91,12 @@ export interface DurableWorkload extends WasmWorkload {
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
   revive(): Promise<void>
   /**
-   * Replaces the program, which also revives a failed one. Requests wait meanwhile, and held ones are answered with zero bytes.
+   * Replaces the program, which also revives a failed one. Requests wait meanwhile, and held ones are answered with zero bytes. A class
+   * gives a report.
    *
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
    */
-  upgrade(module: Uint8Array): Promise<void>
+  upgrade(module: Uint8Array): Promise<UpgradeReport | undefined>
 }
 
 /** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */

@@ -1,5 +1,13 @@
 import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { type Digest, type DwcpError, type ExportControl, type StateChunk, systemClock, type WorkloadManifest } from '@dwcp/interface'
+import {
+  type Digest,
+  type DwcpError,
+  type ExportControl,
+  type StateChunk,
+  systemClock,
+  type UpgradeReport,
+  type WorkloadManifest,
+} from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
@@ -193,7 +201,8 @@ export class KeptWorkload implements DurableWorkload {
     await this.#disks.safe()
   }
 
-  async upgrade(module: Uint8Array): Promise<void> {
+  async upgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
+    let report: UpgradeReport | undefined
     await this.#exclusive(async () => {
       this.#checkSettled()
       const former = this.#instance
@@ -201,7 +210,7 @@ export class KeptWorkload implements DurableWorkload {
       this.#isUpgrading = true
       try {
         const [{ runtime }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
-        next = await successorOf(former, { runtime, profile: this.#profile, module, signal, holdBack })
+        ;({ next, report } = await successorOf(former, { runtime, profile: this.#profile, module, signal, holdBack, log: this.#disks }))
         // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
         next.startIndex = this.#disks.index + 1
         const parts = next.checkpoint(this.#options.epoch)
@@ -219,6 +228,7 @@ export class KeptWorkload implements DurableWorkload {
       }
     })
     await this.#disks.safe()
+    return report
   }
 
   async describe(): Promise<WorkloadManifest> {

@@ -31,6 +31,8 @@
 @external('env', 'qjs_is_exception') declare function isException(value: usize): i32
 @external('env', 'qjs_is_uncatchable_error') declare function isUncatchable(value: usize): i32
 @external('env', 'qjs_get_exception') declare function takeException(): usize
+@external('env', 'qjs_promise_state') declare function stateOf(promise: usize): i32
+@external('env', 'qjs_promise_result') declare function resultOf(promise: usize): usize
 @external('env', 'qjs_is_job_pending') declare function hasJob(): i32
 @external('env', 'qjs_execute_pending_job') declare function runJob(): i32
 @external('env', 'qjs_set_gc_threshold') declare function collectAt(bytes: i32): void
@@ -52,6 +54,8 @@
 @inline const MAX_STEPS: usize = 1056
 @inline const STEPS: usize = 1064
 @inline const HAS_REJECTIONS: usize = 1072
+@inline const MUST_START: usize = 1076
+@inline const IS_ENTERING: usize = 1080
 @inline const ARGUMENTS: usize = 1088
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
@@ -66,10 +70,11 @@
 /** The first bytes of the notice of a trap: `!["t`. */
 @inline const NOTICE_HEAD: u32 = 0x74225b21
 @inline const PRIVATE_KEYS = 4
+@inline const FULFILLED = 1
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf }
 const enum Reason { Steps, Memory }
 
 /** The builder calls this before it runs the user's code. */
@@ -112,14 +117,18 @@ function report(): void {
 function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0): void {
   store<f64>(STEPS, load<f64>(MAX_STEPS) * (event == Event.Leave || event == Event.Enter ? 20 : 1))
   tell(event, first, second, third)
+  runJobs()
+  if (!load<i32>(HAS_REJECTIONS)) return
+  store<i32>(HAS_REJECTIONS, 0)
+  tell(Event.Settled)
+}
+
+function runJobs(): void {
   while (hasJob()) {
     // The engine's own count ends an endless chain of jobs, at a place that has a line.
     store<f64>(STEPS, load<f64>(STEPS) - STEPS_OF_JOB)
     if (runJob() < 0) report()
   }
-  if (!load<i32>(HAS_REJECTIONS)) return
-  store<i32>(HAS_REJECTIONS, 0)
-  tell(Event.Settled)
 }
 
 /** Lets the runtime look at the stack and trap. The engine may be in the middle of a change, so its collector must not run. */
@@ -175,12 +184,20 @@ function serveRequest(): bool {
   return true
 }
 
+/** The main object is made by what is called next, since only that shows whether this is an upgrade. */
 export function init(): void {
+  store<i32>(MUST_START, 1)
+}
+
+function start(): void {
+  if (!load<i32>(MUST_START)) return
+  store<i32>(MUST_START, 0)
   turn(Event.Start)
 }
 
 /** Requests and timers take turns. A request comes first, since after a trap it names the timer that must not run again. */
 export function step(budget: i32): i32 {
+  start()
   for (let left = budget; left >= 0; left--) {
     const hasServed = serveRequest()
     // Another notice may follow, and name the timer that is due.
@@ -200,14 +217,18 @@ export function busy(): i32 {
 
 /** This instance ends afterwards, so it needs neither a limit nor a collector. */
 export function leave(): void {
+  start()
   store<i32>(MAX_PAGES, 65536)
   collectAt(-1)
   turn(Event.Leave)
 }
 
 export function enter(): void {
+  store<i32>(IS_ENTERING, 1)
+  start()
   collectAt(-1)
   turn(Event.Enter)
+  store<i32>(IS_ENTERING, 0)
   collectAt(memory.size() << 16)
 }
 
@@ -216,7 +237,14 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   const operation = <i32>numberOf(load<usize>(values))
   if (operation == Operation.Random) return newNumber(random())
   if (operation == Operation.NextPart) return nextPart()
+  if (operation == Operation.Hold) return newNumber(hold())
+  if (operation == Operation.IsEntering) return newNumber(load<i32>(IS_ENTERING))
+  if (operation == Operation.RunJobs) {
+    runJobs()
+    return newUndefined()
+  }
   const value = load<usize>(values + 4)
+  if (operation == Operation.ResultOf) return stateOf(value) == FULFILLED ? resultOf(value) : newUndefined()
   if (operation == Operation.ClassOf) return newNumber(classOf(value))
   if (operation == Operation.PrivateKeys) return privateKeys(value)
   if (operation == Operation.Answer) return newNumber(send(<i32>numberOf(value), load<usize>(values + 8), count > 3 ? load<usize>(values + 12) : 0))

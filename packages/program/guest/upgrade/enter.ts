@@ -1,16 +1,16 @@
-import { Feed } from '../../src/feed.js'
+import type { UpgradeReport } from '@dwcp/interface'
 import { log } from '../console.js'
-import { host, NEXT_PART } from '../host.js'
-import { type Class, classes, type Fields, objectNamed, objects } from '../objects.js'
-import { continueNumbering } from '../outbox.js'
-import { isTimer } from '../timers.js'
+import { areAlike, contentsOf } from '../contents.js'
+import { ANSWER, host, NEXT_PART } from '../host.js'
+import { type Fields, objectNamed, objects } from '../objects.js'
+import { allSchedules, type Schedule } from '../schedules.js'
+import { constructing } from '../set-up.js'
+import { assign, define, endedTimers, type Key, whenFilled } from './fields.js'
 import {
   AGAIN,
   BIG_INT,
-  FEED,
   type Header,
   HOLES,
-  type Kind,
   LEAF,
   LOST,
   NODE,
@@ -19,22 +19,24 @@ import {
   privateKeysOf,
   SHAPE,
   type Shape,
-  transientOf,
   VERSION,
 } from './format.js'
 import { LEAVES } from './leaves.js'
-import { Lost, refuseLost } from './lost.js'
+import { hasLost, lose, refuseLost, UseOfLost } from './lost.js'
+import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
+import { countByMethod, notedLists } from './report.js'
+import { takeOver } from './take-over.js'
+import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takeSchedules } from './work.js'
 
-type Key = string | symbol
-
-/** How the nodes of one shape are made and filled. */
-interface Plan {
-  readonly kind: Kind
-  readonly make: () => Fields | Lost
-  /** Where each value goes. It is dropped where there is no key. */
-  readonly keys: readonly (Key | undefined)[]
-  /** Whether the class's constructor has run, so that the node has values already. */
-  readonly isConstructed: boolean
+/** What the former program's `leave` wrote, as objects of this one. */
+interface State {
+  /** Where the fields of each object went, if not into the object itself. */
+  readonly formers: ReadonlyMap<string, Fields>
+  readonly schedules: readonly Schedule[]
+  /** The fields, other than those of the named objects, that hold the id of a timer which has ended. */
+  readonly timerFields: readonly (readonly [Fields, Key])[]
+  /** Whether an object differs from what its constructor made. It knows that only if a constructor has begun an effect. */
+  readonly hasChanged: () => boolean
 }
 
 class Holes {
@@ -45,26 +47,50 @@ class Holes {
   }
 }
 
-const SHELLS: Readonly<Record<Kind, () => object>> = {
-  Object: () => ({}),
-  Array: () => [],
-  Map: () => new Map(),
-  Set: () => new Set(),
-  Error: () => new Error(),
-}
-const ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError, AggregateError]
+const NO_SHAPE: Shape = ['Object', '', []]
 
-/** Takes over the fields that the former program's `leave` wrote. The engine is slow, so the loops here are plain. */
+/** Takes over what the former program's `leave` wrote, and replies with the report. */
 export function enter(): void {
-  // oxlint-disable-next-line typescript/no-explicit-any -- The tokens are what `leave` wrote, and checking each would double the time.
-  let tokens: any[] = []
-  let at = 0
+  const tokens = nextPart()
+  const header: Header = Object(tokens[0])
+  if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
+  takeEffects(header)
+  for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
+  const { formers, schedules, timerFields, hasChanged } = readState(header, tokens)
+  takeSchedules(schedules, header)
+  try {
+    for (const finish of whenFilled.splice(0)) finish()
+    for (const [name, former] of formers) takeOver(objectNamed(name), former)
+  } catch (thrown) {
+    if (thrown instanceof UseOfLost) refuseLost(formers.size > 0 ? formers : objects)
+    throw thrown
+  }
+  for (const finish of whenFilled.splice(0)) finish()
+  // `upgraded` has seen these ids. Without them, `this.timer ??= setTimeout(…)` sets a timer again.
+  for (const [node, key] of timerFields) if (endedTimers.has(node[key])) node[key] = undefined
+  endedTimers.clear()
+  if (hasLost()) refuseLost([...objects, ...schedules.map(({ target }) => ['of a schedule', Object(target)] as const)])
+  checkSchedules()
+  checkSetUp(header, hasChanged)
+  const report: UpgradeReport = {
+    objects: header.objects,
+    keptSchedules: countByMethod(allSchedules()),
+    ...endWork(header),
+    ...notedLists(),
+  }
+  if (header.timers > 0) log(`the upgrade has ended ${header.timers} timers; schedule() sets one that outlasts upgrades`)
+  host(ANSWER, -1, JSON.stringify({ report, obstacles: obstaclesOf(header) }))
+}
+
+/** The engine is slow, so the loops here are plain. */
+// oxlint-disable-next-line typescript/no-explicit-any -- The tokens are what `leave` wrote, and checking each would double the time.
+function readState(header: Header, tokens: any[]): State {
+  let at = 1
   const shapes: Shape[] = []
   const plans: Plan[] = []
   const seen: unknown[] = []
-  const nodes: (Fields | Lost)[] = []
+  const nodes: Fields[] = []
   const nodePlans: Plan[] = []
-  let hasLost = false
 
   function next(): (typeof tokens)[number] {
     if (at === tokens.length) [tokens, at] = [nextPart(), 0]
@@ -76,15 +102,16 @@ export function enter(): void {
     if (typeof token !== 'number') return token
     if (token === NUMBER) return tokens[at++]
     if (token >= NODE) {
-      const plan = (plans[token - NODE] ??= planOf(shapes[token - NODE]))
+      const plan = (plans[token - NODE] ??= planOf(shapes[token - NODE] ?? NO_SHAPE))
       return add(plan.make(), plan)
     }
     if (token === AGAIN) return seen[tokens[at++]]
     if (token === LEAF) {
-      const leaf = LEAVES.get(tokens[at++])
+      const name: string = tokens[at++]
       const parts: unknown[] = []
       for (let left = tokens[at++]; left > 0; left--) parts.push(read())
-      const made: unknown = Reflect.apply(leaf?.make ?? Array, undefined, parts)
+      const leaf = LEAVES.get(name)
+      const made: unknown = leaf === undefined ? lose(`a ${name}`) : Reflect.apply(leaf.make, undefined, parts)
       seen.push(made)
       return made
     }
@@ -92,25 +119,20 @@ export function enter(): void {
     if (token === HOLES) return new Holes(tokens[at++])
     if (token === ODD_NUMBER) return Number(tokens[at++])
     if (token === BIG_INT) return BigInt(tokens[at++])
-    hasLost ||= token === LOST
-    return token === LOST ? new Lost(tokens[at++]) : undefined
+    return token === LOST ? lose(tokens[at++]) : undefined
   }
 
-  function add(node: Fields | Lost, plan: Plan, standsFor: unknown = node): unknown {
+  function add(node: Fields, plan: Plan, standsFor: unknown = node): unknown {
     seen.push(standsFor)
     nodes.push(node)
     nodePlans.push(plan)
     return node
   }
 
-  const header: Header = next()
-  if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
-  continueNumbering(header.incarnation, header.lastId)
-  const main = objectNamed('')
-  const takesOver = typeof main['upgraded'] === 'function'
+  const takesOver = typeof objectNamed('')['upgraded'] === 'function'
   const rootPlans: Plan[] = []
-  /** Where the fields of each object went, if not into the object itself. */
   const formers = new Map<string, Fields>()
+  const initial = new Map<Fields, readonly unknown[]>()
   for (let left = header.objects; left > 0; left--) {
     const name: string = next()
     let token = tokens[at++]
@@ -119,35 +141,46 @@ export function enter(): void {
       token = tokens[at++]
     }
     if (token < NODE) throw new Error(`the object ${JSON.stringify(name)} is ${tokens[at]}, which an upgrade cannot carry`)
+    const { effects } = constructing
     const object = objectNamed(name)
-    const plan = (rootPlans[token - NODE] ??= rootPlanOf(shapes[token - NODE], main, takesOver))
+    if (constructing.effects > (name === '' ? 0 : effects)) initial.set(object, dataOf(object))
+    const plan = (rootPlans[token - NODE] ??= rootPlanOf(shapes[token - NODE] ?? NO_SHAPE, object, takesOver))
     const former = takesOver ? plan.make() : object
-    if (takesOver && !(former instanceof Lost)) formers.set(name, former)
+    if (takesOver) formers.set(name, former)
     add(former, plan, object)
   }
+  const schedules: readonly Schedule[] = header.hasSchedules ? Object(read()) : []
+  const timerFields: [Fields, Key][] = []
   for (let index = 0; index < nodes.length; index++) {
     const plan = nodePlans[index]
-    let node = nodes[index]
-    if (plan === undefined || node === undefined) break
-    if (node instanceof Lost) {
-      hasLost = true
-      node = Object(SHELLS[plan.kind]())
-    }
-    const fields: Fields = Object(node)
-    if (plan.kind !== 'Object') fillItems(fields, plan, plan.kind === 'Error' ? 0 : next(), read)
-    const { keys } = plan
+    if (plan === undefined) break
+    const node = (plan.isLost ? undefined : nodes[index]) ?? SHELLS[plan.kind]()
+    if (plan.kind !== 'Object' && plan.kind !== 'Error') fillItems(node, next(), read)
+    const { keys, ways } = plan
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i]
       const value = read()
       if (key === undefined) continue
-      if (plan.isConstructed || key === '__proto__') assign(fields, key, value)
-      else fields[key] = value
+      const way = ways[i]
+      if (way !== 'put') fill(node, key, value, way)
+      else {
+        node[key] = value
+        if (typeof value === 'number' && value >= 2 ** 48 && endedTimers.has(value)) timerFields.push([node, key])
+      }
     }
   }
-  if (hasLost) refuseLost(takesOver ? formers : objects)
-  for (const [name, former] of formers) takeOver(objectNamed(name), former)
-  if (header.timers > 0 && !takesOver)
-    log(`the upgrade has ended ${header.timers} timers that calls had set; a method upgraded(former) can set them again from fields`)
+  return { formers, schedules, timerFields, hasChanged: () => [...initial].some(([object, data]) => !areAlike(data, dataOf(object))) }
+}
+
+function dataOf(object: Fields): readonly unknown[] {
+  return contentsOf([...Object.values(object), ...privateKeysOf(object).map((key) => object[key])], object)
+}
+
+function fill(node: Fields, key: Key, value: unknown, way: Way | undefined): void {
+  if (way === 'assign') assign(node, key, value)
+  // A setter may copy its value, which is still empty.
+  else if (way === 'setter') whenFilled.push(() => void (node[key] = value))
+  else define(node, key, value, way !== 'hide')
 }
 
 function nextPart(): unknown[] {
@@ -160,9 +193,10 @@ function nextPart(): unknown[] {
   throw new Error('the former program is no class, so its state cannot be carried to one')
 }
 
-function fillItems(node: object, { isConstructed }: Plan, count: number, read: () => unknown): void {
+/** The items take the place of those that a constructor has added. */
+function fillItems(node: object, count: number, read: () => unknown): void {
   if (Array.isArray(node)) {
-    if (isConstructed) node.length = 0
+    if (node.length > 0) node.length = 0
     for (let i = 0; i < count; i++) {
       const item = read()
       if (item instanceof Holes) {
@@ -173,91 +207,10 @@ function fillItems(node: object, { isConstructed }: Plan, count: number, read: (
       node[i] = item
     }
   } else if (node instanceof Map) {
-    if (isConstructed) Map.prototype.clear.call(node)
+    Map.prototype.clear.call(node)
     for (let i = 0; i < count; i++) Map.prototype.set.call(node, read(), read())
   } else if (node instanceof Set) {
-    if (isConstructed) Set.prototype.clear.call(node)
+    Set.prototype.clear.call(node)
     for (let i = 0; i < count; i++) Set.prototype.add.call(node, read())
   } else if (count > 0) throw new Error('the new class no longer extends the collection whose items the former one had')
-}
-
-function assign(object: Fields, key: Key, value: unknown): void {
-  // The id of a timer that the new constructor has set is worth more than that of one which has ended.
-  if (typeof value === 'number' && isTimer(object[key])) return
-  if (key === '__proto__') Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })
-  else object[key] = value
-}
-
-/** Calls `upgraded(former)`, and then carries the fields that it has neither looked at nor set. */
-function takeOver(object: Fields, former: Fields): void {
-  const keys = new Map(privateKeysOf(object).map((key) => [key.description, key]))
-  const untouched = new Map<Key, unknown>(Object.keys(former).map((name) => [name, object[keys.get(name) ?? name]]))
-  const watched = new Proxy(former, { get: (target, name) => (untouched.delete(name), target[name]) })
-  const result: unknown = Reflect.apply(Object(object['upgraded']), object, [
-    Object.getPrototypeOf(former) === Object.prototype ? watched : former,
-  ])
-  if (result instanceof Promise) throw new Error('upgraded(former) must not be async, since an error in it has to fail the upgrade')
-  for (const [name, fresh] of untouched) {
-    const key = keys.get(String(name)) ?? name
-    if (!Object.hasOwn(former, name) || !Object.is(object[key], fresh)) continue
-    if (String(name).startsWith('#') && key === name)
-      throw new Error(`upgraded(former) has left former['${String(name)}'] behind; take it, or delete it`)
-    assign(object, key, former[name])
-  }
-}
-
-function rootPlanOf([kind, , keys]: Shape = ['Object', '', []], main: Fields, takesOver: boolean): Plan {
-  const make = (): Fields => Object(SHELLS[kind]())
-  if (!takesOver) return { kind, make, keys: keysIn(main, keys), isConstructed: true }
-  const transient = transientOf(Reflect.getPrototypeOf(main))
-  return {
-    kind,
-    make,
-    keys: keys.map((key) => (transient.has(String(key)) || isMark(key) ? undefined : String(key))),
-    isConstructed: false,
-  }
-}
-
-function planOf([kind, name, keys]: Shape = ['Object', '', []]): Plan {
-  const plan = { kind, keys: keys.map(String), isConstructed: false }
-  const shell = SHELLS[kind]
-  if (name === '') return { ...plan, make: Object(shell) }
-  const Class = name === null ? undefined : classes.get(name)
-  const prototype = name === null ? null : (Class ?? (name === FEED ? Feed : ERRORS.find((one) => one.name === name)))?.prototype
-  if (prototype === undefined) return { ...plan, make: () => new Lost(`an instance of ${name}`, `export the class as ${name}, or `) }
-  // Only its constructor can give an object its #private members and its transient fields.
-  if (Class !== undefined && (keys.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0)) {
-    const make = (): Fields => construct(Class, String(name))
-    return { kind, make, keys: keysIn(make(), keys), isConstructed: true }
-  }
-  return { ...plan, make: kind === 'Object' ? () => Object.create(prototype) : () => Object.setPrototypeOf(shell(), prototype) }
-}
-
-function isMark(key: Shape[2][number]): boolean {
-  return typeof key !== 'string' && !key[0].startsWith('#')
-}
-
-function construct(Class: Class, name: string): Fields {
-  try {
-    return new Class()
-  } catch (cause) {
-    throw new Error(`${name} has #private or transient members, so an upgrade needs \`new ${name}()\` to work without arguments`, { cause })
-  }
-}
-
-/** The keys of an object of the new class that take the former values. */
-function keysIn(sample: Fields, keys: Shape[2]): (Key | undefined)[] {
-  const transient = transientOf(Reflect.getPrototypeOf(sample))
-  const unused = privateKeysOf(sample)
-  return keys.map((key) => {
-    const name = String(key)
-    if (transient.has(name) || isMark(key)) return undefined
-    if (typeof key === 'string') return key
-    // A class and its parent can each have a field of one name. They come in the same order in both programs.
-    const index = unused.findIndex(({ description }) => description === name)
-    if (index >= 0) return unused.splice(index, 1)[0]
-    throw new Error(
-      `the new class lacks the field ${name} of ${sample.constructor.name}; declare it, or drop it with \`static transient = ['${name}']\``,
-    )
-  })
 }

@@ -1,15 +1,19 @@
 // What `leave` gives to `enter`. A program keeps the `leave` that it was built with, so `enter` must read every version of this.
 //
 // The state is one stream of tokens, cut into parts that are each a JSON list after the letter J. The letter + marks a piece of a part that
-// the next one continues. The stream is the header, the name and a value of each object, and then the content of every node
+// the next one continues. The stream is the header, the name and a value of each object, the schedules, and then the content of every node
 // in the order of their first mention. So no step recurses, no part is large, and what was shared stays shared.
 //
 // A value is a string, a truth value or null as itself, or a number that says what follows. The numbers from NODE on mention a new node
 // of that shape. The content of a node is its length and items if it has any, and then the values of its shape's keys.
+//
+// Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that.
+import type { UpgradeWork } from '@dwcp/interface'
 import { host, PRIVATE_KEYS } from '../host.js'
 import type { Fields } from '../objects.js'
+import type { Order } from '../outbox.js'
 
-export const VERSION = 1
+export const VERSION = 2
 
 /** In an array, at its first hole: a count, and as many pairs of an index and a value, in place of the remaining items. */
 export const HOLES = -1
@@ -31,7 +35,27 @@ export const NODE = 8
 export type Kind = 'Object' | 'Array' | 'Map' | 'Set' | 'Error'
 
 /** `name` is that of the class: '' for the kind's own and null for none. A key of a #private field is a list of its name. */
-export type Shape = readonly [kind: Kind, name: string | null, keys: readonly (string | readonly [string])[]]
+export type Shape = readonly [kind: Kind, name: string | null, keys: readonly (string | readonly [string])[], more?: ShapeDetails]
+
+export interface ShapeDetails {
+  /** The keys that are not enumerable. */
+  readonly hidden?: readonly string[]
+  /** What the one object of this shape is made from, if its class is in SEALED. */
+  readonly sealed?: readonly unknown[] | undefined
+}
+
+/** What was under way. The first programs did not write it, and left only when they had no calls and effects. */
+export interface Work {
+  readonly timerIds: readonly number[]
+  /** Without those that a constructor has set. */
+  readonly timers: readonly UpgradeWork[]
+  /** A call is working if it has a timer or an effect. Any other waits for what somebody else does. */
+  readonly calls: readonly { readonly ticket: number | undefined; readonly method: string; readonly isWorking: boolean }[]
+  /** Their bodies are in base64. */
+  readonly effects: readonly (Omit<Order, 'body'> & { readonly body: string; readonly method: string; readonly isSent: boolean })[]
+  readonly methodsOfConstructors: readonly string[]
+  readonly fieldsOfSetUp: readonly string[] | undefined
+}
 
 export interface Header {
   readonly version: number
@@ -40,6 +64,9 @@ export interface Header {
   readonly objects: number
   /** How many timers are left behind. */
   readonly timers: number
+  /** Whether a list of schedules follows the objects, as one value. */
+  readonly hasSchedules?: boolean
+  readonly work?: Work
 }
 
 /** No export can have this name. */

@@ -1,9 +1,8 @@
 import { Feed } from '../../src/feed.js'
-import { countUnderWay } from '../calls.js'
 import { ANSWER, CLASS_OF, host } from '../host.js'
 import { classes, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
-import { timersOfCalls } from '../timers.js'
+import { allSchedules } from '../schedules.js'
 import {
   AGAIN,
   BIG_INT,
@@ -23,7 +22,8 @@ import {
   UNDEFINED,
   VERSION,
 } from './format.js'
-import { LEAF_NAMES, LEAVES } from './leaves.js'
+import { LEAF_NAMES, LEAVES, SEALED } from './leaves.js'
+import { describeWork } from './work.js'
 
 type Key = string | symbol
 
@@ -33,6 +33,8 @@ interface Family {
   readonly name: string | null
   readonly leaf: string | undefined
   readonly lost: string | undefined
+  /** Gives the data of an object whose class is in SEALED. */
+  readonly split: ((value: never) => readonly unknown[]) | undefined
   readonly privateKeys: readonly symbol[]
   readonly transient: ReadonlySet<unknown>
   readonly layouts: Map<string, Layout>
@@ -45,6 +47,8 @@ interface Layout {
   /** All keys of the object, and those that are written. */
   readonly own: readonly Key[]
   readonly keys: readonly Key[]
+  /** How many of its keys are enumerable. */
+  readonly shown: number
 }
 
 const PART_TOKENS = 8192
@@ -55,7 +59,6 @@ const KINDS: readonly Kind[] = ['Array', 'Map', 'Set', 'Error']
 
 /** Writes the fields of all objects for the next program. The engine is slow, so the loops here are plain. */
 export function leave(): void {
-  if (countUnderWay(0) > 0) throw new Error(`${countUnderWay(0)} calls and effects are under way`)
   const families = new Map<unknown, Family>()
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
@@ -117,7 +120,9 @@ export function leave(): void {
       seen.set(value, mentioned++)
       return
     }
-    const layout = family.lost === undefined ? layoutOf(value, family) : undefined
+    const sealed: unknown[] | undefined = family.split && Reflect.apply(family.split, undefined, [value])
+    if (sealed?.length === 0) return void tokens.push(LOST, `a ${family.name} that is not extractable`)
+    const layout = family.lost === undefined ? layoutOf(value, family, sealed) : undefined
     if (layout === undefined) return void tokens.push(LOST, family.lost ?? 'an object with a symbol as a key')
     tokens.push(layout.token)
     seen.set(value, mentioned++)
@@ -125,34 +130,45 @@ export function leave(): void {
     layouts.push(layout)
   }
 
-  function layoutOf(value: Fields, family: Family): Layout | undefined {
+  function layoutOf(value: Fields, family: Family, sealed?: unknown[]): Layout | undefined {
     const { last } = family
     let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
-    if (last?.own.length === own.length) {
+    const shown = family.kind === 'Array' || own.length === 0 ? own.length : Object.keys(value).length
+    if (last?.own.length === own.length && last.shown === shown && shown === own.length && sealed === undefined) {
       let same = 0
       while (same < own.length && own[same] === last.own[same]) same++
       if (same === own.length) return last
     }
     if (own.some((key) => typeof key === 'symbol')) return undefined
-    const signature = JSON.stringify(own)
+    const hidden = shown === own.length ? [] : own.filter((key) => !Object.prototype.propertyIsEnumerable.call(value, key)).map(String)
+    // The engine keeps the stack of an error behind a getter.
+    const unlisted = family.kind === 'Error' && !own.includes('stack') ? ['stack'] : []
+    const signature = JSON.stringify([own, hidden, sealed])
     family.last = family.layouts.get(signature)
     if (family.last !== undefined) return family.last
-    const keys = [...own, ...family.privateKeys].filter((key) => !family.transient.has(typeof key === 'string' ? key : key.description))
-    const shape: Shape = [family.kind, family.name, keys.map((key) => (typeof key === 'string' ? key : [key.description ?? '']))]
+    const keys = [...own, ...unlisted, ...family.privateKeys].filter(
+      (key) => !family.transient.has(typeof key === 'string' ? key : key.description),
+    )
+    const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
+    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed }]
     tokens.push(SHAPE, shape)
-    family.last = { token: NODE + shapes++, kind: family.kind, own, keys }
+    family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown }
     family.layouts.set(signature, family.last)
     return family.last
   }
 
   const { incarnation, lastId } = numbering
-  const header: Header = { version: VERSION, incarnation, lastId, objects: objects.size, timers: timersOfCalls() }
+  const [work, schedules] = [describeWork(), allSchedules()]
+  const version = schedules.length + work.calls.length + work.effects.length > 0 ? VERSION : 1
+  const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
+  const header: Header = { version, incarnation, lastId, objects: objects.size, timers, hasSchedules: schedules.length > 0, work }
   tokens.push(header)
   objects.forEach((object, name) => {
     tokens.push(name)
     write(object)
   })
+  if (header.hasSchedules) write(schedules)
   for (let index = 0; index < nodes.length; index++) {
     const node = nodes[index]
     const layout = layouts[index]
@@ -181,14 +197,16 @@ function familyOf(value: Fields, prototype: object | null): Family {
   const base = BASES.findIndex((Base) => value instanceof Base)
   const kind = KINDS[base] ?? 'Object'
   const isOwn = prototype === (BASES[base] ?? Object).prototype
-  const name = prototype === null ? null : isOwn ? '' : nameOf(prototype)
+  const [sealedName, sealed] = [...SEALED].find(([, one]) => one.prototype === prototype) ?? []
+  const name = sealed ? String(sealedName) : prototype === null ? null : isOwn ? '' : nameOf(prototype)
   // Only an ordinary object keeps all that it has in its keys. A promise or a WeakMap does not.
-  const isOrdinary = kind !== 'Object' || isOwn || host(CLASS_OF, value) === host(CLASS_OF, {})
+  const isOrdinary = kind !== 'Object' || sealed !== undefined || isOwn || host(CLASS_OF, value) === host(CLASS_OF, {})
   return {
     kind,
     name: name ?? null,
     leaf: LEAF_NAMES.get(prototype),
     lost: name === undefined ? 'an object whose prototype belongs to no class' : isOrdinary ? undefined : `a ${name}`,
+    split: sealed?.split,
     privateKeys: privateKeysOf(value),
     transient: transientOf(prototype),
     layouts: new Map(),

@@ -1,5 +1,8 @@
 // The built-in objects that refer to nothing, but for a view to its buffer. Each is written as the list from which it is made again.
+import type { webcrypto } from 'node:crypto'
+import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
+import { lose } from './lost.js'
 
 interface Leaf {
   readonly split: (value: never) => readonly unknown[]
@@ -41,8 +44,8 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
     'ArrayBuffer',
     ArrayBuffer.prototype,
     {
-      split: (buffer: ArrayBuffer) => [Reflect.get(Uint8Array.prototype, 'toBase64').call(new Uint8Array(buffer))],
-      make: (text: string) => Reflect.get(Uint8Array, 'fromBase64')(text).buffer,
+      split: (buffer: ArrayBuffer) => [toBase64(new Uint8Array(buffer))],
+      make: (text: string) => fromBase64(text).buffer,
     },
   ],
   [
@@ -58,3 +61,39 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
 
 export const LEAF_NAMES: ReadonlyMap<unknown, string> = new Map(KINDS.map(([name, prototype]) => [prototype, name]))
 export const LEAVES: ReadonlyMap<unknown, Leaf> = new Map(KINDS.map(([name, , leaf]) => [name, leaf]))
+
+/**
+ * The built-in objects that keep their data out of reach, by the names of their classes. Each is made from a list of JSON in its shape,
+ * so that an older program refuses it by name. An empty list says that the object does not give its data.
+ */
+export const SEALED: ReadonlyMap<unknown, Leaf & { readonly prototype: unknown }> = new Map([
+  [
+    'DOMException',
+    {
+      prototype: DOMException.prototype,
+      split: ({ message, name }: DOMException) => [message, name],
+      make: (message: string, name: string) => new DOMException(message, name),
+    },
+  ],
+  ['CryptoKey', { prototype: Reflect.get(globalThis, 'CryptoKey').prototype, split: splitKey, make: makeKey }],
+])
+
+export function toBase64(bytes: Uint8Array): string {
+  return Reflect.get(Uint8Array.prototype, 'toBase64').call(bytes)
+}
+
+export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  return Reflect.get(Uint8Array, 'fromBase64')(text)
+}
+
+/** The engine's `crypto.subtle` has done its work when it returns, so its promises need no waiting. */
+function splitKey(key: webcrypto.CryptoKey): unknown[] {
+  const format = ({ secret: 'raw', private: 'pkcs8', public: 'spki' } as const)[key.type]
+  const bytes = key.extractable ? host(RESULT_OF, crypto.subtle.exportKey(format, key)) : undefined
+  return bytes instanceof ArrayBuffer ? [format, toBase64(new Uint8Array(bytes)), key.algorithm, key.usages] : []
+}
+
+function makeKey(format: 'raw', text: string, algorithm: webcrypto.KeyAlgorithm, usages: webcrypto.KeyUsage[]): object {
+  const key = host(RESULT_OF, crypto.subtle.importKey(format, fromBase64(text), algorithm, true, usages))
+  return key === undefined ? lose(`a CryptoKey for ${algorithm.name}`) : Object(key)
+}

@@ -1,15 +1,27 @@
 import type { Fields } from '../objects.js'
 import { privateKeysOf } from './format.js'
 
-/** Stands where something could not be carried. */
+/** Stands where something could not be carried. `upgraded` may delete or replace it, and any other use fails the upgrade. */
 export class Lost {
-  readonly what: string
-  readonly remedy: string
+  declare private readonly brand: never
+}
 
-  constructor(what: string, remedy = '') {
-    this.what = what
-    this.remedy = remedy
+/** Code has looked into a {@link Lost}. */
+export class UseOfLost extends Error {}
+
+const reasons = new Map<unknown, { readonly what: string; readonly remedy: string }>()
+
+export function lose(what: string, remedy = ''): Fields {
+  const refuse = (): never => {
+    throw new UseOfLost(`the new code has used ${what}, which an upgrade cannot carry`)
   }
+  const lost: Fields = Object(new Proxy(new Lost(), { get: refuse, set: refuse, has: refuse, ownKeys: refuse }))
+  reasons.set(lost, { what, remedy })
+  return lost
+}
+
+export function hasLost(): boolean {
+  return reasons.size > 0
 }
 
 interface Step {
@@ -33,17 +45,19 @@ export function refuseLost(fieldsByObject: Iterable<readonly [string, Fields]>):
   const found = new Map<string, string>()
   for (const step of steps) {
     const { value } = step
-    if (value instanceof Lost) {
+    const reason = reasons.get(value)
+    if (reason !== undefined) {
       const [object, field = '', ...rest] = pathOf(step)
       const place = `this${field}${rest.join('')}${object === '' ? '' : ` of the object ${JSON.stringify(object)}`}`
-      const remedy = `${value.remedy}let it begin afresh with \`static transient = ['${field.slice(1)}']\``
-      if (!found.has(field)) found.set(field, `${place} is ${value.what}, which an upgrade cannot carry; in the new class, ${remedy}`)
+      const remedy = `${reason.remedy}remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${field.slice(1)}']\``
+      if (!found.has(field)) found.set(field, `${place} is ${reason.what}, which an upgrade cannot carry; in the new class, ${remedy}`)
       if (found.size === MOST_NAMED) break
     } else if (!ArrayBuffer.isView(value)) {
       for (const [key, child] of childrenOf(Object(value))) reach(child, key, step)
     }
   }
   if (found.size > 0) throw new Error([...found.values()].join('\n'))
+  reasons.clear()
 }
 
 function* childrenOf(value: Fields): Iterable<readonly [string, unknown]> {
@@ -54,7 +68,8 @@ function* childrenOf(value: Fields): Iterable<readonly [string, unknown]> {
       yield [`.get(${typeof key === 'string' || typeof key === 'number' ? JSON.stringify(key).slice(0, 40) : '…'})`, item]
     }
   }
-  for (const key of Object.getOwnPropertyNames(value)) yield [Array.isArray(value) ? `[${key}]` : `.${key}`, value[key]]
+  for (const key of Object.getOwnPropertyNames(value))
+    yield [Array.isArray(value) ? `[${key}]` : `.${key}`, Reflect.getOwnPropertyDescriptor(value, key)?.value]
   for (const key of privateKeysOf(value)) yield [`.${key.description}`, value[key]]
 }
 

@@ -54,7 +54,9 @@ const runtime: Plugin = {
   setup(build) {
     // The runtime has these already, so they resolve wherever the user's file lies.
     build.onResolve({ filter: /^(@dwcp\/(core\/)?|dwcp\/)program$/ }, () => ({ path: 'program', namespace: 'dwcp' }))
-    build.onLoad({ filter: /./, namespace: 'dwcp' }, () => ({ contents: 'export const { Feed, effects, program } = $dwcp.api' }))
+    build.onLoad({ filter: /./, namespace: 'dwcp' }, () => ({
+      contents: 'export const { Feed, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
+    }))
   },
 }
 

@@ -59,6 +59,9 @@ export function customSection(module: Uint8Array, name: string): Uint8Array | un
 /** The request that gives a revived class the note with which it has failed. */
 export const trapNotice = (note: string): Uint8Array => Buffer.from(`!["trapped"]\0${note}`)
 
+/** The request that tells a class how far to make way for an upgrade. It holds for a second. */
+export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(`!["drain",${stage}]`)
+
 function hasLaterImports(module: Uint8Array): boolean {
   const [imports] = sectionsOf(module, SECTION.import)
   for (let left = imports?.count() ?? 0; imports && left > 0; left--) {

@@ -82,6 +82,8 @@ export class Program {
   /** The capacity that was too small for the next request, and in how many idle slices the program has offered it. */
   #blocked: { readonly capacityBytes: number; slices: number } | undefined
   #hasDeclined = false
+  /** What a class has replied in `enter`. */
+  #entered: Uint8Array | undefined
   /** Takes the replies during `leave`. */
   #leaving: ByteWriter | undefined
   /** The parts that `receive` gives during an upgrade, the next one last. */
@@ -189,11 +191,15 @@ export class Program {
     return parts.finish()
   }
 
-  /** Lets a new program take over the clock, the clients and what `leave` gave. @throws `ERR_WORKLOAD_TRAPPED` */
-  enter(former: HostState, parts: Uint8Array): void {
+  /**
+   * Lets a new program take over the clock, the clients and what `leave` gave. A class may answer the requests that the former one held.
+   *
+   * @returns what a class has replied, which is its report.
+   * @throws `ERR_WORKLOAD_TRAPPED`
+   */
+  enter(former: HostState, parts: Uint8Array): Uint8Array | undefined {
     const { globals, memoryPages, secret } = this.state(0, 1)
     this.restore({ ...former, globals, memoryPages, ...(secret && { secret }), begun: false, more: true })
-    this.#clientRequests.dropHeld()
     if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now())
     const reader = new ByteReader(parts, (reason) => invalidState(reason))
     const entering: Uint8Array[] = []
@@ -205,7 +211,9 @@ export class Program {
       this.#call('enter')
       if (this.#entering.length > 0) throw new Error(`it has not received ${this.#entering.length} parts of the former program's state`)
     }, 'enter')
+    this.#clientRequests.dropHeld()
     this.#entering = undefined
+    return this.#entered
   }
 
   /** Grows the memory to at least `pages` pages of 64 KiB. Throws RangeError past the maximum. */
@@ -284,7 +292,8 @@ export class Program {
       hold: () => this.#hold(),
       answer: (ticket: number, pointer: number, lengthBytes: number) => {
         const bytes = this.#replyAt(pointer >>> 0, lengthBytes >>> 0)
-        if (this.#entering === undefined) this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
+        if (this.#entering === undefined || (this.isClass && !this.#leaving))
+          this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
       },
       note: (pointer: number, lengthBytes: number) => {
         const { buffer, byteOffset, length } = this.#view(pointer >>> 0, Math.min(lengthBytes >>> 0, MAX_SUSPECT_BYTES))
@@ -331,7 +340,7 @@ export class Program {
 
   #reply(bytes: Uint8Array): void {
     if (this.#entering === undefined) return this.#answer(this.#clientRequests.reply(bytes.slice()))
-    if (this.#leaving === undefined) return
+    if (this.#leaving === undefined) return void (this.#entered = this.isClass ? bytes.slice() : undefined)
     const maxBytes = this.#module.maximumPages * WASM_PAGE_BYTES
     if (this.#leaving.length + bytes.length > maxBytes) throw new RangeError(`its state has more than ${maxBytes} bytes`)
     this.#leaving.varint(bytes.length).raw(bytes)

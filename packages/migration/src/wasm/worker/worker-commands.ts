@@ -227,22 +227,23 @@ export class WorkerWorkload {
     },
     hold: (isHeld: boolean): void => this.#require(this.#loop).hold(isHeld),
     revive: (): void => this.#require(this.#recorder).revive(),
-    /** Gives how much work the program has under way, and stops it if there is none. */
-    stopUnlessBusy: (): number => {
+    /** Gives how much work the program has under way, and stops it if there is none, or if told to stop it anyway. */
+    stopUnlessBusy: (anyway?: boolean): number => {
       // A program that has trapped must not be called again.
       this.#require(this.#recorder).state()
       const busy = this.#require(this.#program).busy()
-      if (busy === 0) this.#require(this.#loop).stop()
+      if (busy === 0 || anyway) this.#require(this.#loop).stop()
       return busy
     },
     leave: (): LeftState => {
       const { refused } = this.#require(this.#recorder).retire()
       return { refused, parts: this.#require(this.#program).leave(), host: this.#hostState() }
     },
-    enter: ({ host, parts }: LeftState): void => {
+    enter: ({ host, parts }: LeftState): Uint8Array | undefined => {
       const program = this.#require(this.#program)
-      program.enter(host, parts)
+      const reply = program.enter(host, parts)
       this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : host.sinceMs)
+      return reply
     },
   }
 

@@ -1,0 +1,36 @@
+/** A number of timers, calls or effects that one method has begun. @public */
+export interface UpgradeWork {
+  /** It is `constructor` for what follows from one, and empty where the former program is too old to say. */
+  readonly method: string
+  readonly count: number
+}
+
+/**
+ * What an upgrade has done to a class. The lists of fields cover all objects, so a field can be in several. Each has at most 100 names.
+ *
+ * @public
+ */
+export interface UpgradeReport {
+  /** How many objects were carried. */
+  readonly objects: number
+  /** The fields that have their former values. */
+  readonly kept: readonly string[]
+  /** The fields that only the new class has. */
+  readonly added: readonly string[]
+  /** The fields that `upgraded` has read and given another value. */
+  readonly changed: readonly string[]
+  /** The fields whose former values are gone. */
+  readonly dropped: readonly string[]
+  /** The `transient` fields, which begin afresh at each upgrade. */
+  readonly transient: readonly string[]
+  /** The schedules that go on, by the method that they run. */
+  readonly keptSchedules: readonly UpgradeWork[]
+  /** The timers of `setTimeout` and `setInterval` that never fire. Those that a constructor sets again are left out. */
+  readonly endedTimers: readonly UpgradeWork[]
+  /** The calls that were still waiting. Their callers get `ERR_PROGRAM_INTERRUPTED`. */
+  readonly endedCalls: readonly UpgradeWork[]
+  /** The effects that are still carried out, although the code that waited for their results has ended. */
+  readonly unawaitedEffects: readonly UpgradeWork[]
+  /** What has lost no state, but may not be what the author meant. */
+  readonly warnings: readonly string[]
+}

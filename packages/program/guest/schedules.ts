@@ -1,0 +1,113 @@
+// Timers that name a method and hold only data, so that an upgrade can carry them. src/schedule.ts has what users see of them.
+import { readValue, writeValue } from '../src/messages/values.js'
+import type { ScheduledCall } from '../src/schedule.js'
+import { answer, checkStarted, type Held, refuse, turn, whenDone } from './calls.js'
+import { isObject } from './contents.js'
+import { constructing } from './set-up.js'
+import { addTimer, dropTimer, type Timer } from './timers.js'
+
+/** A schedule as an upgrade carries it. */
+export interface Schedule {
+  readonly target: object
+  readonly id: string
+  readonly method: string
+  /** As {@link writeValue} gives them. */
+  readonly args: string
+  readonly dueMs: number
+  readonly everyMs: number | undefined
+  readonly isOfConstructor: boolean
+}
+
+const OPTIONS = ['at', 'afterMs', 'everyMs', 'args', 'id']
+const LATEST_MS = 8.64e15
+const MAX_ID_LENGTH = 1024
+
+const byTarget = new Map<unknown, Map<unknown, { readonly schedule: Schedule; readonly timer: Timer }>>()
+
+/** The methods that constructors have scheduled. After an upgrade a constructor does not schedule those again. */
+export const methodsOfConstructors: Set<string> = new Set()
+
+export function schedule(target: unknown, method: unknown, options: unknown): string {
+  checkStarted('schedule')
+  if (!isObject(target)) throw new TypeError('schedule needs the object first, as in schedule(this, "remind", { afterMs: 1000 })')
+  if (typeof method !== 'string' || !hasMethod(target, method))
+    throw new TypeError(`schedule needs the name of a method, and the object has no method ${JSON.stringify(String(method))}`)
+  const given: Record<string, unknown> = Object(options)
+  const unknown = Object.keys(given).find((name) => !OPTIONS.includes(name))
+  if (unknown !== undefined) throw new TypeError(`schedule has no option ${unknown}; it has ${OPTIONS.join(', ')}`)
+  const { args = [], id = crypto.randomUUID() } = given
+  if (!Array.isArray(args)) throw new TypeError('args must be a list')
+  if (typeof id !== 'string' || id.length > MAX_ID_LENGTH) throw new TypeError(`id must be a string of at most ${MAX_ID_LENGTH} characters`)
+  const isOfConstructor = constructing.depth > 0
+  setSchedule({ target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor })
+  if (isOfConstructor) methodsOfConstructors.add(method)
+  return id
+}
+
+export function schedules(target: unknown): ScheduledCall[] {
+  return [...(byTarget.get(target)?.values() ?? [])]
+    .toSorted((one, other) => one.timer.dueMs - other.timer.dueMs)
+    .map(({ schedule: { id, method, args, everyMs }, timer }) => ({
+      id,
+      method,
+      args: Object(readValue(args)),
+      at: new Date(timer.dueMs),
+      ...(everyMs !== undefined && { everyMs }),
+    }))
+}
+
+export function unschedule(target: unknown, id: unknown): boolean {
+  if (!isObject(target)) throw new TypeError('unschedule needs the object first, as in unschedule(this, id)')
+  const found = byTarget.get(target)?.get(id)
+  if (found !== undefined) dropTimer(found.timer.id)
+  return found !== undefined
+}
+
+/** Takes the place of the target's schedule with the same id. */
+export function setSchedule(entry: Schedule): void {
+  const { target, id, dueMs, everyMs } = entry
+  unschedule(target, id)
+  const forget = (): void => {
+    byTarget.get(target)?.delete(id)
+    if (byTarget.get(target)?.size === 0) byTarget.delete(target)
+  }
+  const run = (): void => {
+    if (everyMs === undefined) forget()
+    carryOut(entry)
+  }
+  const timer = addTimer(run, { owner: 'schedule', dueMs, everyMs, onDropped: forget })
+  byTarget.set(target, (byTarget.get(target) ?? new Map()).set(id, { schedule: entry, timer }))
+}
+
+export function allSchedules(): Schedule[] {
+  return [...byTarget.values()].flatMap((ofTarget) => [...ofTarget.values()].map((one) => ({ ...one.schedule, dueMs: one.timer.dueMs })))
+}
+
+export function hasMethod(target: object, method: string): boolean {
+  return !(method in Object.prototype) && typeof Reflect.get(target, method) === 'function'
+}
+
+/** It is a call that nobody waits for, so an upgrade waits for its end, and its error is logged. */
+function carryOut({ target, method, args }: Schedule): void {
+  const held: Held = { ticket: undefined, method, route: '', isAnswered: false }
+  turn.call = held
+  try {
+    whenDone(held, Reflect.apply(Reflect.get(target, method), target, Object(readValue(args))), () => answer(held, 'J'))
+  } catch (thrown) {
+    refuse(held, thrown)
+  }
+}
+
+function timesOf({ at, afterMs, everyMs }: Record<string, unknown>): Pick<Schedule, 'dueMs' | 'everyMs'> {
+  if (at !== undefined && afterMs !== undefined) throw new TypeError('schedule takes at or afterMs, but not both')
+  if ((at ?? afterMs ?? everyMs) === undefined) throw new TypeError('schedule needs one of the options at, afterMs and everyMs')
+  const periodMs = everyMs === undefined ? undefined : checkMs('everyMs', everyMs, 1)
+  if (at !== undefined) return { dueMs: checkMs('at', at instanceof Date ? at.getTime() : at, -LATEST_MS), everyMs: periodMs }
+  return { dueMs: Date.now() + checkMs('afterMs', afterMs ?? periodMs, -LATEST_MS), everyMs: periodMs }
+}
+
+function checkMs(name: string, value: unknown, least: number): number {
+  if (typeof value === 'number' && value >= least && value <= LATEST_MS) return Math.ceil(value)
+  const wanted = `${name === 'at' ? 'a Date or ' : ''}a finite number of ms${least > 0 ? ` of at least ${least}` : ''}`
+  throw new RangeError(`${name} must be ${wanted}, and is ${typeof value === 'string' ? JSON.stringify(value) : String(value)}`)
+}

@@ -1,0 +1,120 @@
+// Decides, once for each shape, how its objects are made in the new program and where each of their values goes.
+import { Feed } from '../../src/feed.js'
+import { type Class, classes, type Fields } from '../objects.js'
+import { construct } from '../set-up.js'
+import { hasSetter, type Key, nameOfKey } from './fields.js'
+import { FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
+import { SEALED } from './leaves.js'
+import { lose } from './lost.js'
+import { noted } from './report.js'
+import { distinctNames } from './take-over.js'
+
+/** How a value gets into its field. `put` is the quickest, and `assign` is for an object whose constructor has run. */
+export type Way = 'put' | 'assign' | 'setter' | 'define' | 'hide'
+
+/** How the nodes of one shape are made and filled. */
+export interface Plan {
+  readonly kind: Kind
+  readonly make: () => Fields
+  /** Where each value goes. It is dropped where there is no key. */
+  readonly keys: readonly (Key | undefined)[]
+  readonly ways: readonly Way[]
+  /** Whether its objects cannot be carried. */
+  readonly isLost?: boolean
+}
+
+export const SHELLS: Readonly<Record<Kind, () => Fields>> = {
+  Object: () => ({}),
+  Array: () => Object([]),
+  Map: () => Object(new Map()),
+  Set: () => Object(new Set()),
+  Error: () => Object(new Error()),
+}
+
+const ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError, AggregateError]
+/** What the engine does not enumerate in an error. The first programs did not write that down. */
+const HIDDEN_IN_ERRORS = ['message', 'cause', 'stack', 'errors']
+
+/** The plan of an object that callers name. With `takesOver`, its values go into a `former`. */
+export function rootPlanOf([kind, , keys]: Shape, sample: Fields, takesOver: boolean): Plan {
+  const transient = transientOf(Reflect.getPrototypeOf(sample))
+  const names = distinctNames(keys.map(String)).filter((_, at) => !isMark(keys[at]))
+  const declared = [...Object.keys(sample), ...distinctNames(privateKeysOf(sample).map(nameOfKey)).filter((name) => name.startsWith('#'))]
+  const added = declared.filter((name) => !names.includes(name))
+  for (const name of added) noted[transient.has(name) ? 'transient' : 'added'].add(name)
+  for (const name of names) if (transient.has(name) || !takesOver) noted[transient.has(name) ? 'dropped' : 'kept'].add(name)
+  if (takesOver) {
+    const kept = distinctNames(keys.map(String)).map((name, at) => (transient.has(String(keys[at])) || isMark(keys[at]) ? undefined : name))
+    return { kind, make: SHELLS[kind], keys: kept, ways: kept.map((key) => (key === '__proto__' ? 'define' : 'put')) }
+  }
+  const plan = constructedPlan(kind, SHELLS[kind], sample, keys)
+  const strays = names.filter((name) => !name.startsWith('#') && !transient.has(name) && !(name in sample))
+  if (strays.length > 0 && added.some((name) => !transient.has(name)))
+    noted.warnings.add(
+      `the new class does not declare ${strays.join(', ')}; if a field has got another name, move its value in upgraded(former)`,
+    )
+  return plan
+}
+
+export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed } = {}]: Shape): Plan {
+  const keys = given.map(String)
+  const planFor = (make: () => Fields, sample?: object): Plan => {
+    const wayOf = (key: string): Way => (sample && hasSetter(sample, key) ? 'setter' : key === '__proto__' ? 'define' : 'put')
+    return { kind, make, keys, ways: keys.map((key) => (hidden.includes(key) ? 'hide' : wayOf(key))) }
+  }
+  const shell = SHELLS[kind]
+  const makeSealed = SEALED.get(name)?.make
+  if (sealed !== undefined && makeSealed !== undefined) return planFor(() => Reflect.apply(makeSealed, undefined, sealed))
+  if (name === '') return planFor(shell)
+  const Class = name === null ? undefined : classes.get(name)
+  const prototype = name === null ? null : (Class ?? (name === FEED ? Feed : ERRORS.find((one) => one.name === name)))?.prototype
+  if (prototype === undefined) return { ...planFor(() => loseInstance(String(name))), isLost: true }
+  // Only its constructor can give an object its #private members and its transient fields.
+  if (Class !== undefined && (given.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0)) {
+    const sample = constructInstance(Class, String(name))
+    const unused = [sample]
+    for (const key of keys) if (transientOf(prototype).has(key)) noted.dropped.add(`${name}.${key}`)
+    return constructedPlan(kind, () => unused.pop() ?? constructInstance(Class, String(name)), sample, given)
+  }
+  const make = kind === 'Object' ? () => Object.create(prototype) : () => Object.setPrototypeOf(shell(), prototype)
+  return planFor(make, Class && make())
+}
+
+function loseInstance(name: string): Fields {
+  if (name in globalThis) return lose(`a ${name} of a program that an older DWCP has built`)
+  const how = `export the class as ${name} (that of a library as in \`export const ${name} = make().constructor\`), or `
+  return lose(`an instance of ${name}`, how)
+}
+
+function isMark(key: Shape[2][number] | undefined): boolean {
+  return typeof key === 'object' && !key[0].startsWith('#')
+}
+
+function constructInstance(Class: Class, name: string): Fields {
+  try {
+    return construct(() => new Class())
+  } catch (cause) {
+    throw new Error(`${name} has #private or transient members, so an upgrade needs \`new ${name}()\` to work without arguments`, { cause })
+  }
+}
+
+function constructedPlan(kind: Kind, make: () => Fields, sample: Fields, given: Shape[2]): Plan {
+  const transient = transientOf(Reflect.getPrototypeOf(sample))
+  const unused = privateKeysOf(sample)
+  const keys = given.map((key) => {
+    const name = String(key)
+    if (transient.has(name) || isMark(key)) return undefined
+    if (typeof key === 'string') return key
+    // A class and its parent can each have a field of one name. They come in the same order in both programs.
+    const index = unused.findIndex(({ description }) => description === name)
+    if (index >= 0) return unused.splice(index, 1)[0]
+    throw new Error(
+      `the new class lacks the field ${name} of ${sample.constructor.name}; declare it, or drop it with \`static transient = ['${name}']\``,
+    )
+  })
+  const wayOf = (key: Key | undefined): Way => {
+    if (kind === 'Error' && HIDDEN_IN_ERRORS.includes(String(key))) return 'hide'
+    return key !== undefined && hasSetter(sample, key) ? 'setter' : 'assign'
+  }
+  return { kind, make, keys, ways: keys.map(wayOf) }
+}

@@ -1,0 +1,102 @@
+// What is under way when a program leaves: timers, schedules, calls and effects. An upgrade carries data and no code, so it carries
+// the schedules and the effects, ends the rest, and names it.
+import type { UpgradeReport } from '@dwcp/interface'
+import { type Held, Refusal, refuse, waiting } from '../calls.js'
+import { classes } from '../objects.js'
+import { continueNumbering, outbox } from '../outbox.js'
+import { allSchedules, hasMethod, methodsOfConstructors, type Schedule, setSchedule, unschedule } from '../schedules.js'
+import { constructing, fieldsOfSetUp } from '../set-up.js'
+import { timers } from '../timers.js'
+import type { Header, Work } from './format.js'
+import { fromBase64, toBase64 } from './leaves.js'
+import { countByMethod, noted } from './report.js'
+
+const methodOf = (call: Held | undefined): string => call?.method ?? 'constructor'
+
+/** Describes the work of the program that leaves. */
+export function describeWork(): Work {
+  const [set, effects] = [[...timers.values()], [...outbox.values()]]
+  const working = new Set([...set, ...effects].map(({ call }) => call))
+  return {
+    timerIds: set.filter(({ owner }) => owner === 'code' || owner === 'constructor').map(({ id }) => id),
+    timers: countByMethod(set.filter(({ owner }) => owner === 'code').map(({ call }) => ({ method: methodOf(call) }))),
+    calls: [...waiting].map((call) => ({ ticket: call.ticket, method: call.method, isWorking: working.has(call) })),
+    effects: effects.map(({ id, fields, body, lane, isSent, call }) => {
+      return { id, fields, body: toBase64(body), lane, isSent, method: methodOf(call) }
+    }),
+    methodsOfConstructors: [...methodsOfConstructors],
+    fieldsOfSetUp: fieldsOfSetUp(),
+  }
+}
+
+export function takeEffects({ incarnation, lastId, work }: Header): void {
+  const carried = (work?.effects ?? []).map((effect) => ({ ...effect, body: fromBase64(effect.body) }))
+  continueNumbering(incarnation, lastId, carried)
+}
+
+/** Sets the former schedules. What the former constructor has scheduled too may have run or been cancelled, so it is not set again. */
+export function takeSchedules(carried: readonly Schedule[], { work }: Header): void {
+  const repeated = new Map<object, Schedule[]>()
+  for (const fresh of allSchedules()) {
+    if (!work?.methodsOfConstructors.includes(fresh.method)) continue
+    unschedule(fresh.target, fresh.id)
+    repeated.set(fresh.target, [...(repeated.get(fresh.target) ?? []), fresh])
+  }
+  for (const former of carried) {
+    const twins = former.isOfConstructor ? repeated.get(former.target)?.filter(({ method }) => method === former.method) : []
+    const twin = twins?.length === 1 ? twins[0] : twins?.find(({ id }) => id === former.id)
+    // The period of a constructor's interval is part of the code.
+    if (twin?.everyMs === undefined || former.everyMs === undefined || twin.everyMs === former.everyMs) setSchedule(former)
+    else setSchedule({ ...former, everyMs: twin.everyMs, dueMs: Math.min(former.dueMs, twin.dueMs) })
+  }
+}
+
+export function checkSchedules(): void {
+  const missing = countByMethod(allSchedules().filter(({ target, method }) => !hasMethod(target, method)))
+  if (missing.length === 0) return
+  const names = missing.map(({ method, count }) => `${method} (${count})`).join(', ')
+  throw new Error(`the new code lacks methods that are scheduled: ${names}; keep them, or unschedule them in upgraded(former)`)
+}
+
+/**
+ * Fails if the new constructor waits for something, and what it does then would overwrite carried fields.
+ *
+ * @param hasChanged - Whether a carried field differs from what the constructor gave it.
+ */
+export function checkSetUp({ work }: Header, hasChanged: () => boolean): void {
+  const { effects, shortTimers, hasAsked } = constructing
+  if (hasAsked || effects + shortTimers === 0) return
+  const remedy = `import isUpgrading from '@dwcp/core/program', and begin that only \`if (!isUpgrading())\``
+  const written = work?.fieldsOfSetUp?.filter((name) => noted.kept.has(name) || noted.changed.has(name))
+  if (written !== undefined && written.length > 0) {
+    const what = `the constructor sets ${written.join(', ')} after it has waited, and would overwrite what the upgrade carries`
+    throw new Error(`${what}; ${remedy}, or list the fields in \`static transient\``)
+  }
+  if (effects === 0) return
+  // Nobody has seen where this result goes, and the class has no other place for it than the carried fields.
+  if (written === undefined && noted.added.size + noted.transient.size === 0 && hasChanged())
+    throw new Error(`the constructor begins an effect, whose result could overwrite ${[...noted.kept].slice(0, 20).join(', ')}; ${remedy}`)
+  noted.warnings.add(`the constructor has begun its effects again, with new idempotency keys; isUpgrading() lets it leave them out`)
+}
+
+/** Fails the calls that still waited, and says what has ended. */
+export function endWork({ timers: count, work }: Header): Pick<UpgradeReport, 'endedTimers' | 'endedCalls' | 'unawaitedEffects'> {
+  const message = 'an upgrade has ended this call while it waited; what it had done until then stays done'
+  const refusal = new Refusal('ERR_PROGRAM_INTERRUPTED', message)
+  for (const { ticket, method } of work?.calls ?? [])
+    if (ticket !== undefined) refuse({ ticket, method, route: '', isAnswered: false }, refusal)
+  if (work === undefined && count > 0)
+    noted.warnings.add('the former program is too old to name its timers, so a field may still hold the id of one that has ended')
+  return {
+    endedTimers: work?.timers ?? (count > 0 ? [{ method: '', count }] : []),
+    endedCalls: countByMethod(work?.calls ?? []),
+    unawaitedEffects: countByMethod(work?.effects ?? []),
+  }
+}
+
+/** The methods that are in the middle of their own work, and that the new class does not allow to be ended. */
+export function obstaclesOf({ work }: Header): string[] {
+  const allowed: unknown = Reflect.get(classes.get('default') ?? {}, 'interruptible')
+  const working = [...(work?.calls ?? []).filter(({ isWorking }) => isWorking), ...(work?.effects ?? []).filter(({ isSent }) => isSent)]
+  return countByMethod(working.filter(({ method }) => !(Array.isArray(allowed) && allowed.includes(method)))).map(({ method }) => method)
+}

@@ -2,7 +2,16 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { openWal } from '@dwcp/acp'
 import { Deferred, disposable, KeyedSerialQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, encodeEnding, type Grant, isDwcpError, SPOT_LABEL, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
+import {
+  DwcpError,
+  encodeEnding,
+  type Grant,
+  isDwcpError,
+  SPOT_LABEL,
+  type UpgradeReport,
+  type WorkloadId,
+  type WorkloadImage,
+} from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
   type CheckpointSummary,
@@ -15,6 +24,7 @@ import {
 } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
+import { logUpgrade } from '../programs/upgrade-reports.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { ForeignArrival } from '../workloads/handed-over.js'
 import { durableArrival } from './durable-arrival.js'
@@ -230,9 +240,11 @@ export class DurableWorkloads implements AsyncDisposable {
     })
   }
 
-  async upgrade(id: WorkloadId, module: Uint8Array): Promise<void> {
-    await this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
+  async upgrade(id: WorkloadId, module: Uint8Array): Promise<UpgradeReport | undefined> {
+    const report = await this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
     this.#parts.table.changed(id)
+    logUpgrade(this.#parts.logger, id, report)
+    return report
   }
 
   /** Ends a workload, and then deletes its files. @param only - Another workload of that name is left alone. */

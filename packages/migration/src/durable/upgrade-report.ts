@@ -1,4 +1,4 @@
-import type { Logger, UpgradeReport } from '@dwcp/interface'
+import type { UpgradeReport } from '@dwcp/interface'
 import * as v from 'valibot'
 
 /** What a class replies in `enter`. */
@@ -35,14 +35,4 @@ const EnteredSchema = v.pipe(
 export function readEntered(reply: Uint8Array | undefined): Entered | undefined {
   const read = v.safeParse(EnteredSchema, new TextDecoder().decode(reply))
   return read.success ? read.output : undefined
-}
-
-/** Logs an upgrade, as a warning if it has dropped or ended something. */
-export function logUpgrade(logger: Logger, workload: string, report: UpgradeReport | undefined): void {
-  const losses = report && [report.dropped, report.endedTimers, report.endedCalls, report.unawaitedEffects, report.warnings]
-  const filled = Object.entries(report ?? {}).filter(([, value]) => !Array.isArray(value) || value.length > 0)
-  logger[losses?.some(({ length }) => length > 0) ? 'warn' : 'info'](
-    { workload, ...Object.fromEntries(filled) },
-    'the program was upgraded',
-  )
 }

@@ -65,9 +65,12 @@ test('each operation of every package refuses a caller without a token, and each
 
 test('the client has the types of each operation that /openapi.json lists', async () => {
   const { paths } = (await (await fetch(`${api.url}/openapi.json`)).json()) as { paths: Record<string, { post: Route }> }
+  const previewed = node.operations.list().flatMap(({ hasPreview, name, role }) => (hasPreview && role ? name : []))
   const entries = Object.entries(paths).flatMap(([path, { post }]) => {
     if (path.includes('{')) return []
-    const [args, result] = [post.requestBody, post.responses[200]].map(({ content }) => typeOf(content['application/json'].schema))
+    const [args, result] = [post.requestBody, post.responses[200]].map(({ content: { 'application/json': json } }) =>
+      typeOf(previewed.includes(post.operationId) ? (json.schema.anyOf?.[0] ?? json.schema) : json.schema),
+    )
     return `  /** ${post.summary} */\n  '${post.operationId}': { args: ${args}; result: ${result} }\n`
   })
   await expect(`// This file is generated from /openapi.json by scripts/api-client.test.ts.
@@ -77,5 +80,22 @@ import type * as core from '@dwcp/core'
 // biome-ignore format: it is generated
 export interface ApiOperations {
 ${entries.join('')}}
-`).toMatchFileSnapshot(join(root, 'packages/gateway/src/client/api-operations.ts'))
+
+/** The operations whose result with \`dryRun\` is a \`DryRun\`. */
+// biome-ignore format: it is generated
+export type PreviewedOperation =
+${previewed.map((name) => `  | '${name}'\n`).join('')}`).toMatchFileSnapshot(join(root, 'packages/gateway/src/client/api-operations.ts'))
+})
+
+test('the clients know which arguments released nodes would ignore', async () => {
+  const rows = node.operations
+    .list()
+    .flatMap(({ name, newArguments }) => (newArguments ? `  '${name}': ['${newArguments.join("', '")}'],\n` : []))
+  await expect(`// This file is generated from the table of operations by scripts/api-client.test.ts.
+
+/** The arguments that nodes of a released version would ignore, by operation. */
+// biome-ignore format: it is generated
+export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+${rows.join('')}}
+`).toMatchFileSnapshot(join(root, 'packages/gateway/src/client/new-arguments.ts'))
 })

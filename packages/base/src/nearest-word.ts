@@ -19,3 +19,31 @@ function editDistance(word: string, known: string): number {
   }
   return row[known.length] ?? 0
 }
+
+/**
+ * Returns the known word that `word` probably stands for, or undefined if none is close. A word is close if it differs in letter case or
+ * separators, by a typing mistake, or by what follows its first three letters or more, as `timeout` does from `timeoutMs`.
+ */
+export function similarWord(word: string, known: readonly string[]): string | undefined {
+  const typed = lettersOf(word)
+  const distanceTo = (other: string): number => {
+    const [letters, shorter] = [lettersOf(other), Math.min(typed.length, lettersOf(other).length)]
+    const distance = isSwapOf(typed, letters) ? 1 : editDistance(typed, letters)
+    if (distance <= (shorter < 3 ? 0 : shorter < 7 ? 1 : 2)) return distance
+    return typed.length >= 3 && letters.startsWith(typed) ? 2 + distance : Number.POSITIVE_INFINITY
+  }
+  const close = known.map((other) => ({ other, distance: distanceTo(other) })).filter(({ distance }) => Number.isFinite(distance))
+  return close.sort((one, other) => one.distance - other.distance)[0]?.other
+}
+
+const lettersOf = (word: string): string =>
+  word
+    .slice(0, 64)
+    .toLowerCase()
+    .replace(/[-_\s]/g, '')
+
+/** Whether two neighbouring letters have changed places. */
+function isSwapOf(word: string, known: string): boolean {
+  const at = word.split('').findIndex((letter, index) => letter !== known[index])
+  return at >= 0 && word.slice(0, at) + word.charAt(at + 1) + word.charAt(at) + word.slice(at + 2) === known
+}

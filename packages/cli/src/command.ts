@@ -26,6 +26,10 @@ export class Command extends PlainCommand {
     return this.json('print one JSON object on each line')
   }
 
+  dryRun(): this {
+    return this.option('--dry-run', 'only print what would be done')
+  }
+
   parsed<Value>(flags: string, description: string, parse: Parse<Value>, ...[value, text]: Fallback<Value>): this {
     const option = new Option(flags, description).default(value, text)
     return this.addOption(option.argParser((given) => parse(given, `--${option.name()}`)))

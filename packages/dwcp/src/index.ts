@@ -305,6 +305,7 @@ export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export {
   type AddedOperation,
+  type DryRun,
   defineOperation,
   type NodeOperations,
   type OperationCall,

@@ -6,3 +6,4 @@ export {
   createApiClient,
 } from './client/api-client.js'
 export type { ApiOperations } from './client/api-operations.js'
+export { callNameOf } from './client/strict-calls.js'

@@ -15,7 +15,7 @@ export interface OlderMessages {
 
 /** Reads the messages of released nodes. */
 export const olderMessages: OlderMessages = {
-  lacksOperation: (message) => message.includes('there is no operation "'),
+  lacksOperation: (message) => message.includes('there is no operation "') || message.startsWith('this node has no route POST '),
   lacksDurable: (message) => message.includes('it requires durable'),
   newestRequest(message) {
     const newest = / after (\d+);[^;]*$/.exec(message)?.[1]

@@ -16,6 +16,10 @@ export interface ControlContext {
   readonly emit: (event: object) => void
   /** Sends an event that must not be dropped, and waits while the caller does not read. */
   readonly send: (event: object) => Promise<void>
+  /** Whether the caller has put `strict/` before the name, so that an unknown argument is refused. */
+  readonly isStrict: boolean
+  /** Adds a warning to the answer. */
+  readonly onWarning: (warning: string) => void
 }
 
 export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
@@ -34,7 +38,7 @@ export interface ServeOptions {
 export type ControlLine = { readonly id: number; readonly op: string; readonly args: ControlArguments } | { readonly cancel: number }
 export type ControlReply =
   | { readonly id: number; readonly event: object }
-  | { readonly id: number; readonly result: unknown }
+  | { readonly id: number; readonly result: unknown; readonly warnings?: readonly string[] }
   | { readonly id: number; readonly error: ErrorRecord & { readonly isUnknownOperation?: true } }
 
 /** Events are dropped while more unsent bytes than this are waiting. Results are never dropped. */
@@ -57,7 +61,8 @@ export async function serveControl(
   }
   const begin = (id: number, op: string, args: ControlArguments): void => {
     const handlers = typeof offered === 'function' ? offered() : offered
-    const handler = Object.hasOwn(handlers, op) ? handlers[op] : undefined
+    const name = op.replace(/^strict\//, '')
+    const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined
     if (handler === undefined) {
       const message = `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`
       return send({ id, error: { code: 'ERR_CLI_CONTROL', message, isUnknownOperation: true } })
@@ -74,7 +79,10 @@ export async function serveControl(
     }
     const run = async (): Promise<void> => {
       try {
-        send({ id, result: (await handler(args, { signal: controller.signal, emit, send: sendEvent })) ?? null })
+        const warnings: string[] = []
+        const onWarning = (warning: string): void => void warnings.push(warning)
+        const result = await handler(args, { signal: controller.signal, emit, send: sendEvent, isStrict: name !== op, onWarning })
+        send({ id, result: result ?? null, ...(warnings.length > 0 && { warnings }) })
       } catch (error) {
         send({ id, error: operationErrorRecord(error) })
       } finally {

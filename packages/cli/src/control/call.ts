@@ -1,7 +1,9 @@
 import type { Readable, Writable } from 'node:stream'
 import { asError, type ControlArguments, isRecord, onAbort, readJsonLines } from '@dwcp/base'
+import { callNameOf } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
+import { printNotice } from '../output.js'
 
 export interface CallOptions {
   /** Aborting it asks the other side to cancel. The call then settles as the operation does. */
@@ -33,8 +35,10 @@ interface PendingCall {
 
 /** Whether a node has refused a call because it lacks the operation, as one of a former version may. */
 export const isUnknownOperation = (error: unknown): boolean =>
-  isDwcpError(error) &&
-  (error.details['isUnknownOperation'] === true || error.code === 'ERR_GATEWAY_NOT_FOUND' || olderMessages.lacksOperation(error.message))
+  isDwcpError(error) && (error.details['isUnknownOperation'] === true || olderMessages.lacksOperation(error.message))
+
+/** Prints what a node has said beside its result. */
+export const printWarning = (warning: string): void => printNotice(`dwcp: warning: ${warning}`)
 
 export function createCaller(stream: { readonly input: Readable; readonly output: Writable }, peer: string): ControlCaller {
   const { input, output } = stream
@@ -48,10 +52,11 @@ export function createCaller(stream: { readonly input: Readable; readonly output
   const read = async (): Promise<void> => {
     for await (const value of readJsonLines(input, MAX_ANSWER_BYTES)) {
       if (!isRecord(value)) continue
-      const { id, event, error, result } = value
+      const { id, event, error, result, warnings } = value
       if (id === 0 && isRecord(error)) throw errorFrom(error)
       const each = typeof id === 'number' ? waiting.get(id) : undefined
       if (each === undefined) continue
+      if (Array.isArray(warnings)) for (const warning of warnings) printWarning(String(warning))
       if (isRecord(event)) each.onEvent?.(event)
       else if (isRecord(error)) each.reject(errorFrom(error))
       else each.resolve(result)
@@ -67,11 +72,14 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       if (failure !== undefined) throw failure
       signal?.throwIfAborted()
       const id = ++lastId
+      const { name, refusal } = callNameOf(op, args)
       const answer = new Promise<unknown>((resolve, reject) => waiting.set(id, { onEvent, resolve, reject }))
-      output.write(`${JSON.stringify({ id, op, args })}\n`)
+      output.write(`${JSON.stringify({ id, op: name, args })}\n`)
       using _cancel = onAbort(signal, () => void output.write(`${JSON.stringify({ cancel: id })}\n`))
       try {
         return await answer
+      } catch (error) {
+        throw (isUnknownOperation(error) && refusal) || error
       } finally {
         waiting.delete(id)
       }

@@ -2,7 +2,7 @@ import { errorRecord, LinkedAbort } from '@dwcp/base'
 import type { ProgramCalls, WorkloadClient, WorkloadRequestOptions } from '@dwcp/core'
 import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
-import type { ControlCaller } from '../control/call.js'
+import { type ControlCaller, printWarning } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
 
 const CONNECT_MS = 10_000
@@ -25,11 +25,13 @@ export async function callApi(url: string): Promise<ControlCaller> {
   const call: ControlCaller['call'] = async (name, args = {}, { signal, onEvent } = {}) => {
     using ended = new LinkedAbort(closed.signal, signal)
     try {
-      return await client.call(name, args, { signal: ended.signal, onEvent })
+      return await client.call(name, args, { signal: ended.signal, onEvent, onWarning: printWarning })
     } catch (error) {
       if (signal?.aborted) throw cliError('ERR_CLI_INTERRUPTED', 'the call was cancelled', error)
       const { code, message } = errorRecord(error)
-      throw new DwcpError(isDwcpError(error, 'ERR_GATEWAY_REQUEST') ? 'ERR_CLI_USAGE' : code, message)
+      throw new DwcpError(isDwcpError(error, 'ERR_GATEWAY_REQUEST') ? 'ERR_CLI_USAGE' : code, message, {
+        details: isDwcpError(error) ? error.details : {},
+      })
     }
   }
   // As with a socket, a node that cannot be asked is reported when it is reached.

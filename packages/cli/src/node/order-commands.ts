@@ -1,6 +1,7 @@
 import type { WorkloadStatus } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
@@ -29,13 +30,21 @@ export function addOrderCommands(program: Command): void {
     .description('Ends a workload on a node of this user, or of its fleet. Its state is deleted, and its name can be used again.')
     .argument('<workload>')
     .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
+    .dryRun()
     .json()
-    .action(async (workload: string, { dir, reason }: DirectoryFlags & { readonly reason: string }, { output }: Command) => {
-      using taker = await findOrderTaker('end', workload, dir)
-      const { caller, directory, owner } = taker
-      await caller.call('end', { workload, reason })
-      output.tell(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`, { workload, ended: true, reason, directory })
-    })
+    .action(
+      async (
+        workload: string,
+        { dir, dryRun, reason }: DirectoryFlags & DryRunFlags & { readonly reason: string },
+        { output }: Command,
+      ) => {
+        using taker = await findOrderTaker('end', workload, dir)
+        const { caller, directory, owner } = taker
+        if (dryRun) return printDryRun(await caller.call('end', { workload, dryRun }), output)
+        await caller.call('end', { workload, reason })
+        output.tell(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`, { workload, ended: true, reason, directory })
+      },
+    )
 }
 
 async function callOwner(

@@ -19,6 +19,8 @@ const FEATURES = [
   'levels',
   // It passes orders such as `pause` to the driver of a workload.
   'workload-orders',
+  // It refuses a forwarded order with `isStrict` unless it knows all of its arguments.
+  'strict-calls',
 ] as const
 
 /** Something that a node understands from some version on. */

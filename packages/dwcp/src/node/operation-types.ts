@@ -27,6 +27,17 @@ export interface OperationCaller {
   readonly signal?: AbortSignal | undefined
   /** Gets the operation's events. An event that must not be lost waits for the promise that this returns. */
   readonly onEvent?: ((event: object, options: { readonly isDroppable: boolean }) => unknown) | undefined
+  /** Gets a warning for each unknown argument that is ignored. @defaultValue the node's log gets it */
+  readonly onWarning?: ((warning: string) => void) | undefined
+  /** Refuses each unknown argument. @defaultValue false */
+  readonly isStrict?: boolean | undefined
+}
+
+/** The result of a call with `dryRun` to an operation that has a `preview`. */
+export interface DryRun {
+  readonly isDryRun: true
+  /** One sentence for each thing that the call would do. */
+  readonly effects: readonly string[]
 }
 
 /** An entry of the table of operations. */
@@ -40,6 +51,10 @@ export interface OperationDescription {
   readonly tenants?: 'confined' | undefined
   /** Whether a node passes the operation on to the owner of its `workload`. */
   readonly isForwarded: boolean
+  /** The arguments that nodes of a released version would ignore. */
+  readonly newArguments?: readonly string[] | undefined
+  /** Whether its result with `dryRun` is a {@link DryRun}. */
+  readonly hasPreview?: boolean | undefined
   /** The valibot schema of the arguments. It can be converted to JSON Schema. */
   readonly args: object
   /** The valibot schema of the result, which may have further fields. It can be converted to JSON Schema. */
@@ -70,8 +85,15 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   readonly role?: Role
   /** Promises that, for a call with a `tenant`, it shows and changes only what is that tenant's. @defaultValue no tenant may call it */
   readonly tenants?: 'confined'
-  /** Unknown arguments are ignored, here and by former versions. So an argument that must not be ignored needs a new operation. */
+  /** An argument that is nearly one of these is refused. Any other unknown one is ignored with a warning. */
   readonly args: OperationSchema<Args>
+  /**
+   * The arguments that were added after the operation was released. A call that gives one, other than as `false`, is never carried out by
+   * a node that lacks it. They must have no default in `args`.
+   */
+  readonly newArguments?: readonly string[]
+  /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
+  preview?(args: Args, call: OperationCall): Promise<readonly string[]>
   readonly result: OperationSchema<Result>
   /** Whether a call changes anything. @defaultValue true, unless the right is `view` or `request` */
   readonly isChange?: boolean | { check(args: Args): boolean }['check']

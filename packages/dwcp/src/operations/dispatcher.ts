@@ -14,7 +14,9 @@ import {
 } from '../node/operation-types.js'
 import { callAsTenant } from '../rulebook.js'
 import { Name } from '../workloads/message-parser.js'
+import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
+import { isDryRun, withDryRun } from './dry-run.js'
 import { forwardOrHandle, handleAsOwner } from './forwarding.js'
 import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './operation.js'
 import { OPERATIONS, PEER_CALLS } from './table.js'
@@ -23,7 +25,7 @@ const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
 const Subject = v.object({ workload: v.string() })
 const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })
-const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf) })
+const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf), isStrict: v.optional(v.boolean()) })
 
 /** These arguments only name things. All others may hold a secret or a payload. */
 const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
@@ -33,6 +35,8 @@ interface Call {
   readonly entry: Operation
   readonly args: unknown
   readonly caller: OperationCaller
+  /** Whether unknown arguments are ignored without a word. */
+  readonly isUnchecked?: boolean
 }
 
 /** Carries out the operations of one node, whichever way they arrive: it checks the right, then the arguments, and then finds the owner. */
@@ -47,8 +51,19 @@ export class Dispatcher implements NodeOperations {
   }
 
   list(): readonly OperationDescription[] {
-    return [...this.#table].map(([name, { summary, right, role, tenants, forwarding, args, result }]) => {
-      return { name, summary, right, role, tenants, isForwarded: forwarding !== undefined, args, result }
+    return [...this.#table].map(([name, { summary, right, role, tenants, forwarding, args, result, newArguments, preview }]) => {
+      return {
+        name,
+        summary,
+        right,
+        role,
+        tenants,
+        isForwarded: forwarding !== undefined,
+        args,
+        result,
+        newArguments,
+        hasPreview: preview !== undefined,
+      }
     })
   }
 
@@ -82,7 +97,7 @@ export class Dispatcher implements NodeOperations {
       if (this.#table.has(name)) throw new RangeError(`there is an operation "${name}" already`)
       if (!isOperation(entry))
         throw new TypeError(`the operation "${name}" needs valibot schemas as args and result, and a function as handle`)
-      return [name, entry] as const
+      return [name, withDryRun(entry)] as const
     })
     for (const [name, entry] of entries) this.#table.set(name, entry)
     return disposable(() => {
@@ -103,7 +118,10 @@ export class Dispatcher implements NodeOperations {
     if (called === undefined) throw operationError(`this node does not know the call "${kind}"`)
     // The sender only claims this principal, so it can take a right away and never give one.
     if (onBehalfOf !== undefined) this.#parts().context.rights.require(onBehalfOf, called.entry.right)
-    return this.#run({ ...called, args: request, caller: { ...origin, principal, signal } }, (...call) =>
+    const isArgument = ([name]: [string, unknown]): boolean => !Object.hasOwn(PeerRequest.entries, name)
+    const args = origin.isStrict ? Object.fromEntries(Object.entries(request ?? {}).filter(isArgument)) : request
+    // A newer node may send more than this one knows. It sets `isStrict` where that matters.
+    return this.#run({ ...called, args, caller: { ...origin, principal, signal }, isUnchecked: !origin.isStrict }, (...call) =>
       handleAsOwner(called.entry, ...call),
     )
   }
@@ -113,7 +131,7 @@ export class Dispatcher implements NodeOperations {
     return openControl(directory, this)
   }
 
-  #run({ name, entry, args, caller }: Call, carryOut: Operation['handle']): Promise<unknown> {
+  #run({ name, entry, args, caller, isUnchecked }: Call, carryOut: Operation['handle']): Promise<unknown> {
     const parts = this.#parts()
     const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user, role } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined
@@ -134,6 +152,8 @@ export class Dispatcher implements NodeOperations {
       if (role !== undefined) requireRole(role, name, entry)
       if (role !== undefined && tenant !== undefined && entry.tenants !== 'confined')
         throw new DwcpError('ERR_CORE_DENIED', `"${name}" is not for tenants, and the caller belongs to ${tenant}`)
+      const { isStrict = false, onWarning = (warning) => parts.context.logger.warn({ operation: name }, warning) } = caller
+      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, isStrict)) onWarning(warning)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })
@@ -158,6 +178,6 @@ function isOperation(entry: unknown): entry is Operation {
 /** Undefined if the call changes nothing. */
 function auditedArguments(entry: Operation, args: unknown): OperationChange['args'] | undefined {
   const { audited = AUDITED, right, isChange = right !== 'view' && right !== 'request' } = entry
-  if (!(typeof isChange === 'function' ? isChange(args) : isChange)) return undefined
+  if (isDryRun(args) || !(typeof isChange === 'function' ? isChange(args) : isChange)) return undefined
   return Object.fromEntries(Object.entries(args ?? {}).filter(([name]) => audited.includes(name)))
 }

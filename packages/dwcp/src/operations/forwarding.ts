@@ -3,6 +3,7 @@ import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../limits.js'
+import { DryRunSchema, isDryRun } from './dry-run.js'
 import { type Operation, type OperationContext, operationError } from './operation.js'
 
 const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch) })
@@ -35,11 +36,23 @@ export async function forwardOrHandle(
       const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or give the order there'}`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
-    result = await fleet.calls.call(owner, { ...request, ...withoutUndefined(guard), ...origin }, signal)
-    if (!v.is(entry.result, result)) throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
+    const added = newArgumentsFor(owner, entry, args, context)
+    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined(guard), ...origin }, signal)
+    if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
+      throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
   }
+  if (isDryRun(args)) return result
   await fleet.view.until(() => forwarding.isPublished?.(result, { ...context, owner, workload }) ?? true, NEWS_WAIT_MS)
   return result
+}
+
+/** What a request gains if the call has `newArguments`: those, and the demand that the owner knows them. @throws `ERR_CORE_OLDER_NODE` */
+function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: unknown, { fleet }: OperationContext): object {
+  const given = Object.entries(args ?? {}).filter(([name, value]) => newArguments.includes(name) && value !== undefined && value !== false)
+  if (given[0] === undefined) return {}
+  if (fleet.view.supports(owner, 'strict-calls')) return { ...Object.fromEntries(given), isStrict: true }
+  const message = `the workload is on ${owner}, whose older version would ignore "${given[0][0]}": upgrade it. Nothing was done`
+  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, argument: given[0][0] } })
 }
 
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */

@@ -6,6 +6,7 @@ import type { FleetParts } from '../node/node-fleet.js'
 import type { DwcpNode } from '../node/node-options.js'
 import type { AddedOperation, OperationCall, ReadonlyResult } from '../node/operation-types.js'
 import type { NodeContext, Runtime } from '../node/runtime.js'
+import { withDryRun } from './dry-run.js'
 
 /** The parts of a node that its operations work with. */
 export interface OperationParts {
@@ -19,7 +20,7 @@ export interface OperationParts {
 export interface OperationContext extends OperationParts, OperationCall {}
 
 /** An entry of the table. */
-export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle'> {
+export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle' | 'preview'> {
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
   /** Present if the owner of the argument `workload` carries it out. */
@@ -31,6 +32,7 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */
     isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
   }
+  preview?(args: Args, context: OperationContext): Promise<readonly string[]>
   handle(args: Args, context: OperationContext): Promise<ReadonlyResult<Result>>
 }
 
@@ -47,7 +49,7 @@ export const INSPECT: Access = { ...ADMINISTER, isChange: false }
 
 /** Has the compiler check a handler against its schemas. */
 export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
-  return entry
+  return withDryRun(entry)
 }
 
 /** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */

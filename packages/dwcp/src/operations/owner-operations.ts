@@ -2,6 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
+import { isLaterShard } from '../programs/shards.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
 import { DEPLOY, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
@@ -93,6 +94,12 @@ export const OWNER_OPERATIONS: Operations = {
         ...withoutUndefined({ reason: reason && encodeEnding('ordered', reason) }),
       }),
       isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
+    },
+    async preview({ workload }, { fleet, node, runtime: { table } }) {
+      if (!table.isDurable(workload)) fleet.scheduler.localWorkload(workload)
+      const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
+      const others = shards > 1 && !isLaterShard(workload) ? `, with all ${shards} shards of its program` : ''
+      return [`${workload} would end on ${node.id}${others}, and its state would be deleted`]
     },
     async handle({ workload, reason }, { fleet, node }) {
       await node.end(workload, reason)

@@ -22,11 +22,19 @@ const ERROR = {
   properties: { code: TEXT, message: TEXT, retryable: { type: 'boolean' }, name: TEXT, stack: TEXT },
 }
 
+const DRY_RUN = {
+  type: 'object',
+  description: 'DryRun',
+  required: ['isDryRun', 'effects'],
+  properties: { isDryRun: { const: true }, effects: { type: 'array', items: TEXT } },
+}
+
 /** Describes the API in OpenAPI 3.1, with a path for each operation that has a role. */
 export function openApiOf(operations: readonly OperationDescription[]): object {
-  const paths = operations.flatMap(({ name, summary, role, args, result }) => {
+  const paths = operations.flatMap(({ name, summary, role, args, result, hasPreview }) => {
+    const answer = hasPreview ? { anyOf: [schemaOf(result), DRY_RUN] } : schemaOf(result)
     const body = { requestBody: { content: json(schemaOf(args)) } }
-    return role ? [[`/v1/${name}`, { post: { ...route(name, summary, role, { ...json(schemaOf(result)), ...EVENTS }), ...body } }]] : []
+    return role ? [[`/v1/${name}`, { post: { ...route(name, summary, role, { ...json(answer), ...EVENTS }), ...body } }]] : []
   })
   return {
     openapi: '3.1.0',

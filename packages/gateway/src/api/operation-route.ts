@@ -9,7 +9,7 @@ import { MAX_CALL_BYTES, parseBody, readBody } from '../http/requests.js'
 
 /** An operation for a caller who was admitted. */
 export interface OperationRoute {
-  call(args: Readonly<Record<string, unknown>>, caller: Pick<OperationCaller, 'signal' | 'onEvent'>): Promise<unknown>
+  call(args: Readonly<Record<string, unknown>>, caller: Pick<OperationCaller, 'signal' | 'onEvent' | 'onWarning'>): Promise<unknown>
   /** @defaultValue 1 MiB */
   readonly maxBodyBytes?: number
   /** Cancels the operation. */
@@ -33,15 +33,25 @@ export async function answerOperation(request: IncomingMessage, response: Server
   try {
     const args = parseBody(await readBody(request, maxBodyBytes)) ?? {}
     if (!isRecord(args)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the body must be a JSON object with the arguments')
+    const warnings: string[] = []
+    const onWarning = (warning: string): void => {
+      warnings.push(warning)
+      if (!response.headersSent) response.setHeader('dwcp-warnings', asciiJson(warnings))
+    }
+    const jsonOf = (result: unknown): string =>
+      JSON.stringify(warnings.length > 0 && isRecord(result) ? { warnings, ...result } : (result ?? null))
     if (!request.headers.accept?.includes('text/event-stream'))
-      return send(response, 200, JSON.stringify((await route.call(args, { signal: left.signal })) ?? null))
+      return send(response, 200, jsonOf(await route.call(args, { signal: left.signal, onWarning })))
     using stream = new EventStream(response, { clock, closing: left.signal }, check)
     const onEvent: OperationCaller['onEvent'] = (event, { isDroppable }) =>
       isDroppable && stream.isFull ? undefined : stream.write(`data: ${JSON.stringify(event)}\n\n`)
-    const result = await route.call(args, { signal: stream.signal, onEvent })
-    await stream.write(`event: result\ndata: ${JSON.stringify(result ?? null)}\n\n`)
+    const result = await route.call(args, { signal: stream.signal, onEvent, onWarning })
+    await stream.write(`event: result\ndata: ${jsonOf(result)}\n\n`)
     response.end()
   } catch (error) {
     sendFailure(response, failureOf(error))
   }
 }
+
+/** A header holds only printable ASCII. Other characters of a name become question marks. */
+const asciiJson = (texts: readonly string[]): string => JSON.stringify(texts.map((text) => text.replace(/[^ -~]/g, '?')))

@@ -1,8 +1,8 @@
 import { channel } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkFields, checkObject, checkString, nearestWord, numberIn, objectOf, withMethods } from '@dwcp/base'
+import { checkFields, checkObject, checkString, numberIn, objectOf, similarWord, withMethods } from '@dwcp/base'
 import { type DwcpNode, ROLES } from '@dwcp/core'
-import { isDwcpError, systemClock } from '@dwcp/interface'
+import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
 import { RateLimit } from '../http/rate-limit.js'
@@ -105,15 +105,19 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
       authenticate(request).catch((error: unknown) => (isDwcpError(error, 'ERR_GATEWAY_BUSY') ? undefined : Promise.reject(error)))
     if (path.startsWith('/v1/workloads/')) return await workloads.answer(request, response, { path, query, caller, check })
     const names = node.operations.list().map(({ name }) => name)
-    const name = path.slice('/v1/'.length)
+    const isStrict = path.startsWith('/v1/strict/')
+    const name = path.slice((isStrict ? '/v1/strict/' : '/v1/').length)
     if (method !== 'POST' || !path.startsWith('/v1/') || !names.includes(name)) {
-      const hint = `the nearest is POST /v1/${nearestWord(name, names)}, and /openapi.json lists all`
-      throw gatewayError('ERR_GATEWAY_NOT_FOUND', `this node has no route ${method} ${path.slice(0, 80)}: ${hint}`)
+      const meant = similarWord(name, names)
+      const hint = `${meant === undefined ? '' : `the nearest is POST /v1/${meant}, and `}/openapi.json lists all`
+      throw new DwcpError('ERR_GATEWAY_NOT_FOUND', `this node has no route ${method} ${path.slice(0, 80)}: ${hint}`, {
+        details: { isUnknownOperation: true },
+      })
     }
     const uploadBytes = caller.tenant === undefined ? MAX_UPLOAD_BYTES : MAX_TENANT_UPLOAD_BYTES
     const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? uploadBytes : MAX_CALL_BYTES
     return await answerOperation(request, response, {
-      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, trace: traceOf(request) }),
+      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, isStrict, trace: traceOf(request) }),
       maxBodyBytes,
       signal: closing,
       check,

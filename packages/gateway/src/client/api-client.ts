@@ -1,7 +1,9 @@
 // This file runs in browsers too, so it uses only what they have.
-import { DwcpError, isDwcpError } from '@dwcp/interface'
+import type { DryRun } from '@dwcp/core'
+import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
-import type { ApiOperations } from './api-operations.js'
+import type { ApiOperations, PreviewedOperation } from './api-operations.js'
+import { callNameOf } from './strict-calls.js'
 
 /** How a client reaches the API. */
 export interface ApiClientOptions {
@@ -15,6 +17,8 @@ export interface ApiCallOptions {
   readonly signal?: AbortSignal | undefined
   /** Gets the operation's events. The next one is read when the promise that it returns has settled. */
   readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
+  /** Gets a warning for each argument that the node does not know, and has ignored. */
+  readonly onWarning?: ((warning: string) => void) | undefined
 }
 
 /** The options of a call to a workload. */
@@ -28,6 +32,12 @@ export interface ApiWorkloadOptions {
 
 /** A client of the HTTP API. Each method throws the node's error with its code, `ERR_GATEWAY_UNREACHABLE`, or `signal.reason`. */
 export interface ApiClient {
+  /** Says what an operation would destroy. @throws `ERR_CORE_OLDER_NODE` if the node has no dry run of it. */
+  call<Name extends PreviewedOperation>(
+    name: Name,
+    args: ApiOperations[Name]['args'] & { readonly dryRun: true },
+    options?: ApiCallOptions,
+  ): Promise<DryRun>
   /** Calls an operation. Those that an application has added have no types here. */
   call<Name extends keyof ApiOperations | (string & {})>(
     name: Name,
@@ -96,16 +106,18 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }
 
   return {
-    call(name, args, { signal = null, onEvent } = {}) {
+    async call(operation: string, args: object, { signal, onEvent, onWarning }: ApiCallOptions = {}) {
+      const { name, refusal } = callNameOf(operation, args ?? {})
       // The beats of a stream keep a long operation from timing out.
-      const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, accept: 'text/event-stream' }, signal }
-      return ask(encodeURIComponent(name), init, async (response) => {
+      const init = { body: JSON.stringify(args), headers: { ...JSON_BODY, accept: 'text/event-stream' }, signal: signal ?? null }
+      return ask(refusal ? name : encodeURIComponent(name), init, async (response) => {
+        for (const warning of JSON.parse(response.headers.get('dwcp-warnings') ?? '[]')) onWarning?.(warning)
         for await (const { event, data } of eventsOf(response)) {
           if (event === 'result') return JSON.parse(data)
           await onEvent?.(JSON.parse(data))
         }
         throw new Error('the connection has ended before the result')
-      })
+      }).catch((error: unknown) => Promise.reject((isUnknownRoute(error) && refusal) || error))
     },
     request(workload, payload, given = {}) {
       const init = { body: Uint8Array.from(payload), headers: keyOf(given), signal: given.signal ?? null }
@@ -128,6 +140,9 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     },
   }
 }
+
+const isUnknownRoute = (error: unknown): boolean =>
+  isDwcpError(error) && (error.details['isUnknownOperation'] === true || olderMessages.lacksOperation(error.message))
 
 function errorOf(text: string): Error {
   const { code, message, retryable, ...details } = JSON.parse(text).error

@@ -25,7 +25,7 @@ export interface ApiOperations {
   /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. */
   'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Ends a workload and deletes its state. */
-  'end': { args: { workload: string; epoch?: number; reason?: string }; result: null }
+  'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
   /** Lets a virtual machine go on that is paused or asleep. */
@@ -133,3 +133,8 @@ export interface ApiOperations {
   /** Estimates what the rented machines cost now and have cost so far, by pool and tenant. */
   'cost': { args: Record<string, unknown>; result: { estimated: true; pools: ReadonlyArray<{ name: string; since: string; usdPerHour: number; usd: number; tenants: ReadonlyArray<{ tenant: string; usdPerHour: number; usd: number }> }>; machines: ReadonlyArray<{ name: string; pool: string; type: string; state: string; usdPerHour: number }> } }
 }
+
+/** The operations whose result with `dryRun` is a `DryRun`. */
+// biome-ignore format: it is generated
+export type PreviewedOperation =
+  | 'end'

@@ -13,7 +13,7 @@ const STATUSES: Readonly<Record<number, RegExp>> = {
   400: /^ERR_(GATEWAY_REQUEST|CORE_(OPERATION|ADDRESS|FLAGS)|CONTROL_SPEC|PROGRAM_BAD_REQUEST)$/,
   401: /^ERR_GATEWAY_TOKEN$/,
   403: /^ERR_(GATEWAY_FORBIDDEN|CORE_DENIED)$/,
-  404: /^ERR_(GATEWAY_NOT_FOUND|CORE_UNKNOWN_WORKLOAD|PROGRAM_NO_MEMBER)$/,
+  404: /^ERR_(GATEWAY_NOT_FOUND|CORE_UNKNOWN_WORKLOAD|CONTROL_UNKNOWN|PROGRAM_NO_MEMBER)$/,
   410: /_(FEED_GAP|WORKLOAD_ENDED|HANDED_OVER)$/,
   413: /^ERR_(GATEWAY_TOO_LARGE|WORKLOAD_LIMIT)$/,
   422: /^ERR_GATEWAY_KEY_REUSED$/,
@@ -32,7 +32,8 @@ export function failureOf(thrown: unknown): Failure {
   const retryable = isDwcpError(thrown) && thrown.retryable
   const status = Object.entries(STATUSES).find(([, codes]) => codes.test(code))?.[0] ?? (retryable ? 503 : isDwcpError(thrown) ? 409 : 500)
   const ofProgram = code.endsWith('_PROGRAM_THREW') && { name, stack: asError(thrown).stack }
-  return { status: Number(status), error: { code, message, retryable, ...ofProgram } }
+  const ofRoute = isDwcpError(thrown) && thrown.details['isUnknownOperation'] === true && { isUnknownOperation: true }
+  return { status: Number(status), error: { code, message, retryable, ...ofProgram, ...ofRoute } }
 }
 
 export function sendFailure(response: ServerResponse, { status, error }: Failure): void {

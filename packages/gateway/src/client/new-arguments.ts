@@ -1,0 +1,7 @@
+// This file is generated from the table of operations by scripts/api-client.test.ts.
+
+/** The arguments that nodes of a released version would ignore, by operation. */
+// biome-ignore format: it is generated
+export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  'end': ['dryRun'],
+}

@@ -97,13 +97,13 @@ export interface ApiOperations {
   /** Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. */
   'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
-  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
   /** Deletes a spec. The loop ends its workloads, and deletes their state. */
-  'spec.delete': { args: { kind?: string; name: string }; result: Record<string, unknown> }
+  'spec.delete': { args: { kind?: string; name: string }; result: { stays?: string } }
   /** Lists the specs, and says how each does. */
   'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number }>; leader?: string; isPaused: boolean } }
-  /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. Events tell each change of their states. */
-  'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string }> }; result: Record<string, unknown> }
+  /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
+  'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string; digest?: string; isDeleted?: boolean }> }; result: Record<string, unknown> }
   /** Says why a workload is where it is, why not elsewhere, and what it waits for. */
   'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
   /** Gives the newest records of the audit log, oldest first. */

@@ -28,6 +28,8 @@ interface BackupFlags extends DirectoryFlags {
 
 type Listed = Pick<BackupReport, 'id' | 'time'> & Partial<BackupReport> & { readonly problem?: string }
 
+/** The flags that are no arguments of an operation. */
+const OF_COMMAND = ['api', 'dir', 'json', 'yes']
 const PLACE = 'a directory, or restic: and a repository'
 /** The variables by which restic finds its password and the keys of object stores. */
 const FOR_RESTIC = /^(RESTIC|AWS|AZURE|B2|GOOGLE|OS|ST|RCLONE)_/
@@ -112,7 +114,8 @@ export function callWithPlace(operation: string, flags: BackupFlags, print: (ans
     const environment = Object.fromEntries(variables.map(([name, value = '']) => [name, name.endsWith('_FILE') ? resolve(value) : value]))
     const onEvent = ({ part }: Readonly<Record<string, unknown>>): unknown =>
       output.live && output.line(output.palette.dim(`  ${String(part)}`))
-    print(await caller.call(operation, { ...flags, ...(caller.input && { environment }) }, { signal, onEvent }), output)
+    const args = Object.fromEntries(Object.entries(flags).filter(([name]) => !OF_COMMAND.includes(name)))
+    print(await caller.call(operation, { ...args, ...(caller.input && { environment }) }, { signal, onEvent }), output)
   })
 }
 

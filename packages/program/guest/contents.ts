@@ -7,7 +7,8 @@ const MAX_ENTRIES = 50_000
 /** Lists all that can be reached from a value, but not through `holder`. It calls no getter. */
 export function contentsOf(value: unknown, holder: object): readonly unknown[] {
   const all = [value]
-  const seen = new Set([holder])
+  if (!isObject(value)) return all
+  const seen = new Set<unknown>().add(holder)
   for (let index = 0; index < all.length && all.length < MAX_ENTRIES; index++) {
     const one = all[index]
     if (!isObject(one) || seen.has(one)) continue
@@ -38,9 +39,9 @@ function addParts(one: object, all: unknown[]): void {
   else if (ArrayBuffer.isView(one)) all.push(one.buffer)
   else {
     const isCollection = one instanceof Map || one instanceof Set
-    const keys = [...Reflect.ownKeys(one), ...host(PRIVATE_KEYS, one)]
+    const keys = Reflect.ownKeys(one).concat(host(PRIVATE_KEYS, one))
     all.push(keys.length, isCollection && one.size)
     for (const key of keys.slice(0, MAX_ENTRIES)) all.push(key, Reflect.getOwnPropertyDescriptor(one, key)?.value)
-    if (isCollection) for (const [key, item] of one.entries()) if (all.push(key, item) > MAX_ENTRIES) break
+    if (isCollection && one.size > 0) for (const [key, item] of one.entries()) if (all.push(key, item) > MAX_ENTRIES) break
   }
 }

@@ -143,7 +143,11 @@ const CASES: Readonly<Record<string, Case>> = {
     former: 'use() { this.day = new Library(4) } get() { return this.day.next() }',
     gives: 5,
   },
-  'one that is not exported': { former: 'use() { this.day = new Hidden() }', fails: 'export const M3 = make().constructor' },
+  'an object of a Web API': {
+    former: `use() { this.answer = new Response('a') }`,
+    fails: /this.answer is a Response, .* in the new class, remove/,
+  },
+  "a library's class that is not exported": { former: 'use() { this.day = new Hidden() }', fails: 'export const M3 = make().constructor' },
   'upgraded removes what cannot be carried': {
     former: 'use() { this.jobs = [{ name: "a", done() {} }] }',
     next: 'jobs = []; get() { return this.jobs } upgraded(former) { for (const job of former.jobs) delete job.done }',

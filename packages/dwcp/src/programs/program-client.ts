@@ -10,7 +10,15 @@ import {
   withoutUndefined,
 } from '@dwcp/base'
 import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeFeedEvents, decodeHttpResponse, decodeResult, encodeCall, encodeFeedRead, encodeHttpRequest } from '@dwcp/program/wire'
+import {
+  decodeFeedEvents,
+  decodeHttpResponse,
+  decodeResult,
+  encodeCall,
+  encodeFeedRead,
+  encodeHttpRequest,
+  type FeedEvents,
+} from '@dwcp/program/wire'
 import { checkName } from '../client/requester.js'
 import { RETRY_MS } from '../limits.js'
 import type { FeedEntry, FeedOptions, ProgramCalls, ProgramClient, ProgramTarget, Remote, RemoteOptions } from './program-types.js'
@@ -64,9 +72,10 @@ export function createProgramClient(router: ShardRouter, clock: Clock): ProgramC
     // Ends when the reader stops, or with an error.
     for (;;) {
       const read = encodeFeedRead({ object: target.object, feed, from: position })
-      const answer = await (typeof position === 'number' ? awaitEvents(target, read, signal) : router.send(target, read, options))
-      if (answer.length === 0) continue
-      const { from: first, events } = decodeFeedEvents(answer)
+      const given: FeedEvents | undefined =
+        typeof position === 'number' ? await awaitEvents(target, read, signal) : decodeFeedEvents(await router.send(target, read, options))
+      if (given === undefined) continue
+      const { from: first, events } = given
       position = first
       for (const event of events) {
         signal.throwIfAborted()
@@ -75,14 +84,16 @@ export function createProgramClient(router: ShardRouter, clock: Clock): ProgramC
     }
   }
 
-  /** Gives no bytes if the reader should ask again, as an upgrade does. Reading changes nothing, so it outlasts a program's troubles. */
-  async function awaitEvents(target: ProgramTarget, read: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  /** Gives nothing if the reader should ask again, as after an upgrade. Reading changes nothing, so it outlasts a program's troubles. */
+  async function awaitEvents(target: ProgramTarget, read: Uint8Array, signal: AbortSignal): Promise<FeedEvents | undefined> {
     try {
-      return await router.send(target, read, { signal, timeoutMs: Infinity })
+      const answer = await router.send(target, read, { signal, timeoutMs: Infinity })
+      return answer.length === 0 ? undefined : decodeFeedEvents(answer)
     } catch (error) {
-      if (!isDwcpError(error) || !(error.retryable || error.code.startsWith('ERR_WORKLOAD_'))) throw error
+      if (!isDwcpError(error) || !(error.retryable || error.code.startsWith('ERR_WORKLOAD_') || error.details['isFull'] === true))
+        throw error
       await sleep(clock, RETRY_MS, signal)
-      return new Uint8Array(0)
+      return undefined
     }
   }
 

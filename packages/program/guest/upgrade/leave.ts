@@ -200,7 +200,9 @@ function familyOf(value: Fields, prototype: object | null): Family {
   const [sealedName, sealed] = [...SEALED].find(([, one]) => one.prototype === prototype) ?? []
   const name = sealed ? String(sealedName) : prototype === null ? null : isOwn ? '' : nameOf(prototype)
   // Only an ordinary object keeps all that it has in its keys. A promise or a WeakMap does not.
-  const isOrdinary = kind !== 'Object' || sealed !== undefined || isOwn || host(CLASS_OF, value) === host(CLASS_OF, {})
+  // Nor does an object of a Web API, whose class the user cannot export.
+  const isOfRuntime = Reflect.getOwnPropertyDescriptor(globalThis, name ?? '')?.value?.prototype === prototype
+  const isOrdinary = kind !== 'Object' || sealed !== undefined || isOwn || (!isOfRuntime && host(CLASS_OF, value) === host(CLASS_OF, {}))
   return {
     kind,
     name: name ?? null,

@@ -81,7 +81,7 @@ export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_
 }
 
 function loseInstance(name: string): Fields {
-  if (name in globalThis) return lose(`a ${name} of a program that an older DWCP has built`)
+  if (SEALED.has(name)) return lose(`a ${name} of a program that an older DWCP has built`)
   const how = `export the class as ${name} (that of a library as in \`export const ${name} = make().constructor\`), or `
   return lose(`an instance of ${name}`, how)
 }

@@ -2,7 +2,7 @@
 import { unwatched } from '../console.js'
 import { areAlike, contentsOf, isObject } from '../contents.js'
 import type { Fields } from '../objects.js'
-import { assign, define, endedTimers, hasSetter, type Key, kindOf, nameOfKey } from './fields.js'
+import { assign, endedTimers, hasSetter, type Key, kindOf, nameOfKey } from './fields.js'
 import { privateKeysOf } from './format.js'
 import { noted } from './report.js'
 
@@ -16,13 +16,26 @@ interface Field {
   fresh: unknown
   /** The contents of that when `upgraded` first came near it. */
   contents?: readonly unknown[]
-  /** Is absent if the field cannot be watched, as a #private one cannot. It turns the field into an ordinary one again. */
-  unwatch?: () => void
+  /** Whether accessors stand in its place. Those of a #private field cannot. */
+  isWatched: boolean
+  /** What it has while it is watched. */
+  value: unknown
   /** Whether `upgraded` has read it from `former`. */
   isRead: boolean
   /** Whether `upgraded` has read it from `this` before it assigned it. */
   isFreshRead: boolean
   isAssigned: boolean
+}
+
+/** The object that `upgraded` runs for. The accessors and the proxy's handler are shared, since making them for each object is slow. */
+let present: { readonly object: Fields; readonly fields: Map<Key, Field> } = { object: {}, fields: new Map() }
+const accessors = new Map<string, PropertyDescriptor>()
+const WATCH_FORMER: ProxyHandler<Fields> = {
+  get(former, name) {
+    const field = present.fields.get(name)
+    if (field !== undefined && !field.isRead) noteRead(present.object, field, former[name])
+    return former[name]
+  },
 }
 
 /** The names of fields in `former`. A class and its parent can each have a #private field of one name. */
@@ -35,24 +48,28 @@ export function distinctNames(names: readonly string[]): string[] {
   })
 }
 
+/** It runs for each object, and the engine is slow, so the loops here are plain. */
 export function takeOver(object: Fields, former: Fields): void {
   const privateKeys = privateKeysOf(object)
-  const keys = new Map(distinctNames(privateKeys.map(nameOfKey)).map((name, at) => [name, privateKeys[at]]))
+  const privateNames = privateKeys.length === 0 ? [] : distinctNames(privateKeys.map(nameOfKey))
   const isPlain = Reflect.getPrototypeOf(former) === Object.prototype
-  const names = Object.keys(former).filter((name) => !Array.isArray(former) || !/^\d+$/.test(name))
-  const fields = new Map<Key, Field>(names.map((name) => [name, watch(object, name, keys.get(name) ?? name)]))
-  const items = isPlain ? [] : itemsOf(object)
-  const get = (_: object, name: Key): unknown => {
-    const field = fields.get(name)
-    if (field !== undefined && !field.isRead) noteRead(object, field, former[name])
-    return former[name]
+  const fields = new Map<Key, Field>()
+  for (const name of Object.keys(former)) {
+    if (isPlain || !Array.isArray(former) || !/^\d+$/.test(name))
+      fields.set(name, watch(object, name, name[0] === '#' ? (privateKeys[privateNames.indexOf(name)] ?? name) : name))
   }
-  const given = isPlain ? new Proxy(former, { get }) : former
+  present = { object, fields }
+  const items = isPlain ? [] : itemsOf(object)
+  const given = isPlain ? new Proxy(former, WATCH_FORMER) : former
   unwatched.set(given, former)
   const result: unknown = Reflect.apply(Object(object['upgraded']), object, [given])
   unwatched.delete(given)
   if (result instanceof Promise) throw new Error('upgraded(former) must not be async, since an error in it has to fail the upgrade')
-  for (const field of fields.values()) field.unwatch?.()
+  for (const field of fields.values()) {
+    if (!field.isWatched) continue
+    if (Reflect.getOwnPropertyDescriptor(object, field.key)?.get === undefined) field.isAssigned = true
+    else Object.defineProperty(object, field.key, { value: field.value, writable: true })
+  }
   for (const field of fields.values()) noted[settle(object, field, former)].add(field.name)
   if (!isPlain && areAlike(items, itemsOf(object))) carryItems(object, former)
 }
@@ -60,32 +77,31 @@ export function takeOver(object: Fields, former: Fields): void {
 function watch(object: Fields, name: string, key: Key): Field {
   const own = Reflect.getOwnPropertyDescriptor(object, key)
   const isDeclared = own !== undefined && 'value' in own
-  const field: Field = { name, key, isDeclared, fresh: own?.value, isRead: false, isFreshRead: false, isAssigned: false }
-  if (typeof key !== 'string' || !own?.configurable || !own.writable) return field
-  let value = field.fresh
+  const isWatched = key === name && own?.configurable === true && own.writable === true
+  if (isWatched) Object.defineProperty(object, key, accessors.get(name) ?? accessorsOf(name))
+  const fresh: unknown = own?.value
+  return { name, key, isDeclared, isWatched, fresh, value: fresh, isRead: false, isFreshRead: false, isAssigned: false }
+}
+
+function accessorsOf(name: string): PropertyDescriptor {
   const get = (): unknown => {
-    field.contents ??= contentsOf(field.fresh, object)
-    field.isFreshRead ||= !field.isAssigned
-    return value
+    const field = present.fields.get(name)
+    if (field === undefined || field.isAssigned) return field?.value
+    field.contents ??= contentsOf(field.fresh, present.object)
+    field.isFreshRead = true
+    return field.value
   }
-  const set = (given: unknown): void => {
-    value = given
-    field.isAssigned = true
-  }
-  Object.defineProperty(object, key, { get, set })
-  field.unwatch = () => {
-    if (Reflect.getOwnPropertyDescriptor(object, key)?.get === get) define(object, key, value, own.enumerable === true)
-    else field.isAssigned = true
-  }
-  return field
+  const set = (value: unknown): void => void Object.assign(present.fields.get(name) ?? {}, { value, isAssigned: true })
+  accessors.set(name, { get, set })
+  return { get, set }
 }
 
 function noteRead(object: Fields, field: Field, value: unknown): void {
   field.isRead = true
-  const { fresh, isDeclared, key, unwatch } = field
+  const { fresh, isDeclared, key, isWatched } = field
   // Without a watch, assigning the initial value would look like assigning nothing. So a simple value is carried now.
   const isSimple = fresh === null || fresh === undefined || (typeof fresh !== 'function' && !isObject(fresh) && !isObject(value))
-  if (isDeclared && unwatch === undefined && isSimple && Object.is(object[key], fresh)) {
+  if (isDeclared && !isWatched && isSimple && Object.is(object[key], fresh)) {
     assign(object, key, value)
     field.fresh = object[key]
   } else field.contents ??= contentsOf(fresh, object)
@@ -93,7 +109,12 @@ function noteRead(object: Fields, field: Field, value: unknown): void {
 
 function settle(object: Fields, field: Field, former: Fields): 'kept' | 'changed' | 'dropped' {
   const { name, key, fresh, contents, isDeclared, isRead, isFreshRead } = field
-  const [value, own] = [former[name], Reflect.getOwnPropertyDescriptor(object, key)]
+  if (field.isWatched && !field.isAssigned && contents === undefined && Object.hasOwn(former, name)) {
+    assign(object, key, former[name])
+    return 'kept'
+  }
+  const value = former[name]
+  const own = Reflect.getOwnPropertyDescriptor(object, key)
   const isAssigned = field.isAssigned || (isDeclared ? !Object.is(own?.value, fresh) : own !== undefined && 'value' in own)
   const isChanged = isAssigned || (contents !== undefined && !areAlike(contents, contentsOf(fresh, object)))
   const isAsBefore = (): boolean => Object.is(own?.value, value) || areAlike(contentsOf(own?.value, object), contentsOf(value, object))
@@ -109,8 +130,9 @@ function settle(object: Fields, field: Field, former: Fields): 'kept' | 'changed
   }
   if (isRead && !isDeclared) return 'dropped'
   if (name.startsWith('#') && key === name) throw new Error(`upgraded(former) has left former['${name}'] behind; take it, or delete it`)
-  const [was, is] = [kindOf(value), kindOf(fresh)]
-  if (isRead && was !== undefined && is !== undefined && was !== is && (isObject(value) || isObject(fresh))) {
+  const mayDiffer = isRead && !(isObject(value) && isObject(fresh) && Reflect.getPrototypeOf(value) === Reflect.getPrototypeOf(fresh))
+  const [was, is] = mayDiffer ? [kindOf(value), kindOf(fresh)] : []
+  if (was !== undefined && is !== undefined && was !== is && (isObject(value) || isObject(fresh))) {
     // A loop that converts the items of an empty collection does nothing.
     if (isObject(value) && itemsOf(value).length + Object.keys(value).length === 0 && !(value instanceof Date)) return 'changed'
     throw new Error(
@@ -119,7 +141,7 @@ function settle(object: Fields, field: Field, former: Fields): 'kept' | 'changed
   }
   if (isFreshRead && !isRead && !isAsBefore())
     noted.warnings.add(`upgraded(former) has used this.${name}, which gets its former value only afterwards; use former.${name}`)
-  if (hasSetter(object, key)) object[key] = value
+  if (!isDeclared && hasSetter(object, key)) object[key] = value
   else assign(object, key, value)
   return 'kept'
 }

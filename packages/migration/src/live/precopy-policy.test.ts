@@ -83,6 +83,13 @@ describe('the round policy', () => {
     expect(decide({ ...small, roundBytes }).action).toBe(action)
   })
 
+  test('does the same for a workload that is small altogether', () => {
+    const decide = createPrecopyPolicy(OPTIONS)
+    const facts = { dirtyBytesPerSecond: MIB, rttMs: 1, slowerRatio: 1, remainingBytes: 116 << 10 }
+    decide({ ...facts, roundBytes: MIB, roundMs: 200 })
+    expect(decide({ ...facts, roundBytes: 68 << 10, roundMs: 71 }).action).toBe('stop')
+  })
+
   test('where the path may become slower, goes on while less is left each time and waits a while for a better moment, and neither slows the workload down for that nor gives up', () => {
     const stops = (slowerRatio: number): number => {
       const decide = createPrecopyPolicy(OPTIONS)

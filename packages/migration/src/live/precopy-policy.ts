@@ -111,21 +111,22 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
 
 /**
  * Predicts after each round how long it would take to carry what is left. As many bytes as the round had take as long as it did. Further
- * ones cost what they did in the last large round, since the fixed cost of a round is paid once.
+ * ones cost what they did in the quickest round since the last large one, because the fixed cost of a round is paid once.
  */
 function createCarryModel(fixedPauseMs: number): (facts: RoundMeasurements) => number {
   let msPerByte = 0
-  let large: { readonly msPerByte: number; readonly wireRatio: number } | undefined
+  let best: { readonly msPerByte: number; readonly wireRatio: number } | undefined
   return ({ remainingBytes, roundBytes, roundMs, roundWireBytes = roundBytes, rttMs }) => {
     const isMeasurable = roundBytes >= MEASURABLE_BYTES
     // A workload that is slow to stop also spends time on each round that does not depend on its bytes.
     const overheadMs = Math.min(fixedPauseMs, roundMs / 2)
     if (isMeasurable) msPerByte = Math.max(0, roundMs - rttMs - overheadMs) / roundBytes
     const wireRatio = Math.max(1, roundWireBytes) / Math.max(1, roundBytes)
-    if (roundBytes >= LARGE_ROUND_BYTES) large = { msPerByte, wireRatio }
-    // The large round may have been quick only because the target had most of its pages.
-    const largeMsPerByte = large ? large.msPerByte * Math.max(1, wireRatio / large.wireRatio) : Number.POSITIVE_INFINITY
-    const furtherMsPerByte = Math.min(largeMsPerByte, msPerByte || roundMs / MEASURABLE_BYTES)
+    const isQuicker = isMeasurable && msPerByte < (best?.msPerByte ?? Number.POSITIVE_INFINITY)
+    if (roundBytes >= LARGE_ROUND_BYTES || isQuicker) best = { msPerByte, wireRatio }
+    // That round may have been quick only because the target had most of its pages.
+    const bestMsPerByte = best ? best.msPerByte * Math.max(1, wireRatio / best.wireRatio) : Number.POSITIVE_INFINITY
+    const furtherMsPerByte = Math.min(bestMsPerByte, msPerByte || roundMs / MEASURABLE_BYTES)
     const furtherMs = Math.max(0, remainingBytes - Math.max(roundBytes, MEASURABLE_BYTES)) * furtherMsPerByte
     return (isMeasurable ? rttMs + Math.min(remainingBytes, roundBytes) * msPerByte : roundMs) + furtherMs
   }

@@ -10,9 +10,11 @@ import { largeDiskCase } from './machines/large-disk-case.js'
 import { movesCase } from './machines/moves-case.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
+import { thinDiskCase } from './machines/thin-disk-case.js'
 
 const MIB = 2 ** 20
 const SLOW_LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
+const LAN = { rttMs: 0.5, rateBitsPerSecond: 1e9, queueMs: 5, lossRatio: 0 } as const satisfies WanSettings
 const SLOW = '100 Mbit/s and 40 ms'
 
 const metric = (name: string, unit: string): Metric => ({ name, unit, better: 'lower', exact: false })
@@ -23,6 +25,7 @@ const METRICS: readonly Metric[] = [
     metric(`${move}: time`, 'ms'),
     metric(`${move}: longest wait`, 'ms'),
   ]),
+  ...['bytes', 'time'].map((figure) => metric(`way back, of the first move: ${figure}`, '%')),
   metric('memory of a node', 'MiB'),
 ]
 
@@ -43,10 +46,19 @@ export const suite: Suite = {
       machine: guest,
       movers: [dwcpMover('default'), dwcpMover('TCP only', { carriers: [] }), qemuMover('plain TCP')],
     })
+    const lan = movesCase({
+      name: '512 MiB there and back, 1 Gbit/s and 0.5 ms',
+      metrics: METRICS,
+      machine: guest,
+      link: LAN,
+      comesBack: 'ours',
+      movers: [dwcpMover('dwcp'), qemuMover('plain TCP'), qemuMover('multifd with zstd, 2 channels'), qemuMover('multifd with zstd')],
+    })
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
     return [
-      ...(hasLab ? await slowCases(context, guest) : []),
+      ...(hasLab ? [...(await slowCases(context, guest)), lan] : []),
       loopback,
+      thinDiskCase('thin disk of 8 TiB'),
       once(largeDiskCase('disk with 10 GiB', short ? 64 * MIB : 10_240 * MIB)),
     ]
   },
@@ -55,7 +67,7 @@ export const suite: Suite = {
 async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: number; readonly records: number }): Promise<readonly Case[]> {
   const { short } = context
   const slow = { metrics: METRICS, link: SLOW_LINK, movers: [dwcpMover('dwcp'), qemuMover('multifd with zstd')] }
-  const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: true })]
+  const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: 'all' })]
   const [large, withDisk] = [`2 GiB with program files, ${SLOW}`, `disk with Debian's files, ${SLOW}`]
   try {
     if (context.wanted(large)) {

@@ -38,6 +38,7 @@ export const suite: Suite = {
   tools: [],
   cases: async (context) => [
     thereAndBackCase('there and back', (short) => optionsFor(short ? SHORT_BYTES : LARGE_BYTES), describe),
+    thereAndBackCase('between new nodes', (short) => optionsFor(short ? SHORT_BYTES : LARGE_BYTES), describe, true),
     carriersCase('1 GiB on one host', (short) => optionsFor(short ? SHORT_BYTES : 2 * LARGE_BYTES), describe),
     manyWorkloadsCase('100 small workloads at once'),
     manyClientsCase('clients that connect at once'),

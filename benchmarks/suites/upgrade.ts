@@ -49,7 +49,7 @@ async function diskCases(context: SuiteContext): Promise<readonly Case[]> {
   const metrics = ['first move', 'way back'].flatMap((move) => [lower(`${move}: time`, 'ms'), lower(`${move}: bytes`, 'MiB')])
   const machine = { memoryMiB: 128, records: 5000, dataDiskBytes: disk.bytes }
   const link = { ...LINK, rateBitsPerSecond: 100e6 }
-  return [{ ...movesCase({ name: 'disk', metrics, machine, movers, dataDisk: disk.path, link, comesBack: true }), runs: 1 }]
+  return [{ ...movesCase({ name: 'disk', metrics, machine, movers, dataDisk: disk.path, link, comesBack: 'all' }), runs: 1 }]
 }
 
 /** The flag for placement chooses between these two policies of the suite `placement`. */

@@ -17,12 +17,15 @@ export interface MovesPlan {
   readonly movers: readonly Mover[]
   readonly dataDisk?: string
   readonly link?: WanSettings
-  readonly comesBack?: boolean
+  /** Which movers also take the machine back. */
+  readonly comesBack?: 'all' | 'ours'
 }
 
 interface RunPlan extends Omit<Stage, 'lab'> {
   readonly short: boolean
   readonly comesBack?: boolean | undefined
+  /** Scripts for the guest: one that begins further work before the move, and one that checks its result afterwards. */
+  readonly work?: { readonly begin: string; readonly check: string }
 }
 
 export const RUN_TIMEOUT_MS = 1_800_000
@@ -42,14 +45,14 @@ export function movesCase({ name, metrics, machine: recipe, movers, dataDisk, li
     async open(context) {
       const machine = await savedMachine(recipe)
       const wan = link === undefined ? undefined : await openWanLab(link)
-      const plan = { machine, dataDisk, wan, comesBack, short: context.short }
+      const plan = { machine, dataDisk, wan, short: context.short }
       return {
         data: { kind: describe(recipe), bytes: recipe.memoryMiB * MIB + (recipe.dataDiskBytes ?? 0) },
         contenders: movers.map((mover) => ({
           name: mover.name,
           ours: mover.ours,
           timeoutMs: RUN_TIMEOUT_MS,
-          run: () => measureMoves(mover, plan),
+          run: () => measureMoves(mover, { ...plan, comesBack: comesBack === 'all' || (comesBack === 'ours' && mover.ours) }),
         })),
         async [Symbol.asyncDispose]() {
           await using used = wan
@@ -68,6 +71,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   await using moving = await mover.start(stage)
   const bootId = await lab.bootId()
   if (machine.diskBytes.length > 0) await lab.writeFiles(FILE_KIB)
+  if (plan.work !== undefined) await lab.shell(plan.work.begin)
   using client = await startGuestClient(lab.redisPort, machine)
   const move = async (name: string, from: WanSide, to: WanSide, afterMs: number): Promise<Measurement> => {
     await delay(short ? SHORT_MS : afterMs)
@@ -87,6 +91,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   if (client.wrong + differing > 0) throw new Error(`${client.wrong} answers and ${differing} records are wrong`)
   if (files.bad !== 0 || files.good < Math.min(1, machine.diskBytes.length)) throw new Error(`the guest's files: ${JSON.stringify(files)}`)
   if ((await lab.bootId()) !== bootId) throw new Error('the guest has booted again')
+  if (plan.work !== undefined) await lab.shell(plan.work.check)
   if (machine.heldFiles !== undefined) await lab.shell(CHECK_HELD_FILES, { timeoutMs: RUN_TIMEOUT_MS })
   if (dataDisk !== undefined) await runProgram('qemu-img', ['compare', '-U', dataDisk, moving.disksOn(plan.comesBack ? 'a' : 'b')[1] ?? ''])
   return measurement

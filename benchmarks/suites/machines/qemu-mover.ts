@@ -7,14 +7,14 @@ import { aroundFor, hostOf, type Mover } from './mover.js'
 import { migrationReaches, type PlainQemu, prepareMigration, startPlainQemu } from './plain-qemu.js'
 import { createDisks, disksIn } from './saved-machine.js'
 
-/** QEMU's settings for multifd, by their names in the results. Its level of zstd is 1 by default, which is the quickest. */
+/**
+ * QEMU's settings for multifd, by their names in the results. Its level of zstd is 1 by default. At 1 Gbit/s, zlib and one channel of zstd
+ * were slower than these, and multifd without compression was as slow as plain TCP.
+ */
 const VARIANTS = {
   'plain TCP': undefined,
-  'multifd without compression': { 'multifd-channels': 2 },
-  'multifd with zstd, 1 channel': { 'multifd-channels': 1, 'multifd-compression': 'zstd' },
   'multifd with zstd, 2 channels': { 'multifd-channels': 2, 'multifd-compression': 'zstd' },
   'multifd with zstd': { 'multifd-channels': 4, 'multifd-compression': 'zstd' },
-  'multifd with zlib': { 'multifd-channels': 2, 'multifd-compression': 'zlib' },
   'mirror, multifd with zstd': { 'multifd-channels': 4, 'multifd-compression': 'zstd' },
 } as const
 const LOAD_POLL_MS = 20

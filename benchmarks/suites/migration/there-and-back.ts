@@ -12,15 +12,18 @@ const COPY = new URL('./copy-process.js', import.meta.url)
 /**
  * Moves a workload to a node that has never seen it and back, beside a plain copy of as many bytes over one socket. The peak memory is that
  * of the node that needs more, as a multiple of the workload's memory.
+ *
+ * @param hasNewNodes - Whether each run starts its own nodes, which have then neither met nor compiled their code.
  */
 export function thereAndBackCase(
   name: string,
   optionsFor: (short: boolean) => SimulationOptions,
   describe: (options: SimulationOptions) => string,
+  hasNewNodes = false,
 ): Case {
   return {
     name,
-    runs: 25,
+    ...(hasNewNodes ? { runs: 5, warmups: 0 } : { runs: 25 }),
     metrics: [
       { name: 'there', unit: 'ms', better: 'lower', exact: false },
       { name: 'back', unit: 'ms', better: 'lower', exact: false },
@@ -34,7 +37,7 @@ export function thereAndBackCase(
       const options = optionsFor(context.short)
       const bytes = options.pages * PAGE_BYTES
       return openCase({ kind: describe(options), bytes, seed: options.seed }, async (stack) => [
-        await moves(options, bytes, stack),
+        hasNewNodes ? movesBetweenNewNodes(options, bytes) : await moves(options, bytes, stack),
         await plainCopy(bytes, stack),
       ])
     },
@@ -62,6 +65,14 @@ async function moves(options: SimulationOptions, bytes: number, stack: AsyncDisp
       'longest wait back': back.seen.silenceMs,
       'peak memory, of the workload': Math.max(...peaks) / bytes,
     }
+  }
+  return { name: 'v3', ours: true, run }
+}
+
+function movesBetweenNewNodes(options: SimulationOptions, bytes: number): Contender {
+  const run = async (): Promise<Measurement> => {
+    await using open = await openCase({ kind: '', bytes }, async (stack) => [await moves(options, bytes, stack)])
+    return (await open.contenders[0]?.run()) ?? {}
   }
   return { name: 'v3', ours: true, run }
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AmstTransport } from '@dwcp/amst'
-import { type Clock, type NetworkMode, type PeerChange, silentLogger } from '@dwcp/interface'
+import { type NetworkMode, type PeerChange, silentLogger, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLinks, type Links } from './link-monitor.ts'
 
@@ -35,7 +35,7 @@ function near(
   const links = createLinks({
     forced: undefined,
     isV1: () => false,
-    clock: { monotonicMs: () => nowMs } as Clock,
+    clock: { ...systemClock, monotonicMs: () => nowMs },
     logger: silentLogger,
     onChange: () => undefined,
   })
@@ -48,7 +48,7 @@ function near(
 test('a near link that one probe found slow is probed until it is sure', async () => {
   const { links, steered } = near((probe) => (probe === 0 ? 500 : 1))
   await expect.poll(() => links.mode('b')).toBe('datacenter')
-  expect(steered).toEqual(['hybrid', 'internet', 'datacenter'])
+  expect(steered).toEqual(['hybrid', 'internet', 'hybrid', 'datacenter'])
 })
 
 test('a near link that is slow is probed ten times', async () => {
@@ -81,4 +81,20 @@ test('a link through shared memory is fast however slow its probes are', async (
   const { links, probes, steered } = near(() => 500, true, [], 'shared-memory')
   await expect.poll(probes).toBe(10)
   expect([links.mode('b'), steered]).toEqual(['datacenter', ['datacenter']])
+})
+
+test.each([
+  { link: 'a gigabit link of a busy host', carrier: 'tcp', tookMs: 100, burst: 117e6, probes: 1, estimate: 117e6, steered: 'hybrid' },
+  { link: 'a link of 100 Mbit/s', carrier: 'tcp', tookMs: 90.1, burst: 11e6, probes: 1, estimate: 2 ** 20 / 0.09, steered: 'internet' },
+  { link: 'a link of 10 Gbit/s', carrier: 'tcp', tookMs: 4.1, burst: 1e9, probes: 2, estimate: 2 ** 22 / 0.004, steered: 'datacenter' },
+  { link: 'shared memory', carrier: 'shared-memory', tookMs: 1, burst: 0, probes: 0, estimate: 0, steered: 'datacenter' },
+])('a workload waits only for the probes that its encoder needs: $link', async ({ burst, carrier, estimate, tookMs, ...expected }) => {
+  const { links, probes, steered } = near(() => tookMs, false, [{ remoteHost: '192.0.2.1', deliveryRateBytesPerSecond: burst }], carrier)
+  await expect.poll(() => links.status('b')[0]?.up).toBe(true)
+  links.use('b', 'state')
+  expect(probes()).toBe(0)
+  await links.classified('b', 60_000)
+  await sleep(20)
+  expect([probes(), steered.at(-1)]).toEqual([expected.probes, expected.steered])
+  expect(links.estimatedBytesPerSecond('b') ?? 0).toBeCloseTo(estimate, -3)
 })

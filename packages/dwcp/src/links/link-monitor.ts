@@ -30,12 +30,23 @@ export interface LinkStatus {
 /** Why a link is measured. `state` says that the state of a workload is about to cross it. */
 type LinkPurpose = 'work' | 'state' | 'joining'
 
+interface Estimate {
+  readonly bytesPerSecond: number
+  /** Whether a longer probe may still prove that the link is faster than packing. */
+  readonly mayBeFast: boolean
+}
+
 /** The links of one node, with their measured classes. */
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
   mode(peer: NodeId): NetworkMode
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
   isInMemory(peer: NodeId): boolean
+  /**
+   * The link's rate by its last probe, or by the last traffic that filled it. It errs towards too much: an encoder then fills the link,
+   * which corrects it. One that expects too little packs harder, and never finds out.
+   */
+  estimatedBytesPerSecond(peer: NodeId): number | undefined
   /** Measures the link to a node from now on. The others carry only gossip or requests, which are not worth probes and parallel streams. */
   use(peer: NodeId, purpose?: LinkPurpose): void
   /** Whether the link has carried workloads or a group's log, so that its session is worth keeping. */
@@ -43,7 +54,7 @@ export interface Links extends Disposable {
   isUsed(peer: NodeId): boolean
   /** Lists the link to a member that is gone as down, if it has no session whose end would do that. */
   lose(peer: NodeId): void
-  /** Resolves when the class of the link is certain, or after `withinMs`. */
+  /** Resolves when the link has been measured as well as its purpose needs, or after `withinMs`. */
   classified(peer: NodeId, withinMs: number): Promise<void>
   /** The status of all links, or only of the one to `peer`. */
   status(peer?: NodeId): readonly LinkStatus[]
@@ -57,6 +68,13 @@ export interface Links extends Disposable {
 export const CLIENT_NAME_PREFIX: string = 'client-'
 /** The service of a node that takes batches of requests, and gives each client a session of its own. */
 export const CLIENT_SERVICE: string = 'requests/2'
+
+/** A link with this rate carries pages about as fast as two nodes can copy them into images, so no baseline is worth keeping. */
+export const FASTER_THAN_PACKING_BYTES_PER_SECOND: number = 400e6
+/** A near link with this rate gains nothing from the many paced streams of the class `internet`, which cost processor time. */
+export const LAN_BYTES_PER_SECOND: number = 50e6
+/** A burst may have passed a traffic shaper, so it counts for no more than the payload of a gigabit port. */
+const BURST_BYTES_PER_SECOND = 0.94e9 / 8
 
 const PROBE_CHANNEL = 'probe'
 /** How long a probe should take: long enough to get past slow start on a short path, and short enough to disturb nobody. */
@@ -80,6 +98,7 @@ export function createLinks(parts: {
   const used = new Map<NodeId, LinkPurpose>()
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
+  const estimates = new Map<NodeId, Estimate>()
   const closing = new SharedAbort()
   /** Notified when the class of a link has become certain. */
   const certainty = new Notifier()
@@ -90,27 +109,35 @@ export function createLinks(parts: {
     return classifier
   }
   const isUncertain = (peer: NodeId): boolean => !classifierOf(peer).isDecided || classifierOf(peer).isDoubtful
-  // A far link is no datacenter link, which is all that an encoder must know at first. A probe would end within TCP's slow start, and
-  // the encoder would plan with that rate.
+  const isFar = (peer: NodeId): boolean => (watched?.sessionStats(peer)?.minRttMs ?? 0) >= DATACENTER_RTT_MS
+  // A workload waits for these probes, and its encoder needs only a first rate. On a far link a probe would end within TCP's slow start,
+  // and the encoder would plan with that rate.
   const needsProbe = (peer: NodeId): boolean =>
-    isUncertain(peer) && !(used.get(peer) === 'state' && (watched?.sessionStats(peer)?.minRttMs ?? 0) >= DATACENTER_RTT_MS)
+    isUncertain(peer) && (used.get(peer) !== 'state' || (!isInMemory(peer) && !isFar(peer) && estimates.get(peer)?.mayBeFast !== false))
   const isInMemory = (peer: NodeId): boolean => watched?.carrier(peer) === 'shared-memory'
   // A slow probe through shared memory shows a busy host, and no slow link.
   const mode = (peer: NodeId): NetworkMode => forced ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
+  const transportMode = (peer: NodeId): NetworkMode => {
+    if (isV1()) return 'datacenter'
+    const isLan = forced === undefined && (estimates.get(peer)?.bytesPerSecond ?? 0) >= LAN_BYTES_PER_SECOND && !isFar(peer)
+    return isLan && mode(peer) === 'internet' ? 'hybrid' : mode(peer)
+  }
   const applyMode = (peer: NodeId): void => {
     setBounded(applied, peer, mode(peer))
-    watched?.setMode(peer, isV1() ? 'datacenter' : mode(peer))
+    watched?.setMode(peer, transportMode(peer))
   }
 
-  const observe = (sample: LinkSample): void => {
-    const before = applied.get(sample.link) ?? mode(sample.link)
-    classifierOf(sample.link).observe(sample)
-    if (!isUncertain(sample.link)) certainty.notify()
-    else if (watched !== undefined) void measure(watched, sample.link)
-    if (mode(sample.link) === before) return
-    logger.info({ peer: sample.link, mode: mode(sample.link), before, ...classifierOf(sample.link).averages }, 'the link changed its class')
-    applyMode(sample.link)
-    onChange(sample.link)
+  const observe = (sample: LinkSample, estimate: Estimate | undefined): void => {
+    const { link } = sample
+    const [before, steered] = [applied.get(link) ?? mode(link), transportMode(link)]
+    if (estimate !== undefined) setBounded(estimates, link, estimate)
+    classifierOf(link).observe(sample)
+    if (!needsProbe(link)) certainty.notify()
+    else if (watched !== undefined) void measure(watched, link)
+    if (mode(link) !== before || transportMode(link) !== steered) applyMode(link)
+    if (mode(link) === before) return
+    logger.info({ peer: link, mode: mode(link), before, ...classifierOf(link).averages }, 'the link changed its class')
+    onChange(link)
   }
 
   const probe = async (transport: AmstTransport, peer: NodeId, lengthBytes: number): Promise<number> => {
@@ -124,29 +151,38 @@ export function createLinks(parts: {
     const goodput = (lengthBytes * 1000) / Math.max(0.001, tookMs - rttMs)
     // Over loopback a slow probe shows a busy host, so the kernel's rate of the last burst counts. On other paths that rate may be the
     // burst that a traffic shaper lets through.
-    const local = (stats?.streams ?? []).filter(({ remoteHost }) => isLoopback({ host: remoteHost }))
-    const burst = Math.max(0, ...local.map((stream) => stream.deliveryRateBytesPerSecond ?? 0))
+    const streams = stats?.streams ?? []
+    const burst = Math.max(0, ...streams.map((stream) => stream.deliveryRateBytesPerSecond ?? 0))
+    const isLocal = streams.some(({ remoteHost }) => isLoopback({ host: remoteHost }))
+    const proven = isLocal ? Math.max(goodput, burst) : goodput
     const isFast = lengthBytes >= PROBE_CONCLUSIVE_BYTES && goodput >= DATACENTER_BYTES_PER_SECOND
-    observe({
+    const isFull = tookMs - rttMs >= PROBE_MS || lengthBytes >= PROBE_MAX_BYTES
+    const sample: LinkSample = {
       link: peer,
       timeMs: clock.monotonicMs(),
-      deliveredBytesPerSecond: Math.max(goodput, burst),
+      deliveredBytesPerSecond: proven,
       // The shortest round trip is that of the path alone: a probe waits behind its own bytes, and a busy host answers late.
       rttMs: stats?.minRttMs ?? rttMs,
       minRttMs: stats?.minRttMs ?? rttMs,
       lossRatio: stats?.retransmittedRatio ?? 0,
-      limitedBy: isFast || tookMs - rttMs >= PROBE_MS || lengthBytes >= PROBE_MAX_BYTES ? 'network' : 'sender',
-    })
+      limitedBy: isFast || isFull ? 'network' : 'sender',
+    }
+    // Packing would only add to the work of a host whose loopback is slow because it is busy.
+    const least = isLocal && proven >= DATACENTER_BYTES_PER_SECOND ? FASTER_THAN_PACKING_BYTES_PER_SECOND : 0
+    const bytesPerSecond = Math.max(least, proven, Math.min(burst, BURST_BYTES_PER_SECOND))
+    const mayBeFast = sample.limitedBy === 'sender' && Math.max(goodput, burst) >= FASTER_THAN_PACKING_BYTES_PER_SECOND
+    observe(sample, isFar(peer) ? undefined : { bytesPerSecond, mayBeFast })
     return tookMs - rttMs
   }
 
   /** Sends probes until the class of the link is certain, or until there is other traffic, which will tell the class in time. */
-  const measure = async (transport: AmstTransport, peer: NodeId): Promise<void> => {
+  const measure = async (transport: AmstTransport, peer: NodeId, isAwaited = false): Promise<void> => {
     if (forced !== undefined || probing.has(peer)) return
     probing.add(peer)
     try {
       let lengthBytes = PROBE_FIRST_BYTES
-      while (needsProbe(peer) && up.has(peer) && (transport.sessionStats(peer)?.objectsOpen ?? 0) === 0) {
+      const isFree = (): boolean => (isAwaited && !estimates.has(peer)) || (transport.sessionStats(peer)?.objectsOpen ?? 0) === 0
+      while (needsProbe(peer) && up.has(peer) && isFree()) {
         const tookMs = await probe(transport, peer, lengthBytes)
         if (tookMs < PROBE_MS) lengthBytes = Math.min(PROBE_MAX_BYTES, lengthBytes * 4)
       }
@@ -159,7 +195,8 @@ export function createLinks(parts: {
 
   const startMeasuring = (transport: AmstTransport, peer: NodeId): void => {
     applyMode(peer)
-    void measure(transport, peer)
+    // The source of a workload asks for its probes, and the target would only compete with them.
+    if (used.get(peer) !== 'state') void measure(transport, peer)
   }
 
   const watch = async (transport: AmstTransport): Promise<void> => {
@@ -169,7 +206,7 @@ export function createLinks(parts: {
       probing.delete(peer)
       // Nothing is wrong with a link whose session was only idle. One that is in use stays listed as up until its peer is gone.
       if (change.kind === 'down' && change.reason === 'idle') {
-        if (!used.has(peer)) for (const notes of [up, classifiers]) notes.delete(peer)
+        if (!used.has(peer)) for (const notes of [up, classifiers, estimates]) notes.delete(peer)
       } else if (change.kind === 'down') {
         up.delete(peer)
         // A client without a certificate has a new name each time, which is never used again.
@@ -185,12 +222,14 @@ export function createLinks(parts: {
   const classified = async (peer: NodeId, withinMs: number): Promise<void> => {
     if (forced !== undefined || isInMemory(peer) || !needsProbe(peer)) return
     // Other traffic may have stopped the last probes early.
-    if (watched !== undefined) void measure(watched, peer)
-    await certainty.until(() => !isUncertain(peer), clock, withinMs)
+    if (watched !== undefined) void measure(watched, peer, !isFar(peer))
+    await certainty.until(() => !needsProbe(peer), clock, withinMs)
   }
 
   return {
-    observe,
+    observe: (sample) =>
+      observe(sample, sample.limitedBy === 'network' ? { bytesPerSecond: sample.deliveredBytesPerSecond, mayBeFast: false } : undefined),
+    estimatedBytesPerSecond: (peer) => estimates.get(peer)?.bytesPerSecond,
     mode,
     isInMemory,
     use(peer, purpose = 'work') {

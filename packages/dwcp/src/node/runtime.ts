@@ -1,6 +1,8 @@
 import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import { type BaselineStore, createCodec, openDiskStore, type PageCodec } from '@dwcp/hde'
+
+import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
+
 import {
   type Clock,
   type HostedWorkload,
@@ -30,6 +32,7 @@ import type { Rights } from '../fleet/rights.js'
 import { noRoom, type Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
 import { openRelay, type Relay } from '../kinds/machines.js'
+import { linkEncoding } from '../links/link-encoding.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { membersOf } from '../membership/group-members.js'
@@ -195,19 +198,19 @@ function asHosted(workload: Workload): HostedWorkload {
   throw new TypeError(`the driver of ${workload.id} has started a workload without finished, close or stats`)
 }
 
-async function openCodec({ isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<PageCodec> {
-  // Without a rate, nothing is encoded on a datacenter link. A rate that was measured in shared memory is only that of the nodes' own work.
-  const shareBytesPerSecond = (link: LinkId | undefined): number | undefined =>
-    link === undefined || (links.isInMemory(link) && links.mode(link) === 'datacenter')
-      ? undefined
-      : advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
+async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<PageCodec> {
+  const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
+  const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
+  const byRate = linkEncoding({ advisor, clock, forced: mode === 'auto' ? undefined : mode, keepableBytes, links })
+  const byClass = { profile: (link: LinkId | undefined) => links.mode(link ?? '') }
+  const encoding = encodingChoice === 'profile' ? byClass : byRate
   const store = await openBaselines(options, logger)
   if (store !== undefined) own(store)
   return own(
     createCodec({
       ...withoutUndefined({ store, baselineBytes: options.baselineBytes }),
-      profile: (link) => (isV1('compression') ? 'v1' : links.mode(link ?? '')),
-      ...(options.encodingChoice === 'profile' ? {} : { shareBytesPerSecond }),
+      ...encoding,
+      profile: (link, imageBytes) => (isV1('compression') ? 'v1' : encoding.profile(link, imageBytes)),
       sharedBaselines: options.sharedBaselines ?? options.siblingBaselines ?? 0,
       logger,
     }),

@@ -29,9 +29,10 @@ import { MAX_SIBLINGS } from './start-frame.js'
 export interface CodecOptions {
   /**
    * Returns the profile for a link. It is called for each batch of pages, so that a running transfer follows a change. Only whether the
-   * transfer keeps an image of what the other side has is decided once, when it starts. @defaultValue always 'hybrid'
+   * transfer keeps an image of what the other side has is decided once, when it starts. `imageBytes` is the most that such an
+   * image would hold then. @defaultValue always 'hybrid'
    */
-  readonly profile?: (link: LinkId | undefined) => EncodingProfile
+  readonly profile?: (link: LinkId | undefined, imageBytes: number) => EncodingProfile
   /**
    * Returns the rate that the link is expected to give to this traffic, such as `shareBytesPerSecond` of a `RateAdvisor`. It is called for
    * each batch of pages. Codec and level are then chosen by their predicted cost, which measurements correct. If it returns undefined or
@@ -179,8 +180,9 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     encoder(wanted) {
       checkFields('options', wanted, TRANSFER, { link: checkString, have: listOf(checkString) })
       const { workload, regions, link, have = [], keepsImage = false } = wanted
-      const chosen = profileNamed(profile(link))
       const layout = numberPages(regions)
+      const imageBytes = regions.reduce((sum, { image, lengthBytes }) => sum + (image === false ? 0 : lengthBytes), 0)
+      const chosen = profileNamed(profile(link, imageBytes))
       // `have` lists the newest baseline first, and so does this list.
       const common = have.filter((digest) => ownOf(workload).includes(digest))
       const hasImage = keepsImage || chosen.image || common.length > 0
@@ -200,7 +202,7 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
       return new StateEncoder({
         kernels,
         active,
-        profile: () => withImage(profileNamed(profile(link)), hasImage),
+        profile: () => withImage(profileNamed(profile(link, imageBytes)), hasImage),
         costChoice: shareBytesPerSecond && new LiveChoice(() => shareBytesPerSecond(link), clock, { explorationRatio }),
         layout,
         hasImage,

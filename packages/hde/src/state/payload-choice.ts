@@ -20,6 +20,12 @@ const SAMPLE_PAUSE = 7
  */
 const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3 } as const
 
+/**
+ * At these rates, pages with former content always become compressed page deltas. Raw ones take hardly less time there, and ten times the
+ * bytes. A choice by cost would take the wait for a thread for the time of packing, since most such batches are small.
+ */
+const LAN = { fromBytesPerSecond: 50e6, toBytesPerSecond: 200e6, level: 1 } as const
+
 type Packing = Omit<PackOptions, 'spareBytes'>
 const RAW: Packing = { method: CODECS.raw, level: 0 }
 
@@ -59,6 +65,8 @@ export class PayloadChoice {
     }
     const isSteady = !hasFormer && bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= STEADY.toBytesPerSecond
     if (isSteady && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.level })
+    const isLan = bytesPerSecond >= LAN.fromBytesPerSecond && bytesPerSecond <= LAN.toBytesPerSecond
+    if (isLan && hasFormer && profile.delta && this.#kernels.zstdEncodes) return packWith({ method: PAGE_DELTA, level: LAN.level })
     const payloadBytes = count * pageBytes
     const sample = (mostPages: number): PagesSample => ({ ...batch.sample(mostPages), pageBytes, payloadBytes })
     const conditions = { bytesPerSecond, hasOld: profile.delta && hasFormer, zstd: this.#kernels.zstdEncodes, sharedMs }

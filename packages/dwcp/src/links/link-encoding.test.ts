@@ -1,0 +1,38 @@
+import type { NetworkMode, RateAdvisor } from '@dwcp/interface'
+import { expect, test } from 'vitest'
+import { linkEncoding } from './link-encoding.ts'
+
+const GIB = 2 ** 30
+const GIGABIT = 117e6
+
+interface Link {
+  readonly mode: NetworkMode
+  readonly probed?: number
+  readonly forecast?: number
+  readonly isInMemory?: boolean
+  readonly isForced?: boolean
+  readonly imageBytes?: number
+}
+
+test.each<[string, Link, string, number | undefined]>([
+  ['a gigabit LAN keeps a baseline', { mode: 'datacenter', probed: GIGABIT }, 'hybrid', GIGABIT],
+  ['so does one that a busy host has misnamed', { mode: 'internet', probed: GIGABIT }, 'internet', GIGABIT],
+  ['traffic counts more than a probe', { mode: 'hybrid', probed: GIGABIT, forecast: 12e6 }, 'hybrid', 12e6],
+  ['no image is made on a LAN that could not be kept', { mode: 'hybrid', probed: GIGABIT, imageBytes: 4 * GIB + 1 }, 'datacenter', GIGABIT],
+  ['one that just fits is', { mode: 'hybrid', probed: GIGABIT, imageBytes: 4 * GIB }, 'hybrid', GIGABIT],
+  ['a slow link has one of any size', { mode: 'internet', forecast: 12e6, imageBytes: 64 * GIB }, 'internet', 12e6],
+  ['a link that is faster than packing gets raw pages', { mode: 'datacenter', probed: 1.2e9 }, 'datacenter', undefined],
+  ['a far one of that rate keeps no baseline either', { mode: 'hybrid', forecast: 1.2e9 }, 'datacenter', 1.2e9],
+  ['shared memory has no rate', { mode: 'datacenter', isInMemory: true, forecast: 12e6 }, 'datacenter', undefined],
+  ['the class decides without a rate', { mode: 'internet' }, 'internet', undefined],
+  ['a class that is configured stays', { mode: 'datacenter', isForced: true, forecast: GIGABIT }, 'datacenter', GIGABIT],
+])('%s', (_, { forecast = 0, imageBytes = GIB, isForced, isInMemory = false, mode, probed }, profile, bytesPerSecond) => {
+  const encoding = linkEncoding({
+    links: { mode: () => mode, isInMemory: () => isInMemory, estimatedBytesPerSecond: () => probed },
+    advisor: { forecast: () => ({ shareBytesPerSecond: { p50: forecast } }) } as unknown as RateAdvisor,
+    clock: { monotonicMs: () => 0 },
+    forced: isForced ? mode : undefined,
+    keepableBytes: 4 * GIB,
+  })
+  expect([encoding.profile('b', imageBytes), encoding.shareBytesPerSecond('b')]).toEqual([profile, bytesPerSecond])
+})

@@ -1,0 +1,50 @@
+import type { CodecOptions, EncodingProfile } from '@dwcp/hde'
+import type { Clock, LinkId, NetworkMode, RateAdvisor } from '@dwcp/interface'
+import { setBounded } from './bounded-map.js'
+import { FASTER_THAN_PACKING_BYTES_PER_SECOND, LAN_BYTES_PER_SECOND, type Links } from './link-monitor.js'
+
+interface LinkEncodingParts {
+  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'isInMemory' | 'mode'>
+  readonly advisor: Pick<RateAdvisor, 'forecast'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  /** The class that the configuration gives to all links. It then also decides whether a baseline is kept. */
+  readonly forced: NetworkMode | undefined
+  /** The size of the largest baseline that the node can keep. */
+  readonly keepableBytes: number
+}
+
+/** Encoders ask several times for each batch, and links are sampled once a second. */
+const FORECAST_REUSE_MS = 100
+
+/** Tells a codec the rate of each link, and by that rate whether a transfer keeps a baseline. The class counts only without a rate. */
+export function linkEncoding(parts: LinkEncodingParts): Required<Pick<CodecOptions, 'profile' | 'shareBytesPerSecond'>> {
+  const { advisor, clock, forced, keepableBytes, links } = parts
+  const forecasts = new Map<LinkId, { readonly atMs: number; readonly bytesPerSecond: number }>()
+  const forecastOf = (link: LinkId): number => {
+    const [atMs, former] = [clock.monotonicMs(), forecasts.get(link)]
+    if (former !== undefined && atMs - former.atMs < FORECAST_REUSE_MS) return former.bytesPerSecond
+    const bytesPerSecond = advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
+    setBounded(forecasts, link, { atMs, bytesPerSecond })
+    return bytesPerSecond
+  }
+  /** It is infinite for a link that is faster than packing and that no traffic has filled, and 0 if it is not known. */
+  const rateOf = (link: LinkId | undefined): number => {
+    if (link === undefined) return 0
+    // A rate that was measured in shared memory is only that of the nodes' own work.
+    if (links.isInMemory(link) && links.mode(link) === 'datacenter') return Number.POSITIVE_INFINITY
+    const estimate = links.estimatedBytesPerSecond(link) ?? 0
+    return forecastOf(link) || (estimate >= FASTER_THAN_PACKING_BYTES_PER_SECOND ? Number.POSITIVE_INFINITY : estimate)
+  }
+  return {
+    profile(link, imageBytes): EncodingProfile {
+      const [mode, rate] = [links.mode(link ?? ''), rateOf(link)]
+      if (forced !== undefined || rate === 0) return mode
+      if (rate >= FASTER_THAN_PACKING_BYTES_PER_SECOND) return 'datacenter'
+      // On a LAN an image pays only as a baseline. On slower links it also shortens the rounds of its own transfer.
+      if (rate >= LAN_BYTES_PER_SECOND && imageBytes > keepableBytes) return 'datacenter'
+      return mode === 'datacenter' ? 'hybrid' : mode
+    },
+    // The profile `datacenter` packs nothing without a rate.
+    shareBytesPerSecond: (link) => [rateOf(link)].find((rate) => rate > 0 && Number.isFinite(rate)),
+  }
+}

@@ -30,6 +30,8 @@ export interface Encoder {
   readonly onFastLink?: boolean
   /** @returns the frames. None is longer than `DecodeLimits.frameBytes` of the default limits. */
   encode(chunk: StateChunk): Promise<readonly Uint8Array[]>
+  /** Frees a frame that nobody reads any more, sooner than the garbage collector would. It must not lie in the buffer of a copy. */
+  release?(frame: Uint8Array): void
   stats(): EncoderStats
   /** Frees the encoder's memory. With `keepAs`, the state that it has encoded is kept as a baseline under that digest. */
   close(keepAs?: Digest): void

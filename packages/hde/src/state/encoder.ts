@@ -1,5 +1,6 @@
 import type { Digest, Encoder, StateChunk } from '@dwcp/interface'
 import type { PageImage } from '@dwcp/native-rdma/codec'
+import { releaseBody } from '@dwcp/native-rdma/delta'
 import type { LiveChoice } from '../choice/live-choice.js'
 import { limitExceeded } from '../errors.js'
 import type { Kernels } from '../kernels.js'
@@ -42,6 +43,9 @@ export interface PageEncoder extends Encoder {
   stats(): PageEncoderStats
 }
 
+/** A smaller frame may share its buffer, and is left to the garbage collector. */
+const RELEASED_BYTES = 64 * 1024
+
 export class StateEncoder implements PageEncoder {
   readonly #parts: EncoderParts
   readonly #guard = new CallGuard('encoder')
@@ -52,6 +56,8 @@ export class StateEncoder implements PageEncoder {
   #kernels: Kernels | undefined
   /** The encoders of pages, by the image that they use. */
   readonly #pagesEncoders = new Map<PageImage | undefined, PagesEncoder>()
+  /** The buffers that hold one frame and nothing else. */
+  readonly #ownBuffers = new WeakSet<ArrayBufferLike>()
   #sequence = 0
 
   constructor(parts: EncoderParts) {
@@ -76,9 +82,17 @@ export class StateEncoder implements PageEncoder {
       this.#guard.throwIfClosed()
       const frames = this.#sequence === 0 ? [await this.#start(kernels, chunk)] : []
       frames.push(...(chunk.kind === 'pages' ? await this.#pages(kernels, chunk) : await this.#other(kernels, chunk)))
-      for (const frame of frames) this.#counters.wireBytes += frame.length
+      for (const frame of frames) {
+        this.#counters.wireBytes += frame.length
+        const isOwn = chunk.kind === 'pages' && frame.buffer !== chunk.copy?.buffer.buffer
+        if (isOwn && frame.length >= RELEASED_BYTES) this.#ownBuffers.add(frame.buffer)
+      }
       return frames
     })
+  }
+
+  release(frame: Uint8Array): void {
+    if (this.#ownBuffers.delete(frame.buffer)) releaseBody(new Uint8Array(frame.buffer))
   }
 
   stats(): PageEncoderStats {

@@ -133,7 +133,8 @@ export class IncomingMigration {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk
       }
-      if (target.borrowsPages && chunks.some((chunk) => chunk.kind === 'pages')) releaseBody(frame)
+      const borrowed = target.borrowsPages ? chunks.flatMap((chunk) => (chunk.kind === 'pages' ? [chunk.bytes, frame] : [])) : []
+      for (const bytes of borrowed) if (bytes.length > 0) releaseBody(bytes)
       this.#takenFrames++
       this.heard()
       this.#progress.notify()
@@ -255,7 +256,7 @@ export async function openStateStream(
 ): Promise<void> {
   const found: StateReceiver[] = []
   const pieces = withCallback(object.stream, () => found[0]?.heard())
-  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES)
+  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES, releaseBody)
   const first = await frames.next()
   if (first.done) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'the state stream ended before its header')
   const migration = find(new TextDecoder().decode(first.value))

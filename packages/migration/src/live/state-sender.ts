@@ -6,7 +6,6 @@ import {
   type EncoderStats,
   type ExportSteering,
   type ObjectProgress,
-  type PageCopy,
   type StateChunk,
   type Workload,
 } from '@dwcp/interface'
@@ -49,6 +48,8 @@ export interface StateSenderOptions {
 /** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
 const MAX_REPEATED_ROUNDS = 8
 const SMALL_ROUND_BYTES = 256 << 10
+/** So many bytes of acknowledged frames may wait for the transport to release them. */
+const UNRELEASED_BYTES = 16 << 20
 
 /**
  * Sends the state of one workload. It takes chunks from the driver, encodes them, and queues the frames for the transport; after each
@@ -77,10 +78,10 @@ export class StateSender {
   #frames = 0
   #repeatedRounds = 0
   /**
-   * Copies of pages whose buffers also hold the frames, in the order in which they were sent. They are released when the transport no
-   * longer reads them.
+   * The frames of pages, in the order in which they were sent. They are released when the transport no longer reads them, since V8 would
+   * otherwise collect all garbage for each 64 MiB.
    */
-  readonly #lentCopies: { readonly endBytes: number; readonly copy: PageCopy }[] = []
+  readonly #lentFrames: { readonly endBytes: number; readonly release: () => void }[] = []
   #onAcked: (() => void) | undefined
 
   constructor(parts: StateSenderOptions) {
@@ -107,6 +108,8 @@ export class StateSender {
   readonly onProgress = (progress: ObjectProgress): void => {
     this.#ackedBytes = progress.ackedBytes
     this.#release(progress.releasedBytes ?? 0)
+    // The transport has these and does not release them, so they are left to the garbage collector.
+    while ((this.#lentFrames[0]?.endBytes ?? Number.POSITIVE_INFINITY) <= progress.ackedBytes - UNRELEASED_BYTES) this.#lentFrames.shift()
     this.#onAcked?.()
   }
 
@@ -167,7 +170,8 @@ export class StateSender {
     for (const frame of frames) {
       const pushed = this.#push(frame)
       this.#frames++
-      if (frame.buffer === copy?.buffer.buffer) this.#lentCopies.push({ endBytes: this.#wireBytes, copy })
+      const release = frame.buffer === copy?.buffer.buffer ? () => copy.release() : () => this.#parts.encoder.release?.(frame)
+      if (chunk.kind === 'pages') this.#lentFrames.push({ endBytes: this.#wireBytes, release })
       await pushed
     }
     if (chunk.kind !== 'pages') return
@@ -179,7 +183,7 @@ export class StateSender {
   }
 
   #release(releasedBytes: number): void {
-    while ((this.#lentCopies[0]?.endBytes ?? Number.POSITIVE_INFINITY) <= releasedBytes) this.#lentCopies.shift()?.copy.release()
+    while ((this.#lentFrames[0]?.endBytes ?? Number.POSITIVE_INFINITY) <= releasedBytes) this.#lentFrames.shift()?.release()
   }
 
   async #push(frame: Uint8Array): Promise<void> {

@@ -1,4 +1,13 @@
-import type { Logger, UpgradeReport } from '@dwcp/interface'
+import type { Logger, UpgradeReport, UpgradeWork } from '@dwcp/interface'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
+
+/** A workload after an upgrade. @public */
+export interface UpgradedWorkload extends WorkloadStatus {
+  /** What the upgrade has done to a class, in all its shards. It is absent if an older version has built the new class or is its owner. */
+  readonly upgrade?: UpgradeReport
+}
+
+const MAX_NAMES = 100
 
 /** Logs an upgrade, as a warning if it has dropped or ended something. */
 export function logUpgrade(logger: Logger, workload: string, report: UpgradeReport | undefined): void {
@@ -8,4 +17,29 @@ export function logUpgrade(logger: Logger, workload: string, report: UpgradeRepo
     { workload, ...Object.fromEntries(filled) },
     'the program was upgraded',
   )
+}
+
+/** Adds up the reports of the shards of a program. */
+export function joinReports(reports: readonly (UpgradeReport | undefined)[]): UpgradeReport | undefined {
+  const all = reports.filter((report) => report !== undefined)
+  if (all.length === 0) return undefined
+  const names = (of: (report: UpgradeReport) => readonly string[]): string[] => [...new Set(all.flatMap(of))].slice(0, MAX_NAMES)
+  const work = (of: (report: UpgradeReport) => readonly UpgradeWork[]): UpgradeWork[] => {
+    const counts = new Map<string, number>()
+    for (const { method, count } of all.flatMap(of)) counts.set(method, (counts.get(method) ?? 0) + count)
+    return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
+  }
+  return {
+    objects: all.reduce((sum, { objects }) => sum + objects, 0),
+    kept: names(({ kept }) => kept),
+    added: names(({ added }) => added),
+    changed: names(({ changed }) => changed),
+    dropped: names(({ dropped }) => dropped),
+    transient: names(({ transient }) => transient),
+    keptSchedules: work(({ keptSchedules }) => keptSchedules),
+    endedTimers: work(({ endedTimers }) => endedTimers),
+    endedCalls: work(({ endedCalls }) => endedCalls),
+    unawaitedEffects: work(({ unawaitedEffects }) => unawaitedEffects),
+    warnings: names(({ warnings }) => warnings),
+  }
 }

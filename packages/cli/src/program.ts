@@ -13,6 +13,7 @@ import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
 import { addGuestCommands } from './machines/guest-commands.js'
+import { addStopCommands } from './machines/stop-commands.js'
 import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
@@ -53,6 +54,7 @@ export function createProgram(version: string): Command {
   addClientCommands(program)
   addOrderCommands(program)
   program.commandsGroup('Operate virtual machines:')
+  addStopCommands(program)
   addGuestCommands(program)
   program.commandsGroup('Move workloads:')
   addMoveCommands(program)

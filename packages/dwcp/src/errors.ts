@@ -13,6 +13,7 @@ export type CoreErrorCode =
   | 'ERR_CORE_ADDRESS'
   | 'ERR_CORE_CLOSED'
   | 'ERR_CORE_DATA_AT_RISK'
+  | 'ERR_CORE_DISKS'
   | 'ERR_CORE_DENIED'
   | 'ERR_CORE_FILE'
   | 'ERR_CORE_FLAGS'

@@ -270,6 +270,7 @@ export {
 export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
 export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
+export type { OffWorkload } from './disks/disk-records.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'

@@ -10,6 +10,14 @@ export interface TenantRules {
   readonly effects?: readonly string[] | undefined
 }
 
+/** A virtual machine that a spec declares. */
+interface DeclaredMachine {
+  readonly machine: string
+  readonly demand: { readonly cpuMilli: number; readonly memoryBytes: number }
+  readonly nodeLabels: Readonly<Record<string, string>>
+  readonly domain: 'trusted' | 'any'
+}
+
 /** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
 export interface NodeRules {
   /** Resolves when the other methods know what was declared about this workload or prefix before the call. */
@@ -19,6 +27,8 @@ export interface NodeRules {
   whyNotOn(workload: WorkloadId, node: NodeId): string | undefined
   /** The most that a program may use. Undefined if only its node bounds it. */
   limitsOf(workload: WorkloadId): { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
+  /** What is declared of a virtual machine: its definition, and what it needs of its node. */
+  machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
   withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>
 }
@@ -51,6 +61,7 @@ export class Rulebook implements NodeRules {
   readonly tenant: NodeRules['tenant'] = (name) => this.#rules?.tenant(name)
   readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
   readonly limitsOf: NodeRules['limitsOf'] = (workload) => this.#rules?.limitsOf(workload)
+  readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {

@@ -4,6 +4,7 @@
 /**
  * Why a workload has ended:
  * - `ordered`: a person or a program has ended it, with any reason.
+ * - `stopped`: `stop` has turned it off, and it stays off until somebody starts it.
  * - `finished`: its program has done its work.
  * - `exited`: it has stopped by itself and left nothing, as a guest that shuts down.
  * - `failed`: it has failed while it ran.
@@ -13,7 +14,17 @@
  * - `node-dead`: its node was declared dead.
  * - `handed-over`: another cluster runs it now.
  */
-export type EndCause = 'ordered' | 'finished' | 'exited' | 'failed' | 'not-started' | 'lost' | 'node-closed' | 'node-dead' | 'handed-over'
+export type EndCause =
+  | 'ordered'
+  | 'stopped'
+  | 'finished'
+  | 'exited'
+  | 'failed'
+  | 'not-started'
+  | 'lost'
+  | 'node-closed'
+  | 'node-dead'
+  | 'handed-over'
 
 /** The end of a workload. */
 export interface Ending {
@@ -32,6 +43,7 @@ interface Form {
 }
 
 const FORMS: Readonly<Record<Exclude<EndCause, 'ordered'>, Form>> = {
+  stopped: { prefix: 'stopped: ' },
   finished: { prefix: 'finished: ', whole: /^finished$/ },
   exited: { prefix: 'exited: ', whole: /^(the guest has shut down|QEMU was told to end)$/ },
   failed: { prefix: 'failed: ' },

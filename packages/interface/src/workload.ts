@@ -1,3 +1,4 @@
+import type { DiskStore } from './disks.js'
 import type { DwcpError } from './errors.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
@@ -223,6 +224,8 @@ export interface HostedWorkload extends Workload {
   readonly condition?: { readonly name: string; readonly problem?: string } | undefined
   /** Takes the one function that is called whenever `condition` has changed. */
   onCondition?(listener: () => void): void
+  /** Set for one that never runs, and is here only so that its disks can change hands. */
+  readonly isOff?: boolean
   /** The WebAssembly module that it runs, if it runs one. It must not be changed. */
   readonly module?: Uint8Array
   /**
@@ -274,7 +277,9 @@ export interface HostingDriver extends WorkloadDriver {
    * Says how much memory the workload of a spec would take, which becomes its demand. The spec has no image yet. If this node cannot
    * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node.
    */
-  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number }>
+  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
+  /** Present if its workloads exist while they are off. The fleet then starts one only where its newest disks are. */
+  readonly disks?: DiskStore<HostedWorkload>
   /**
    * Returns the workloads that have outlived an earlier process of this node, untouched. The node then calls `resume` on those that
    * it still owns, which also cancels what is left of a migration. It calls `release` on those that have moved, and `close` on the others.

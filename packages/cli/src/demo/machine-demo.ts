@@ -1,5 +1,7 @@
 import { withoutUndefined } from '@dwcp/base'
+import type { NodeMigrationReport } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
+import { answerWith } from '../control/call.js'
 import { fillGuest, type GuestClient, startGuestClient } from '../guest/guest-client.js'
 import { type GuestLab, openGuestLab } from '../guest/guest-lab.js'
 import { migrationLines, roundLines } from '../migration-text.js'
@@ -14,10 +16,16 @@ import { type CleanUp, openStage, type StagedNode, withCleanUp } from './demo-st
 /** Its downtime is the longest time between two answers to the client, during the migration and just after it. */
 type MachineMigration = Omit<DemoMigration, 'before' | 'during'>
 
+/** The shutdown of the guest, its move while it is off, and what it has after the next boot. */
+interface OffMove extends Pick<NodeMigrationReport, 'to' | 'totalMs' | 'rawBytes' | 'wireBytes'> {
+  readonly proof: Proof
+}
+
 /** The last line of `dwcp demo --vm --json`. */
 export interface MachineDemoReport extends Totals, Pick<DemoReport, 'verified' | 'place' | 'nodes'> {
   readonly accelerator: 'kvm' | 'tcg'
   readonly migrations: readonly MachineMigration[]
+  readonly off: OffMove
   readonly client: Pick<GuestClient, 'answered' | 'wrong'>
 }
 
@@ -41,18 +49,26 @@ const FILE_KIB = 256
 /** How many answers are awaited before and after a migration. The client gets up to 100 a second. */
 const SETTLE_ANSWERS = 50
 
-/** Boots the test guest on one node, and moves it to another one and back. Every QEMU has ended when this settles. */
+/** Boots the test guest on one node, moves it to another one and back, and once more while it is off. Every QEMU has ended when this settles. */
 export async function showMachine(show: Show): Promise<MachineDemoReport> {
   const { output } = show
   const report = await withCleanUp(show, (cleanUp) => runSteps(show, cleanUp))
   const { verified, totalMs, rawBytes, wireBytes, client, downtimeMs } = report
   const { bold, green, red } = output.palette
   output.line(
-    bold(verified ? green('The machine is back, and its memory and disk are right.') : red('Something is not right: see ✗ above.')),
+    bold(
+      verified
+        ? green('The machine has moved while it ran and while it was off, and all its data are right.')
+        : red('Something is not right: see ✗ above.'),
+    ),
   )
-  output.line(`  2 migrations in ${formatDuration(totalMs)}; ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`)
+  output.line(
+    `  2 live migrations in ${formatDuration(totalMs)}; ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`,
+  )
   output.line(`  ${formatCount(client.answered)} requests answered on one TCP connection, ${client.wrong} wrong`)
   output.line(`  longest wait between two answers ${bold(formatDuration(downtimeMs))}; the client asks every 10 ms`)
+  if (report.accelerator === 'tcg')
+    output.line("  the client waits longer than the pause, because the target's QEMU has to translate an emulated guest's code again")
   return report
 }
 
@@ -70,11 +86,13 @@ async function runSteps(show: Show, cleanUp: CleanUp): Promise<MachineDemoReport
   const guest = await startGuest(show, lab, a)
   using client = guest.client
   const migrations = [await move(show, guest, a, b), await move(show, guest, b, a)]
+  const off = await moveWhileOff(show, guest, a, b)
   return {
-    verified: migrations.every(({ proof }) => proof.verified),
+    verified: [...migrations, off].every(({ proof }) => proof.verified),
     ...totalsOf(migrations),
     ...facts,
     migrations,
+    off,
     client: { answered: client.answered, wrong: client.wrong },
   }
 }
@@ -125,8 +143,42 @@ async function move(show: Show, guest: RunningGuest, from: StagedNode, to: Stage
   return migration
 }
 
+async function moveWhileOff(show: Show, guest: RunningGuest, from: StagedNode, to: StagedNode): Promise<OffMove> {
+  const { signal, output, display } = show
+  const checkRecords = await guest.client.finish()
+  display.begin('shutting down')
+  const { outcome } = answerWith<{ readonly outcome: string }>(await from.caller.call('stop', { workload: NAME }, { signal }), 'outcome')
+  display.end()
+  display.begin(`${NAME} → ${to.id}`)
+  const args = { workload: NAME, to: to.address }
+  const { totalMs, rawBytes, wireBytes } = await callMigrate(from.caller, { args, signal, onProgress: (now) => display.migration(now) })
+  display.end()
+  display.begin('booting')
+  // The order goes to the node that the machine has left, which passes it on.
+  const { owner } = answerWith<{ readonly owner: string }>(await from.caller.call('run-machine', { machine: NAME }, { signal }), 'owner')
+  await guest.lab.bootId(signal)
+  display.end()
+  const found = await prove(show, { ...guest, client: { wrong: guest.client.wrong, checkRecords } }, true)
+  const proof = { ...found, verified: found.verified && outcome === 'shut down' && owner === to.id }
+  const off = { to: to.id, totalMs, rawBytes, wireBytes, proof }
+  output.record({ event: 'moved-off', from: from.id, ...off })
+  const { bold, green, red } = output.palette
+  output.line(bold(`${from.id} → ${to.id}, while it is off`))
+  output.line(`${proof.verified ? green('✓') : red('✗')} ${outcome} on ${from.id}, and booted on ${owner}, which has its newest disks`)
+  output.lines(
+    [`${formatBytes(rawBytes)} of disks as ${formatBytes(wireBytes)} on the wire, in ${formatDuration(totalMs)}`, proof.text],
+    '  ',
+  )
+  output.line()
+  return off
+}
+
 /** Asks the guest itself, so that the proof does not rest on the digest of the migration. */
-async function prove({ display }: Show, { lab, client, bootId }: RunningGuest): Promise<Proof> {
+async function prove(
+  { display }: Show,
+  { lab, client, bootId }: Omit<RunningGuest, 'client'> & { readonly client: Pick<GuestClient, 'checkRecords' | 'wrong'> },
+  hasBooted = false,
+): Promise<Proof> {
   display.begin('checking memory and disk')
   display.note('')
   const differing = await client.checkRecords((done) => display.count(done, RECORDS))
@@ -134,7 +186,7 @@ async function prove({ display }: Show, { lab, client, bootId }: RunningGuest): 
   const isSameBoot = (await lab.bootId()) === bootId
   display.end()
   return {
-    verified: isSameBoot && client.wrong === 0 && differing === 0 && bad === 0 && good > 0,
+    verified: isSameBoot !== hasBooted && client.wrong === 0 && differing === 0 && bad === 0 && good > 0,
     text: [
       isSameBoot ? 'the same boot' : 'the guest has booted again',
       `${formatCount(RECORDS - differing)} of ${formatCount(RECORDS)} records as written`,

@@ -3,7 +3,7 @@ import type { FleetMember, FleetWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
-import { copiesText } from '../node/workload-text.js'
+import { copiesText, offText } from '../node/workload-text.js'
 import { checkProblems, groupText } from '../problems.js'
 import { formatTable, right } from '../table.js'
 import { formatBytes } from '../units.js'
@@ -49,8 +49,14 @@ export function addFleetCommand(program: Command): void {
     })
 }
 
-function fleetLines({ name, self, nodes, workloads, group, down = [], problems = [] }: FleetView): readonly string[] {
-  const rows = [...down.map(({ id, node }) => [id, node, '—', '—', 'down']), ...workloads.map(workloadRow)]
+function fleetLines({ name, self, nodes, workloads, off = [], group, down = [], problems = [] }: FleetView): readonly string[] {
+  // One that moves while it is off is among the workloads.
+  const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
+  const rows = [
+    ...down.map(({ id, node }) => [id, node, '—', '—', 'down']),
+    ...workloads.map(workloadRow),
+    ...resting.map((one) => [one.id, one.node, '—', '—', `off; ${offText(one)}`]),
+  ]
   return [
     `fleet ${name}, as ${self} sees it: ${nodes.filter(({ state }) => state === 'alive').length} of ${nodes.length} alive`,
     ...(group === undefined ? [] : [`group: ${groupText(group)}`]),

@@ -23,7 +23,9 @@ const GUEST_FILES = ['vmlinuz', 'initrd']
 const FOLDERS = ['bin', 'lib', 'lib64', 'modules', 'dev', 'proc', 'sys', 'data', 'sums', 'www/cgi-bin']
 /** Each module comes after those that it needs. A module that the package lacks is built into the kernel. */
 const MODULES =
-  'virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk failover net_failover virtio_net'.split(' ')
+  'virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk failover net_failover virtio_net evdev button'.split(
+    ' ',
+  )
 const MAX_OUTPUT_BYTES = 16 * 2 ** 20
 
 /**

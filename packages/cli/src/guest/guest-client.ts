@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Notifier, seededRandom } from '@dwcp/base'
-import { connectRedis } from './redis-connection.js'
+import { connectRedis, type RedisConnection } from './redis-connection.js'
 
 /** Options of {@link startGuestClient}. */
 export interface GuestClientOptions {
@@ -26,6 +26,8 @@ export interface GuestClient extends Disposable {
   answers(count: number): Promise<void>
   /** Reads each record back, and resolves to the number of those that differ from what was written last. */
   checkRecords(onProgress?: (done: number) => void): Promise<number>
+  /** Ends the client when all that it has sent is answered. The result does `checkRecords` on a new connection, as after a boot. */
+  finish(): Promise<GuestClient['checkRecords']>
 }
 
 const COUNT_EVERY_MS = 10
@@ -69,8 +71,20 @@ export async function startGuestClient(port: number, { records, writesPerSecond 
       changed.notify()
     }
   }
-  void repeat(count, COUNT_EVERY_MS)
-  void repeat(() => Promise.all(Array.from({ length: (writesPerSecond * WRITE_EVERY_MS) / 1000 }, overwrite)), WRITE_EVERY_MS)
+  const running = Promise.all([
+    repeat(count, COUNT_EVERY_MS),
+    repeat(() => Promise.all(Array.from({ length: (writesPerSecond * WRITE_EVERY_MS) / 1000 }, overwrite)), WRITE_EVERY_MS),
+  ])
+  const checkRecords = async (redis: RedisConnection, onProgress?: (done: number) => void): Promise<number> => {
+    let differing = 0
+    // Redis keeps the order of a connection, so a record must be the one that was sent last before the question.
+    const check = async (index: number): Promise<void> => {
+      const expected = recordOf(seeds.get(index) ?? index)
+      if ((await redis.call('GET', `key:${index}`)) !== expected) differing++
+    }
+    await inBatches(records, check, onProgress)
+    return differing
+  }
 
   return {
     get answered() {
@@ -89,15 +103,14 @@ export async function startGuestClient(port: number, { records, writesPerSecond 
       while (failure === undefined && answered < until) await changed.wait()
       if (failure !== undefined) throw failure
     },
-    async checkRecords(onProgress) {
-      let differing = 0
-      // Redis keeps the order of a connection, so a record must be the one that was sent last before the question.
-      const check = async (index: number): Promise<void> => {
-        const expected = recordOf(seeds.get(index) ?? index)
-        if ((await writer.call('GET', `key:${index}`)) !== expected) differing++
+    checkRecords: (onProgress) => checkRecords(writer, onProgress),
+    async finish() {
+      failure ??= new Error('the client has finished')
+      await running
+      return async (onProgress) => {
+        using redis = await connectRedis(port)
+        return await checkRecords(redis, onProgress)
       }
-      await inBatches(records, check, onProgress)
-      return differing
     },
     [Symbol.dispose]() {
       counter[Symbol.dispose]()

@@ -13,7 +13,9 @@ if [ -b /dev/vda ] && ! mount -t ext4 /dev/vda /data 2>/dev/null; then
 fi
 echo 1 >/proc/sys/vm/overcommit_memory
 echo 0 >/rate
-redis-server --protected-mode no --save '' --loglevel warning >/dev/null &
+if [ -d /data/sums ]; then cp /data/sums/* /sums; rm -r /data/sums; fi
+/await-power-button &
+redis-server --dir /data --protected-mode no --save '' --loglevel warning >/dev/null &
 until echo PING | nc 127.0.0.1 6379 2>/dev/null | grep -q PONG; do sleep 0.1; done
 httpd -h /www
 echo READY
@@ -27,6 +29,19 @@ while :; do
   dd if=/dev/urandom of="/data/$name" bs="\${kib}k" count=1 iflag=fullblock conv=fsync status=none
   md5sum "/data/$name" >"/sums/$name"
 done
+`
+
+/** Shuts the guest down when its power button is pressed. Redis's records and the checksums go to the disk, where the next boot finds them. */
+const AWAIT_POWER_BUTTON = `#!/bin/sh
+button=$(grep -l '^Power Button' /sys/class/input/event*/device/name | cut -d/ -f5 | tail -n 1)
+dd if="/dev/input/$button" of=/dev/null bs=24 count=1 status=none || exit
+echo 0 >/rate
+rm -f /idle
+until [ -e /idle ]; do sleep 0.05; done
+printf 'SAVE\\nQUIT\\n' | nc 127.0.0.1 6379 >/dev/null
+cp -r /sums /data/sums
+mount -o remount,ro /data
+poweroff -f
 `
 
 /** Runs the query as a script, with the request's body as its input. The last line of the answer is its exit status. */
@@ -47,4 +62,8 @@ echo "$(md5sum -c /all-sums 2>/dev/null | grep -c ': OK$') $(wc -l </all-sums)"
 echo "$kib" >/rate`
 
 /** The scripts of the guest, by their paths in it. */
-export const GUEST_SCRIPTS: Readonly<Record<string, string>> = { init: INIT, 'www/cgi-bin/run': RUN }
+export const GUEST_SCRIPTS: Readonly<Record<string, string>> = {
+  init: INIT,
+  'await-power-button': AWAIT_POWER_BUTTON,
+  'www/cgi-bin/run': RUN,
+}

@@ -51,9 +51,10 @@ export async function showDrain(
   const printMoved = ({ moved }: DrainReport, total: number): void => {
     display.end()
     for (const move of moved.slice(printed)) {
-      output.line(
-        `${green('✓')} ${++printed}/${total} ${move.workload} runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`,
-      )
+      const where = move.isOff
+        ? `is off, and its disks are on ${move.to}`
+        : `runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`
+      output.line(`${green('✓')} ${++printed}/${total} ${move.workload} ${where}`)
       output.record(stamped('info', { event: 'moved', ...move }))
     }
   }

@@ -26,9 +26,9 @@ interface MigrateFlags extends DirectoryFlags {
 
 export function addMoveCommands(program: Command): void {
   addDirectoryFlag(program.command('migrate'))
-    .summary('move a running workload to another node')
+    .summary('move a workload to another node')
     .description(
-      'Moves a running workload from a node of this user, or of its fleet, to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is. With --libvirt, virsh moves a domain of this host, and the two nodes carry it; options for virsh migrate follow after --.',
+      'Moves a running workload, or a virtual machine that is off, from a node of this user, or of its fleet, to another node. Ctrl-C cancels the migration until the target has been offered the ownership. The workload then continues where it is. With --libvirt, virsh moves a domain of this host, and the two nodes carry it; options for virsh migrate follow after --.',
     )
     .argument('[workload...]')
     .usage('[options] <workload>')
@@ -112,10 +112,11 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     if (report === undefined) return await migrateByName()
     display.end()
     output.line(
-      `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
+      `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
     )
     if (report.placement) output.line(`  ${report.placement.reason}`)
-    output.lines([...roundLines(report), ...migrationLines(report)], '  ')
+    // Nothing was paused of a machine that is off.
+    output.lines(report.isOff ? migrationLines(report).slice(0, -1) : [...roundLines(report), ...migrationLines(report)], '  ')
     output.record({ event: 'migrated', ...report })
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
@@ -144,12 +145,16 @@ async function watchRemote(
   await node.caller.call('fleet-watch', {}, { signal, onEvent })
 }
 
+const whereText = ({ isOff }: Pick<FleetMigrationReport, 'isOff'>): string => (isOff ? 'is off, and its disks are on' : 'runs on')
+
 function printRemote(report: FleetMigrationReport, output: Output): void {
   const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report
   output.line(
-    `${output.palette.green('✓')} ${workload} runs on ${output.palette.bold(to)}${to.startsWith('cluster:') ? '' : ` (epoch ${epoch})`}`,
+    `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(to)}${to.startsWith('cluster:') ? '' : ` (epoch ${epoch})`}`,
   )
   if (placement) output.line(`  ${placement.reason}`)
-  output.line(`  it came from ${from} in ${formatDuration(totalMs)}, and stood still for ${formatDuration(pausedMs)}`)
+  output.line(
+    `  it came from ${from} in ${formatDuration(totalMs)}${report.isOff ? '' : `, and stood still for ${formatDuration(pausedMs)}`}`,
+  )
   output.tell(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`, { event: 'migrated', ...report })
 }

@@ -26,8 +26,10 @@ export function addOrderCommands(program: Command): void {
       callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),
     )
   addDirectoryFlag(program.command('end'))
-    .summary('end a workload and delete its state')
-    .description('Ends a workload on a node of this user, or of its fleet. Its state is deleted, and its name can be used again.')
+    .summary('end a workload at once')
+    .description(
+      'Ends a workload on a node of this user, or of its fleet. The state of a program is deleted, and its name can be used again. A virtual machine has its plug pulled, and its disks stay: stop shuts it down, and delete-disks deletes them.',
+    )
     .argument('<workload>')
     .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
     .dryRun()

@@ -8,7 +8,7 @@ import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { type NodeStatus, statusOf } from './running-node.js'
-import { copiesText } from './workload-text.js'
+import { copiesText, offText } from './workload-text.js'
 
 export function addPsCommand(program: Command): void {
   addDirectoryFlag(program.command('ps'))
@@ -35,11 +35,18 @@ export function addPsCommand(program: Command): void {
     })
 }
 
-function print({ id, pid, address, workloads, links, flags, group, problems }: NodeStatus, directory: string, output: Output): void {
+function print(
+  { id, pid, address, workloads: all, off = [], links, flags, group, problems }: NodeStatus,
+  directory: string,
+  output: Output,
+): void {
   const { bold, cyan, dim, yellow } = output.palette
   output.line(`${bold(id)}  ${cyan(writeAddress(address))}  ${dim(`process ${pid}, ${directory}`)}`)
   if (group !== undefined) output.line(`  group: ${groupText(group)}`)
-  if (workloads.length === 0) output.line('  no workloads')
+  const isOff = (name: string): boolean => off.some((one) => one.id === name)
+  const workloads = all.filter(({ id: name, state }) => !isOff(name) || !(state === 'ended' || state === 'moved'))
+  const resting = off.filter((one) => !workloads.some(({ id: name }) => name === one.id))
+  if (workloads.length + resting.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
     const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
@@ -49,6 +56,16 @@ function print({ id, pid, address, workloads, links, flags, group, problems }: N
       const condition = durable === undefined || durable.condition === 'running' ? shown : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
+    for (const one of resting) {
+      const { epoch = '—', reason } = all.find(({ id: name }) => name === one.id) ?? {}
+      rows.push([
+        one.id,
+        'off',
+        String(epoch),
+        ...(hasCopies ? ['—'] : []),
+        [offText(one), one.isStopped ? undefined : reason].filter(Boolean).join('; '),
+      ])
+    }
     output.lines(formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)

@@ -1,5 +1,5 @@
 import type { ControlArguments } from '@dwcp/base'
-import type { FlagsStatus, Health, LinkStatus, MigrationProgress, NodeMigrationReport, WorkloadStatus } from '@dwcp/core'
+import type { FlagsStatus, Health, LinkStatus, MigrationProgress, NodeMigrationReport, OffWorkload, WorkloadStatus } from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
@@ -12,6 +12,8 @@ export interface NodeStatus extends Partial<Health> {
   readonly pid: number
   readonly address: Address
   readonly workloads: readonly WorkloadStatus[]
+  /** The workloads that are off, and whose newest disks the node has. */
+  readonly off?: readonly OffWorkload[]
   /** The node's links, each with a forecast for the next ten seconds. */
   readonly links: readonly (LinkStatus & { readonly forecast?: LinkForecast })[]
   readonly flags: FlagsStatus
@@ -26,14 +28,16 @@ export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise
  * the names of those that have answered. @throws
  * `ERR_CLI_NO_NODE`, `ERR_CLI_NO_WORKLOAD`.
  */
-async function findWorkload(workload: string, directories: readonly string[], asked: Set<string>): Promise<ReachedNode> {
+async function findWorkload(workload: string, directories: readonly string[], asked: Set<string>, isForOff: boolean): Promise<ReachedNode> {
   const nodes = await reachNodes(directories)
   if (nodes.length === 0) throw noNode('start one with dwcp run or dwcp node, or say where it is with --dir')
   const { answers, failures } = await askEach(nodes, statusOf)
   const presentOn = ({ workloads }: NodeStatus): readonly string[] =>
     workloads.flatMap(({ id, state, durable }) => (durable !== undefined || ['running', 'leaving', 'settling'].includes(state) ? [id] : []))
   for (const { answer } of answers) asked.add(answer.id)
-  const found = answers.find(({ answer }) => presentOn(answer).includes(workload))
+  const found =
+    answers.find(({ answer }) => presentOn(answer).includes(workload)) ??
+    answers.find(({ answer }) => isForOff && answer.off?.some(({ id }) => id === workload))
   closeAll(nodes, found)
   if (found !== undefined) return found
   if (failures[0] !== undefined) throw failures[0].error
@@ -44,6 +48,9 @@ async function findWorkload(workload: string, directories: readonly string[], as
   throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`)
 }
 
+/** The operations that are also for a workload that is off. */
+const FOR_OFF = ['migrate', 'stop']
+
 /** A node that can give orders about a workload. `owner` is absent if it is that node. */
 export interface OrderTaker extends ReachedNode {
   readonly owner?: string
@@ -52,14 +59,17 @@ export interface OrderTaker extends ReachedNode {
 /** Finds the node of this user that runs the workload, or else one that forwards the operation to its owner. Close it afterwards. */
 export async function findOrderTaker(operation: string, workload: string, directories: readonly string[]): Promise<OrderTaker> {
   const asked = new Set<string>()
+  const isForOff = FOR_OFF.includes(operation)
   try {
-    return await findWorkload(workload, directories, asked)
+    return await findWorkload(workload, directories, asked, isForOff)
   } catch (error) {
     const member = await reachFleet(directories).catch(() => undefined)
     if (member === undefined) throw error
-    const { down, self, workloads } = member.view
+    const { down, off = [], self, workloads } = member.view
     // What a node has just said itself is newer than what the fleet has heard of it.
-    const owner = [...workloads, ...(down ?? [])].find(({ id, node }) => id === workload && !asked.has(node))?.node
+    const owner = [...workloads, ...(down ?? []), ...(isForOff ? off : [])].find(
+      ({ id, node }) => id === workload && !asked.has(node),
+    )?.node
     // Versions that do not list what is down forward only migrations.
     if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
     member.caller.close()

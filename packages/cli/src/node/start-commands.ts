@@ -15,6 +15,8 @@ import { findOnlyNode, statusOf } from './running-node.js'
 interface StartFlags extends DirectoryFlags, DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly id?: string
   readonly machine?: string
+  readonly blankDisks?: boolean
+  readonly forceDisks?: boolean
 }
 
 export function addStartCommands(program: Command): void {
@@ -24,7 +26,13 @@ export function addStartCommands(program: Command): void {
       'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
     )
     .argument('[file]', 'the program')
-    .option('--machine <name>', 'start the machine of this definition, such as db for db.json in the --machines of its node')
+    .option(
+      '--machine <name>',
+      'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
+    )
+    .option('--blank-disks', 'give a machine new disks although the fleet knows others under its name')
+    .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest')
+    .conflicts('blankDisks')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
     .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
     .parsed('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', parseResources)
@@ -40,18 +48,22 @@ export function addStartCommands(program: Command): void {
       if ((source === undefined) === (machine === undefined)) throw usageError('name either a program, or a machine with --machine')
       if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
       if (shards && machine !== undefined) throw usageError('--shards is for classes')
+      const useDisks = flags.blankDisks ? 'blank' : flags.forceDisks ? 'force' : undefined
+      if (useDisks && machine === undefined) throw usageError(`--${useDisks}-disks is for machines`)
       using taker = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
       const { caller, directory } = taker
       // A node of a former version would ignore the demand, and reports no problems.
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
       const given =
-        source === undefined ? { machine, id } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
+        source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
       const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
       const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
       const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
       if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
       else
-        output.line(`${status.id} runs on ${on === undefined ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`)
+        output.line(
+          `${status.id} runs on ${on === undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
+        )
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
       if (status.placement) output.line(`  ${status.placement.reason}`)
       const node = durable && (await statusOf({ caller }))

@@ -1,4 +1,5 @@
-import type { DurableStatus, WorkloadStatus } from '@dwcp/core'
+import type { DurableStatus, OffWorkload, WorkloadStatus } from '@dwcp/core'
+import { formatBytes } from '../units.js'
 
 export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
   return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
@@ -20,4 +21,9 @@ export function workloadText({ id, state, epoch, owner, reason, phase, durable, 
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`
   if (state === 'ended') return `${id} has ended: ${reason ?? 'no reason was given'}`
   return `${id} waits: its source may take it back`
+}
+
+/** What a list says of a workload that is off. */
+export function offText({ isStopped, kind, sizeBytes }: OffWorkload): string {
+  return `${kind}, ${isStopped ? 'stopped, ' : ''}${sizeBytes > 0 ? `${formatBytes(sizeBytes)} of disks` : 'no disks'}`
 }

@@ -28,20 +28,26 @@ function commandsIn(folder: string): readonly string[] {
   })
 }
 
-test.skipIf(!canRunGuest)('demo --vm moves a Linux guest there and back, proves it, and leaves nothing behind', PATIENT, async () => {
-  const result = await run('demo', '--vm', '--json', '--downtime', '5s')
-  expect({ status: result.status, stderr: result.stderr }).toEqual({ status: 0, stderr: '' })
-  const report = lastObject(result) as unknown as MachineDemoReport
-  expect(report).toMatchObject({ verified: true, client: { wrong: 0 }, migrations: [{ to: 'demo-b' }, { to: 'demo-a' }] })
-  for (const { proof, downtimeMs, wireBytes } of report.migrations) {
-    expect(proof.text).toMatch(/^the same boot; 20,000 of 20,000 records as written; ([1-9]\d*) of \1 files/)
-    expect(downtimeMs).toBeGreaterThan(0)
-    expect(downtimeMs).toBeLessThanOrEqual(report.downtimeMs)
-    expect(wireBytes).toBeLessThan(report.wireBytes)
-  }
-  const folder = dirname(report.nodes[0]?.directory ?? '')
-  expect({ commands: commandsIn(folder), hasFolder: existsSync(folder) }).toEqual({ commands: [], hasFolder: false })
-})
+test.skipIf(!canRunGuest)(
+  'demo --vm moves a Linux guest there, back and once more while it is off, proves it, and leaves nothing behind',
+  PATIENT,
+  async () => {
+    const result = await run('demo', '--vm', '--json', '--downtime', '5s')
+    expect({ status: result.status, stderr: result.stderr }).toEqual({ status: 0, stderr: '' })
+    const report = lastObject(result) as unknown as MachineDemoReport
+    expect(report).toMatchObject({ verified: true, client: { wrong: 0 }, migrations: [{ to: 'demo-b' }, { to: 'demo-a' }] })
+    for (const { proof, downtimeMs, wireBytes } of report.migrations) {
+      expect(proof.text).toMatch(/^the same boot; 20,000 of 20,000 records as written; ([1-9]\d*) of \1 files/)
+      expect(downtimeMs).toBeGreaterThan(0)
+      expect(downtimeMs).toBeLessThanOrEqual(report.downtimeMs)
+      expect(wireBytes).toBeLessThan(report.wireBytes)
+    }
+    expect(report.off).toMatchObject({ to: 'demo-b', proof: { verified: true } })
+    expect(report.off.proof.text).toMatch(/^the guest has booted again; 20,000 of 20,000 records as written; ([1-9]\d*) of \1 files/)
+    const folder = dirname(report.nodes[0]?.directory ?? '')
+    expect({ commands: commandsIn(folder), hasFolder: existsSync(folder) }).toEqual({ commands: [], hasFolder: false })
+  },
+)
 
 test.skipIf(!canRunGuest).each(shareOf('end of the demo', ['SIGINT', 'SIGKILL'] as const, 1))(
   '%s ends the QEMUs of the demo',

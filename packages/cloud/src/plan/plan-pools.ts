@@ -141,7 +141,7 @@ class PoolPlanner {
   /** The leader of the group removes the node. Only then is it certain that no copy comes to it any more. */
   #end(name: string, order: Order, seen: { isListed: boolean | undefined; missingMs: number; node: ObservedNode | undefined }): void {
     const { isListed, missingMs, node } = seen
-    const [held] = this.#held(name)
+    const [held] = this.#held(name, isListed === true)
     if (held !== undefined) {
       this.#obstacles.set(order.pool, `${name} still has ${held}`)
       if (order.wasListed && missingMs >= MISSING_MS && (node?.state ?? 'gone') === 'gone') this.#act('bury', name, order, 'it is gone')
@@ -243,8 +243,11 @@ class PoolPlanner {
     return rehearse(all, { ...observed, nodes: [...nodes.values()] }, memos, this.#nowMs)
   }
 
-  #held(name: string): readonly string[] {
-    return [...this.#view.observed.workloads].flatMap(([workload, seen]) => (involves(seen, name) ? [workload] : []))
+  /** The newest disks of a virtual machine that is off hold their host too, unless that is gone from its provider. */
+  #held(name: string, hasDisks = true): readonly string[] {
+    const { off = [], workloads } = this.#view.observed
+    const disks = off.flatMap(({ id, node, sizeBytes }) => (hasDisks && node === name && sizeBytes > 0 ? [id] : []))
+    return [...[...workloads].flatMap(([workload, seen]) => (involves(seen, name) ? [workload] : [])), ...disks]
   }
 
   #change(action: PoolAction['action'], name: string, order: Order, state: Order['state'], why: string): void {

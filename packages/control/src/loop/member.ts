@@ -114,6 +114,12 @@ export function nodeRules({ contents, quota, store }: Parts): NodeRules {
     tenant: (name) => contents.rules.tenant(name),
     whyNotOn: (workload, node) => contents.rules.whyNotOn(workload, node),
     limitsOf: (workload) => (contents.rules.tenantOf(workload) ? (contents.declared.get(workload)?.demand ?? DEFAULT_DEMAND) : undefined),
+    machineOf(workload) {
+      const declared = contents.declared.get(workload)
+      if (declared?.spec.machine === undefined || declared.isDeleted) return undefined
+      const { machine, nodeLabels = {}, domain = 'trusted' } = declared.spec
+      return { machine, nodeLabels, domain, demand: declared.demand }
+    },
     withinQuota: quota.within,
   }
 }

@@ -49,6 +49,7 @@ function observe(parts: Parts): Observed {
     handOvers,
     peers: peersNow(parts),
     workloads,
+    off: node.fleet.off(),
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }
 }

@@ -45,6 +45,7 @@ const STATES: readonly WorkloadState[] = [
   'starting',
   'upgrading',
   'moving',
+  'stopped',
   'running',
   'finished',
   'handed over',

@@ -41,3 +41,6 @@ export function useOf(declared: ReadonlyMap<string, Declared>, tenant: string): 
   const sum = (what: keyof NodeResources): number => demands.reduce((total, demand) => total + demand[what], 0)
   return { workloads: demands.length, cpuMilli: sum('cpuMilli'), memoryBytes: sum('memoryBytes') }
 }
+
+/** One tenant's failed upgrade must not halt that of another. */
+export const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.program}`

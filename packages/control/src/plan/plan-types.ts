@@ -1,4 +1,4 @@
-import type { NodeResources } from '@dwcp/core'
+import type { NodeResources, OffWorkload } from '@dwcp/core'
 import type { PeerPrices, PeerQuota, PeerSpec, Spec } from '../specs/spec.js'
 
 /** A spec as the store has it. */
@@ -76,6 +76,8 @@ export interface Peer {
 export interface Observed {
   readonly nodes: readonly ObservedNode[]
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
+  /** The machines that are off, each with the node that has its newest disks. */
+  readonly off?: readonly OffWorkload[]
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
@@ -137,6 +139,7 @@ export type WorkloadState =
   | 'halted'
   | 'failed'
   | 'finished'
+  | 'stopped'
   | 'paused'
   | 'handed over'
   | 'ending'

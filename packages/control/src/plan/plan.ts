@@ -2,7 +2,7 @@ import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
-import { type Declared, declaredBy } from './declared.js'
+import { type Declared, declaredBy, rolloutOf } from './declared.js'
 import { type PeerChoice, rankPeers, whyMakeRoom } from './overflow.js'
 import type {
   Action,
@@ -167,6 +167,9 @@ class Planner {
     const { ended, epoch = 0, node = '' } = this.#observed.workloads.get(name) ?? {}
     // What ended before the loop's last start says nothing about that start.
     const end = epoch > (memo.epoch ?? epoch) && ended !== undefined ? decodeEnding(ended) : undefined
+    const off = workload.spec.machine === undefined ? [] : (this.#observed.off?.filter(({ id }) => id === name) ?? [])
+    if (off.some(({ isStopped }) => isStopped) || (ended !== undefined && decodeEnding(ended).cause === 'stopped'))
+      return this.#tell(name, 'stopped', `it was stopped, and stays off until "dwcp start --machine ${name}"`)
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
     if (end?.cause === 'finished')
@@ -174,12 +177,16 @@ class Planner {
     const attempt = end !== undefined && FAULTS.includes(end.cause) ? this.#attempt(workload, end.reason) : {}
     if (attempt === undefined) return
     const claim = this.#claim(workload, 1)
-    const room = bestRoom(this.#rooms.values(), claim)
+    // If unrelated disks have its name, those of its last owner are meant.
+    const home = (off.find((one) => one.node === node) ?? off[0])?.node
+    const whyNot = home && (this.#rooms.has(home) ? this.#rooms.get(home)?.whyNot(claim) : 'it is no member')
+    if (whyNot) return this.#tell(name, 'waiting', `its newest disks are on ${home}, which cannot run it: ${whyNot}`)
+    const room = home === undefined ? bestRoom(this.#rooms.values(), claim) : this.#rooms.get(home)
     if (room === undefined) this.#homeless.set(name, undefined)
     if (room === undefined) return this.#tell(name, 'waiting', `no node can take it (${this.#refusals(claim)})`)
     room.add(claim.load, workload.spec.name)
     const load = room.describeLoad(workload, ' (now')
-    const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has the most room for it${load && `${load})`}`
+    const why = `${ended === undefined ? 'it is declared' : `it has ended (${ended})`}, and ${room.node.id} has ${home === undefined ? `the most room for it${load && `${load})`}` : 'its newest disks'}`
     this.#act({ action: 'start', subject: name, node: room.node.id, why, memo: { ...memo, ...attempt, epoch } })
   }
 
@@ -439,6 +446,3 @@ class Planner {
     return Object.fromEntries([...[...this.#rooms].map(([id, room]) => [id, about(room, id)]), ...abroad])
   }
 }
-
-/** One tenant's failed upgrade must not halt that of another. */
-const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.program}`

@@ -21,6 +21,8 @@ const FEATURES = [
   'workload-orders',
   // It refuses a forwarded order with `isStrict` unless it knows all of its arguments.
   'strict-calls',
+  // It says which disks it has, and takes `stop` and `delete-disks`.
+  'disks',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -35,6 +35,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['flags', 3_000],
   ['trace', 3_000],
   ['security', 5_000],
+  ['disks', 5_000],
+  ['rest', 5_000],
   ['order.console.read', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */

@@ -1,8 +1,9 @@
 import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { ReportedProblem } from '../node/health-types.js'
+import { type DiskRecord, DiskRecordSchema } from '../disks/disk-records.js'
 import type { FlagOrder } from '../flags/flag-orders.js'
+import type { ReportedProblem } from '../node/health-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
 import { AddressSchema } from '../workloads/request-messages.js'
@@ -46,6 +47,7 @@ export interface NodeMetadata {
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
 export type FleetRecord =
   | { readonly workload: Omit<FleetWorkload, 'node'> }
+  | { readonly disks: DiskRecord }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
   | { readonly warnings: readonly Warning[] }
@@ -92,6 +94,10 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'upgrade'; readonly module: string }
     | { readonly kind: 'revive' }
     | { readonly kind: 'end'; readonly reason?: string }
+    /** These go only to nodes that know disks. */
+    | { readonly kind: 'disks' | 'rest' }
+    | { readonly kind: 'stop'; readonly timeoutMs: number }
+    | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
     /** An order to the driver of the workload, with the arguments of its operation. */
     | { readonly kind: `order.${string}` }
   )
@@ -182,7 +188,12 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     }),
   }),
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
-  v.object({ warnings: v.array(v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) })) }),
+  v.object({
+    warnings: v.array(
+      v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) }),
+    ),
+  }),
+  v.object({ disks: DiskRecordSchema }),
   v.object({ members: v.array(Name) }),
 ])
 
@@ -222,5 +233,6 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   pausedMs: Amount,
   rawBytes: Amount,
   wireBytes: Amount,
+  isOff: v.exactOptional(v.boolean()),
   placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),
 })

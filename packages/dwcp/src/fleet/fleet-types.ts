@@ -1,5 +1,6 @@
 import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
+import type { OffWorkload } from '../disks/disk-records.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { Feature } from './features.js'
@@ -96,12 +97,14 @@ export interface PlacementChoice {
 /** The result of a migration. It has a `placement` if the target was `auto`. */
 export interface NodeMigrationReport extends MigrationReport {
   readonly placement?: PlacementChoice
+  /** Set if the workload was off. Only its disks have moved, and it is still off. */
+  readonly isOff?: boolean
 }
 
 /** The result of a migration that any node of the fleet has carried out. */
 export type FleetMigrationReport = Pick<
   NodeMigrationReport,
-  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'rawBytes' | 'wireBytes' | 'placement'
+  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'rawBytes' | 'wireBytes' | 'placement' | 'isOff'
 >
 
 /** The options of a migration that any node of the fleet carries out. */
@@ -121,6 +124,8 @@ export interface NodeFleet {
   nodes(): readonly FleetMember[]
   /** The workloads of all nodes that are not gone, sorted by name. */
   workloads(): readonly FleetWorkload[]
+  /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
+  off(): readonly OffWorkload[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
   /** Whether a node's version understands a feature. It is false for a node of which nothing is known. */

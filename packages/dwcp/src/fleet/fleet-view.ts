@@ -5,6 +5,7 @@ import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
+import type { NodeDisks } from '../disks/disk-records.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { type Feature, supports } from './features.js'
@@ -89,6 +90,13 @@ export class FleetView implements Disposable {
     return this.#published().filter(({ node }) => this.#parts.membership.member(node)?.state === 'gone')
   }
 
+  /** The disks that other nodes have published, whether these are gone or not. */
+  disks(): readonly NodeDisks[] {
+    return [...this.#records].flatMap(([node, records]) =>
+      [...records.values()].flatMap((one) => ('disks' in one ? [{ ...one.disks, node }] : [])),
+    )
+  }
+
   /** What the nodes that are not gone say is wrong with them. */
   warnings(): readonly (Warning & { readonly node: NodeId })[] {
     return this.#liveRecords().flatMap(([node, record]) => ('warnings' in record ? record.warnings.map((one) => ({ ...one, node })) : []))
@@ -148,7 +156,7 @@ export class FleetView implements Disposable {
   report(key: string, node: NodeId): void {
     this.version++
     if (key.startsWith('workloads')) this.#forgetSource(key, node)
-    this.changes.send({ kind: key.startsWith('workloads') ? 'workloads' : key.startsWith('links') ? 'links' : 'nodes', node })
+    this.changes.send({ kind: /^(workloads|disks)/.test(key) ? 'workloads' : key.startsWith('links') ? 'links' : 'nodes', node })
     this.wake()
   }
 

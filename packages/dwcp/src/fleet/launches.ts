@@ -28,6 +28,10 @@ export interface Launch extends Pick<Origin, 'onBehalfOf'> {
   readonly fields: Readonly<Record<string, unknown>>
   readonly image?: WorkloadImage
   readonly durable?: DurableOptions
+  /** Whether it has disks, which bind it to their node. Absent if its kind never has any. */
+  readonly hasDisks?: boolean
+  /** Set if it is only opened, to be moved while it is off. */
+  readonly isOff?: boolean
 }
 
 export const specOf = ({ fields, image, workload }: Launch): WorkloadSpec => ({ ...fields, id: workload, ...withoutUndefined({ image }) })

@@ -19,6 +19,11 @@ export interface RunSpec {
 export interface MachineSpec {
   /** The name of its definition, such as `db` for `db.json`. The workload has this name too, unless the options of `run` give one. */
   readonly machine: string
+  /**
+   * Gives up the machine's newest disks, as when their host is lost. `blank` makes new ones, and `force` boots those that the node has as
+   * they are. @defaultValue it starts only on the node with its newest disks
+   */
+  readonly useDisks?: 'blank' | 'force'
 }
 
 /** What `run` takes: the module of a program, a machine, or a workload of any kind. */

@@ -2,12 +2,14 @@ import { setMaxListeners } from 'node:events'
 import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
+import type { FleetDisks } from '../disks/fleet-disks.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
 interface DrainParts extends NodeContext, Runtime {
   readonly scheduler: Scheduler
+  readonly disks: FleetDisks
 }
 
 /** More migrations at a time would only share the link, and all be unfinished at a timeout. */
@@ -36,6 +38,7 @@ export class Drain {
     using ending = new LinkedAbort(signal, closing)
     setMaxListeners(0, ending.signal)
     if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
+    await this.#parts.disks.local.readAll()
     await this.#moveAll(ending.signal)
     await this.#moveCopies(ending.signal)
     // A copy may have become a workload meanwhile, by a take-over.
@@ -67,7 +70,8 @@ export class Drain {
     const { durable, migrator, table } = this.#parts
     try {
       await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
-      if (table.find(workload)) this.#moved.push(await this.#migrate(workload, signal))
+      await this.#parts.disks.local.read(workload)
+      if (this.#isMovable(workload)) this.#moved.push(await this.#migrate(workload, signal))
       else if (table.isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
       else this.#seen.delete(workload)
     } catch (error) {
@@ -82,9 +86,10 @@ export class Drain {
   }
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
-    const { domains, migrator, options, room, scheduler, table } = this.#parts
+    const { disks, domains, migrator, options, room, scheduler } = this.#parts
     // What was started on a trusted node by name may be meant for no other eyes.
-    const staysTrusted = !this.#options.toUntrusted && room.needsOf(workload).domain !== 'any' && !domains.isUntrusted(options.id)
+    const { domain } = (this.#off().includes(workload) && disks.local.needsOf(workload)) || room.needsOf(workload)
+    const staysTrusted = !this.#options.toUntrusted && domain !== 'any' && !domains.isUntrusted(options.id)
     const onProgress = ({ phase, ackedBytes }: MigrationProgress): void => {
       const to = migrator.destination(workload)
       if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
@@ -95,11 +100,15 @@ export class Drain {
     for (;;) {
       try {
         // A longer pause is better than staying on a node that is about to stop.
-        const { to, pausedMs } = await scheduler.moveAway(workload, { exceedDowntime: true, signal, onProgress }, { failed, staysTrusted })
-        return { workload, to, pausedMs }
+        const { to, pausedMs, isOff } = await scheduler.moveAway(
+          workload,
+          { exceedDowntime: true, signal, onProgress },
+          { failed, staysTrusted },
+        )
+        return { workload, to, pausedMs, ...(isOff && { isOff }) }
       } catch (error) {
         const to = this.#moving.get(workload)?.to
-        if (signal.aborted || to === undefined || failed.has(to) || !table.find(workload) || isDwcpError(error, 'ERR_CORE_NO_ROOM'))
+        if (signal.aborted || to === undefined || failed.has(to) || !this.#isMovable(workload) || isDwcpError(error, 'ERR_CORE_NO_ROOM'))
           throw error
         if (failed.set(to, messageOf(error)).size === MAX_TARGETS) throw error
       }
@@ -127,7 +136,18 @@ export class Drain {
   #here(): readonly WorkloadId[] {
     const { ownership, table } = this.#parts
     const durable = ownership.allKnown().flatMap(({ workload }) => (table.isDurable(workload) ? [workload] : []))
-    return this.#options.only === 'durable' ? durable : [...new Set([...durable, ...table.names()])]
+    return this.#options.only === 'durable' ? durable : [...new Set([...durable, ...table.names(), ...this.#off()])]
+  }
+
+  /** The workloads that are off, and whose newest disks are here. */
+  #off(): readonly WorkloadId[] {
+    const { disks, options } = this.#parts
+    return disks.off().flatMap(({ id, node }) => (node === options.id ? [id] : []))
+  }
+
+  #isMovable(workload: WorkloadId): boolean {
+    const { table } = this.#parts
+    return table.find(workload) !== undefined || (!table.isDurable(workload) && this.#off().includes(workload))
   }
 
   #isComing(id: WorkloadId): boolean {

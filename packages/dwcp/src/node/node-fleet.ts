@@ -3,6 +3,8 @@ import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
 import { disposable, packageFolder, SharedAbort, versionOfBuild, withoutUndefined } from '@dwcp/base'
 import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
+import { FleetDisks } from '../disks/fleet-disks.js'
+import type { LocalDisks } from '../disks/local-disks.js'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
@@ -31,6 +33,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly scheduler: Scheduler
   readonly calls: FleetCalls
   readonly names: WorkloadNames
+  readonly disks: FleetDisks
   readonly checkpoints: Checkpoints
   readonly flagExchange: FlagExchange
   /** Finds a workload on the other nodes. */
@@ -46,7 +49,11 @@ const TEXT_LENGTH_MAX = 512
 export function openFleet(
   context: NodeContext,
   runtime: Runtime,
-  { state, ...sources }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly state: State },
+  {
+    state,
+    local,
+    ...sources
+  }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly state: State; readonly local: LocalDisks },
 ): FleetParts {
   const { changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
   const owned = new Owned()
@@ -62,8 +69,9 @@ export function openFleet(
     clock,
     ownMetadata: () => metadataOf(context),
     ownRecords(): FleetRecords {
-      const records = recordsOf(workloadsHere(context, runtime), warningsHere(context, state), network)
-      return group?.status().role === 'leader' ? new Map([...records, ['members', { members: membersOf(group) }]]) : records
+      const records = new Map(recordsOf(workloadsHere(context, runtime), warningsHere(context, state), network))
+      for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
+      return group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
   }
   const view = own(new FleetView(viewParts))
@@ -74,6 +82,7 @@ export function openFleet(
     if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
     else publisher.publish()
   })
+  local.changes.follow(() => publisher.publish())
   greetings.follow(() => {
     publisher.publishSoon()
     view.wake()
@@ -95,7 +104,8 @@ export function openFleet(
   }
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
-  const scheduler = new Scheduler({ ...context, ...runtime, view, publisher, calls, launches, names, reputation })
+  const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
+  const scheduler = new Scheduler({ ...context, ...runtime, disks, view, publisher, calls, launches, names, reputation })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
 
   return {
@@ -104,6 +114,7 @@ export function openFleet(
     scheduler,
     calls,
     names,
+    disks,
     flagExchange,
     checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, clock })),
     [Symbol.asyncDispose]: () => owned.close(),

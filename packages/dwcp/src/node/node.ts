@@ -96,6 +96,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       name: network.fleet,
       nodes: () => view.nodes(),
       workloads: () => view.workloads(),
+      off: () => parts.fleet.disks.off(),
       links: () => view.links(),
       changes: (options) => view.changes.listen(checkListening(options)),
       ...orders,
@@ -171,7 +172,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       setDraining(true)
       try {
         const { Drain } = await import('./drain.js')
-        return await new Drain({ ...context, ...parts.runtime, scheduler }, options).run()
+        return await new Drain({ ...context, ...parts.runtime, scheduler, disks: parts.fleet.disks }, options).run()
       } catch (error) {
         setDraining(wasDraining)
         throw error

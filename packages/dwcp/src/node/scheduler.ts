@@ -6,6 +6,7 @@ import type { Placer } from '@dwcp/itp'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
+import type { FleetDisks } from '../disks/fleet-disks.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { Epoch, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
 import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
@@ -14,6 +15,7 @@ import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
+import { MACHINE_KIND } from '../kinds/machines.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -33,6 +35,7 @@ export interface SchedulerParts extends NodeContext, Runtime {
   readonly names: WorkloadNames
   readonly reputation: Reputation
   readonly launches: Launches
+  readonly disks: FleetDisks
 }
 
 /** Without any demand, `auto` would never see a node fill up. */
@@ -57,7 +60,7 @@ export class Scheduler {
   }
 
   async run(what: Runnable, options: RunOptions & Pick<Launch, 'onBehalfOf'>): Promise<StartedWorkload> {
-    const { kinds, view } = this.#parts
+    const { disks, kinds, view } = this.#parts
     const { kind, image, fields, id: defaultId } = parseSpec(what)
     const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal, onBehalfOf } = options
     signal?.throwIfAborted()
@@ -73,14 +76,24 @@ export class Scheduler {
       needs: withKind(needs, kind),
       fields: { ...fields, ...withoutUndefined({ seed }) },
       ...withoutUndefined({ image, onBehalfOf }),
+      ...((kind === MACHINE_KIND || kinds.find(kind)?.disks) && { hasDisks: true }),
     }
     if (durable !== false) kinds.requireCapability(kind, 'durable')
     // Another node may have what this one lacks.
-    const launch = await this.#inspect(given).catch((error: unknown) => ((on ?? this.#self) === this.#self ? Promise.reject(error) : given))
+    const inspecting = this.#inspect(given)
+    const launch = await inspecting.catch(() => given)
+    const home = await disks.homeOf(launch, isAuto ? undefined : on)
+    const target = home === undefined || (on === undefined && home === this.#self) ? on : home
+    if ((target ?? this.#self) === this.#self) await inspecting
     // Nodes that know each other only as peers could always use the same names, and programs rely on that.
     const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
     const start = async (each: Launch): Promise<StartedWorkload> => {
       await this.#settleDoubt(each.workload, signal)
+      if (home !== undefined && target === home && target !== on)
+        return {
+          ...(await this.#runOn(home, each, signal)),
+          placement: { node: home, reason: `${home} has its newest disks`, refused: {} },
+        }
       if (on !== undefined) return this.#runOn(on, each, signal)
       await this.#requireDomain(each, this.#self)
       return this.#runHere(each, asksFleet, signal)
@@ -119,8 +132,7 @@ export class Scheduler {
 
   async migrate(workload: WorkloadId, to: NodeId | Address, options: MigrateOptions): Promise<NodeMigrationReport> {
     if (this.#isAuto(to)) return this.moveAway(workload, options)
-    const here = this.localWorkload(workload)
-    return this.#migrateTo(here, await this.peerAt(to, options.signal), options)
+    return this.#onOrOff(workload, options, async (here, each) => this.#migrateTo(here, await this.peerAt(to, options.signal), each))
   }
 
   async prefetch(workload: WorkloadId, to: NodeId | Address, options: PrefetchOptions): Promise<PrefetchReport> {
@@ -153,8 +165,29 @@ export class Scheduler {
     options: MigrateOptions,
     { failed = new Map(), staysTrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly staysTrusted?: boolean } = {},
   ): Promise<NodeMigrationReport> {
+    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, staysTrusted))
+  }
+
+  /** Calls `move` with a workload of this node, which is opened for that if it is off. */
+  #onOrOff(
+    workload: WorkloadId,
+    options: MigrateOptions,
+    move: (here: HostedWorkload, options: MigrateOptions) => Promise<NodeMigrationReport>,
+  ): Promise<NodeMigrationReport> {
+    const { signal } = options
+    return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#runHere(launch, true, signal), signal }, (isOff) =>
+      move(this.localWorkload(workload), isOff ? { ...options, exceedDowntime: true } : options),
+    )
+  }
+
+  async #moveAway(
+    here: HostedWorkload,
+    options: MigrateOptions,
+    failed: ReadonlyMap<NodeId, string>,
+    staysTrusted: boolean,
+  ): Promise<NodeMigrationReport> {
     const { domains, ownership, room, view } = this.#parts
-    const here = this.localWorkload(workload)
+    const workload = here.id
     const { demand, ...rest } = room.needsOf(workload)
     const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
     const moveTo = async (node: NodeId): Promise<MigrationReport> => {
@@ -202,8 +235,13 @@ export class Scheduler {
   /** Raises the demand to the memory that the driver names. @throws why this node cannot run the workload */
   async #inspect(launch: Launch): Promise<Launch> {
     const { fields, needs, workload } = launch
-    const { memoryBytes = 0 } = (await this.#parts.kinds.require(needs.kind).inspect?.({ ...fields, id: workload })) ?? {}
-    return { ...launch, needs: { ...needs, demand: { ...needs.demand, memoryBytes: Math.max(memoryBytes, needs.demand.memoryBytes) } } }
+    const driver = this.#parts.kinds.require(needs.kind)
+    const { memoryBytes = 0, hasDisks = true } = (await driver.inspect?.({ ...fields, id: workload })) ?? {}
+    return {
+      ...launch,
+      ...(driver.disks && { hasDisks }),
+      needs: { ...needs, demand: { ...needs.demand, memoryBytes: Math.max(memoryBytes, needs.demand.memoryBytes) } },
+    }
   }
 
   #inspectOrRefuse(launch: Launch): Promise<Launch> {
@@ -260,21 +298,25 @@ export class Scheduler {
   }
 
   async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
-    const { closing, crashRecovery, durable, group, kinds, migrator, names, ownership, room, survivors, table } = this.#parts
+    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, room, survivors, table } = this.#parts
     const { workload, needs } = launch
     if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
-    await requireAllowed(this.#parts, workload, this.#self, signal)
+    // A workload that is off is opened only to leave, so it needs neither room nor the right to be here.
+    if (!launch.isOff) await requireAllowed(this.#parts, workload, this.#self, signal)
     closing.throwIfAborted()
     await table.endIfFinished(workload)
+    await disks.freeName(launch)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
     if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
     // In a group, the log decides who has a name.
     return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
       signal?.throwIfAborted()
-      room.reserve(workload, needs)
+      const make = await disks.maker(launch, kinds.require(needs.kind))
+      if (launch.isOff) room.restore(workload, needs)
+      else room.reserve(workload, needs)
       if (survivors.outlivesNode(workload)) await survivors.save()
-      if (launch.durable === undefined) await table.begin(() => kinds.require(needs.kind).run(specOf(launch)))
+      if (launch.durable === undefined) await table.begin(make)
       else await durable.begin(specOf(launch), launch.durable)
       return table.status(workload)
     })

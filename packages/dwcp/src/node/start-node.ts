@@ -6,6 +6,7 @@ import { type Address, DwcpError, systemClock, type WorkloadId } from '@dwcp/int
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { Broadcast } from '../broadcast.js'
+import { LocalDisks } from '../disks/local-disks.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
@@ -174,7 +175,10 @@ async function openParts(
   )
 
   const runtime = own(await openRuntime(context, journal))
-  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: shared.system.ownedMap('fleet'), state: shared.state }))
+  const published = shared.system.ownedMap('fleet')
+  const local = own(new LocalDisks({ ...context, ...runtime }, published))
+  await local.readAll()
+  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: published, state: shared.state, local }))
   const requester = serveRequests(context, runtime, fleet)
   const router = new ShardRouter(requester, clock)
   // These two close before the request server, so that clients are answered until the last migration is settled.

@@ -27,12 +27,14 @@ export function checkDeparture(
   const machines = find(
     ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,
   )
+  const off = fleet.disks.off().flatMap(({ id, node: there, sizeBytes }) => (names.includes(there) && sizeBytes > 0 ? [id] : []))
   const risks = [
     [stranded, `would be stranded outside of the group, so drain ${who} first`],
     [onlyCopies, `could be lost for good, since no other running node has a copy, so start ${who} again`],
     [machines, `may still run, since a virtual machine outlives its node, and its disks are only on that host, so start ${who} again`],
+    [off, `could not start again, since the newest disks are only on ${who}, so start and drain that first`],
   ] as const
-  const workloads = [...stranded, ...onlyCopies, ...machines]
+  const workloads = [...stranded, ...onlyCopies, ...machines, ...off]
   if (workloads.length === 0) return
   const text = risks.flatMap(([atRisk, why]) => (atRisk.length === 0 ? [] : `${listOf(atRisk)} ${why}`)).join('; ')
   throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })

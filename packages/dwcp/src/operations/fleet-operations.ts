@@ -15,6 +15,7 @@ const View = v.object({
   self: Text,
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('FleetWorkload')),
+  off: v.array(Described('OffWorkload')),
   links: v.array(Described('FleetLinkStatus')),
   ...HEALTH_FIELDS,
 })
@@ -58,5 +59,15 @@ export const FLEET_OPERATIONS: Operations = {
 async function viewOf(parts: OperationParts) {
   const { fleet, id } = parts.node
   const { group, down, problems } = await healthOf(parts, 'fleet')
-  return { name: fleet.name, self: id, nodes: fleet.nodes(), workloads: fleet.workloads(), links: fleet.links(), group, down, problems }
+  return {
+    name: fleet.name,
+    self: id,
+    nodes: fleet.nodes(),
+    workloads: fleet.workloads(),
+    off: fleet.off(),
+    links: fleet.links(),
+    group,
+    down,
+    problems,
+  }
 }

@@ -27,7 +27,9 @@ export async function forwardOrHandle(
   const { fleet, node, signal } = context
   context.context.closing.throwIfAborted()
   const { workload, ...guard } = v.parse(Subject, args)
-  const owner = context.runtime.table.has(workload) ? node.id : await unlessAborted(signal, findOwner(workload, context))
+  const owner = context.runtime.table.has(workload)
+    ? node.id
+    : await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))
   let result: unknown
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {
@@ -56,14 +58,16 @@ function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: 
 }
 
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
-async function findOwner(workload: WorkloadId, context: OperationContext): Promise<NodeId> {
-  const { names, view } = context.fleet
+async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
+  const { disks, names, view } = context.fleet
   const unknown = (message: string): DwcpError => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload } })
   const namesakes = await findNamesakes(workload, context)
   if (namesakes.length > 1)
     throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
-  const found = await names.find(workload)
+  const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
+  const off = disks.off().find(({ id }) => id === workload)
+  if (off !== undefined) throw unknown(`no node of the fleet runs ${workload}: it is off, on ${off.node}`)
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
   const fate = context.runtime.ownership.known(workload)?.ended
   if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`)

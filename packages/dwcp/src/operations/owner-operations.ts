@@ -20,11 +20,13 @@ export const OWNER_OPERATIONS: Operations = {
     args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
     result: ReportSchema,
     forwarding: {
+      isForOff: true,
       async request({ workload, to, ...options }, _context, owner) {
         requireMove(workload, owner, to)
         return { kind: 'migrate', workload, to, ...withoutUndefined(options) }
       },
-      isPublished: ({ to }, { fleet: { view }, workload }) => !view.isMember(to) || view.holders(workload).some(({ node }) => node === to),
+      isPublished: ({ to }, { fleet: { disks, view }, workload }) =>
+        !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
     async handle({ workload, to, ...options }, { fleet: { scheduler, view }, node, signal }) {
       requireMove(workload, node.id, to)
@@ -82,7 +84,7 @@ export const OWNER_OPERATIONS: Operations = {
   }),
 
   end: operation({
-    summary: 'Ends a workload and deletes its state.',
+    summary: 'Ends a workload at once. The state of a program is deleted, and the disks of a machine stay.',
     ...DEPLOY,
     args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
@@ -99,7 +101,8 @@ export const OWNER_OPERATIONS: Operations = {
       if (!table.isDurable(workload)) fleet.scheduler.localWorkload(workload)
       const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
       const others = shards > 1 && !isLaterShard(workload) ? `, with all ${shards} shards of its program` : ''
-      return [`${workload} would end on ${node.id}${others}, and its state would be deleted`]
+      const hasDisks = fleet.disks.local.records().some(({ id, isOff }) => id === workload && !isOff)
+      return [`${workload} would end on ${node.id}${others}, and its ${hasDisks ? 'memory would be lost; its disks would stay' : 'state would be deleted'}`]
     },
     async handle({ workload, reason }, { fleet, node }) {
       await node.end(workload, reason)

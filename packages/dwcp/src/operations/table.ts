@@ -1,6 +1,7 @@
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
+import { DISK_OPERATIONS, DISK_PEER_OPERATIONS, STOP_OPERATIONS } from './off-operations.js'
 import type { Operation } from './operation.js'
 import { ORDER_OPERATIONS } from './order-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
@@ -16,6 +17,8 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
     ...ORDER_OPERATIONS,
+    ...STOP_OPERATIONS,
+    ...DISK_OPERATIONS,
     ...FLEET_OPERATIONS,
     ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,
@@ -27,7 +30,11 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 
 /** All that other nodes can call, by its name on the wire. */
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
-  ...Object.entries(PEER_OPERATIONS).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
-  ...Object.entries(OWNER_OPERATIONS).map(([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const),
+  ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS }).map(
+    ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
+  ),
+  ...Object.entries({ ...OWNER_OPERATIONS, ...STOP_OPERATIONS }).map(
+    ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
+  ),
   ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),
 ])

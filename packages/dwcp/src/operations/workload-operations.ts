@@ -8,6 +8,7 @@ import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
+import { startMachine } from './start-machine.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40
@@ -43,6 +44,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       pid: Count,
       address: Described('Address'),
       workloads: v.array(Status),
+      off: v.array(Described('OffWorkload')),
       links: v.array(Described('LinkStatus')),
       flags: Described('FlagsStatus'),
       certificateEndsMs: v.optional(Count),
@@ -50,12 +52,14 @@ export const WORKLOAD_OPERATIONS: Operations = {
     }),
     async handle(_args, context) {
       const { node } = context
+      await context.fleet.disks.local.readAll()
       const { group, down, problems } = await healthOf(context, 'node')
       return {
         id: node.id,
         pid: process.pid,
         address: node.address,
         workloads: node.workloads(),
+        off: node.fleet.off().filter((one) => one.node === node.id),
         links: node.links().map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
         flags: node.flags(),
         ...withoutUndefined({ certificateEndsMs: certificateEndOf(context.context.options) }),
@@ -89,12 +93,14 @@ export const WORKLOAD_OPERATIONS: Operations = {
   }),
 
   'run-machine': operation({
-    summary: 'Starts a virtual machine from a definition that its node has.',
+    summary:
+      'Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up.',
     ...DEPLOY,
-    args: v.object({ machine: Text, ...Placement.entries }),
+    tenants: 'confined',
+    newArguments: ['useDisks'],
+    args: v.object({ machine: Text, ...Placement.entries, useDisks: v.optional(v.picklist(['blank', 'force'])) }),
     result: Status,
-    handle: ({ machine, ...options }, { node, principal }) =>
-      node.run({ machine }, withoutUndefined({ ...options, onBehalfOf: principal })),
+    handle: ({ machine, ...options }, context) => startMachine({ machine, ...withoutUndefined(options) }, context),
   }),
 
   migrate: operation({
@@ -109,7 +115,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         onProgress: throttle(emit, ({ phase }) => phase),
       })
       // The next command looks for the workload in this node's view of the fleet.
-      await fleet.scheduler.awaitNews(workload, report.to)
+      if (!report.isOff) await fleet.scheduler.awaitNews(workload, report.to)
       return report
     },
   }),

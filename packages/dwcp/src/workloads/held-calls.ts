@@ -3,6 +3,8 @@ import type { Caller } from './caller.js'
 
 export type Answering = Required<Pick<HostedWorkload, 'request'>> & Pick<HostedWorkload, 'module'>
 
+export const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
+
 /** A client that is owed the result of a request, under the sequence of its own call. */
 export interface Waiter {
   readonly caller: Caller

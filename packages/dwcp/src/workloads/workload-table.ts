@@ -18,7 +18,8 @@ import {
 import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { DurableStatus } from './durable-types.js'
-import type { Answering } from './held-calls.js'
+import { reasonFor } from './end-reason.js'
+import { type Answering, takesRequests } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './whereabouts.js'
 
@@ -84,6 +85,8 @@ interface Entry {
   expiry?: Disposable
   /** Whether closing has cut its migration short, which may have left it paused. */
   isCut?: boolean
+  /** Set while `stop` waits for its end, which that then records. */
+  isStopping?: boolean
 }
 
 interface TableParts {
@@ -217,6 +220,20 @@ export class WorkloadTable {
     this.#parts.onChange(id)
   }
 
+  /** Lets a workload shut down, and then ends it with the reason that `shutDown` returns. If that throws, nothing has changed. */
+  async stop(id: WorkloadId, shutDown: () => Promise<string>): Promise<void> {
+    const entry = this.#local.get(id)
+    if (entry === undefined) return
+    entry.isStopping = true
+    try {
+      const reason = await shutDown()
+      if (this.#local.get(id) === entry) await this.end(id, reason)
+    } finally {
+      entry.isStopping = false
+      void entry.workload.finished.then((end) => this.#onEnd(entry, end))
+    }
+  }
+
   location(id: WorkloadId): WorkloadLocation | undefined {
     const grant = this.#parts.ownership.known(id)
     if (grant === undefined || grant.ended !== undefined || grant.owner === this.#parts.self) return undefined
@@ -279,7 +296,7 @@ export class WorkloadTable {
   async #onEnd(entry: Entry, end: HostedEnd): Promise<void> {
     const { clock, logger, onChange, ownership } = this.#parts
     const { id } = entry.workload
-    if (this.#local.get(id) !== entry) return
+    if (this.#local.get(id) !== entry || entry.isStopping) return
     const report = (error: unknown): void => logger.error({ workload: id, error }, 'a workload that has ended could not be freed')
     if (end.kind === 'finished') {
       const expire = (): void => {
@@ -429,11 +446,4 @@ export class WorkloadTable {
       await sleepUntilAborted(clock, RETRY_MS, signal)
     }
   }
-}
-
-const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
-
-function reasonFor(end: HostedEnd): string {
-  if (end.kind === 'failed') return encodeEnding('failed', end.error.message)
-  return end.kind === 'exited' ? encodeEnding('exited', end.reason) : encodeEnding('ordered', end.kind)
 }

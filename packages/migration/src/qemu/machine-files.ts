@@ -13,7 +13,7 @@ const DISK = /^disk-(0|[1-9]\d*)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
 const OWN_FILES: readonly RegExp[] = [
   /^(disk-\d+\.qcow2|\.dwcp-[\w-]+)\.part$/,
-  /^(machine|bases)\.json$/,
+  /^(machine|bases|lineage)\.json$/,
   /^(console|qemu)\.log(\.\d+)?$/,
   /^(pid|\w+\.sock)$/,
 ]

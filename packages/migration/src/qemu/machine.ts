@@ -26,6 +26,7 @@ import { SerialConsole } from './guest/serial-console.js'
 import { activateDrives, GuestPause, letGuestRun, startGuest } from './guest-pause.js'
 import { exportMachine } from './machine-export.js'
 import type { MachineFiles, MachineRecord } from './machine-files.js'
+import { lineageRequirements } from './off/lineage.js'
 import type { QemuProcess } from './qemu-process.js'
 import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
 import { readAhead } from './stream/read-ahead.js'
@@ -133,6 +134,7 @@ export class Machine implements HostedWorkload {
     const requires = {
       definition: definition.name,
       run: this.#run,
+      ...(await lineageRequirements(this.#files)),
       ...defined,
       ...hardwareRequirements(hardware),
       ...mediaRequirements(media),

@@ -1,15 +1,19 @@
 import { randomUUID } from 'node:crypto'
-import { readdir } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkString } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
+import * as v from 'valibot'
 import { readDisks, requireDefinedDisks } from './disk-bitmaps.js'
 import { createDisks } from './disk-images.js'
 import { machineError } from './errors.js'
 import { KIND, Machine } from './machine.js'
 import { MachineFiles } from './machine-files.js'
 import { MachineSite } from './machine-site.js'
-import { MachineTarget } from './machine-target.js'
+import { Arrival } from './off/arrival.js'
+import { nextGeneration, readLineage, writeLineage } from './off/lineage.js'
+import { MachineDisks } from './off/machine-disks.js'
+import { OffMachine } from './off/off-machine.js'
 import { QemuProcess } from './qemu-process.js'
 
 /** Where a node keeps what its virtual machines are, and what they have. */
@@ -19,6 +23,14 @@ export interface QemuDriverOptions {
   /** The folder for disks, logs and sockets, with a directory for each machine. */
   readonly directory: string
 }
+
+/** What the node adds to a spec. A driver that is used without a node gets none. */
+const Boot = v.optional(v.object({ note: v.exactOptional(v.string()), replaces: v.array(v.string()), isForced: v.boolean() }), {
+  replaces: [],
+  isForced: false,
+})
+/** The directories in which a move is prepared, beside that of its machine. */
+const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving)$/
 
 /**
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
@@ -32,9 +44,13 @@ export function createQemuDriver({ definitions, directory }: QemuDriverOptions):
     kind: KIND,
     // A peer's stream reaches QEMU's loader.
     capabilities: { requests: false, durable: false, upgrade: false, trustedOnly: true },
-    inspect: async (spec) => ({ memoryBytes: (await site.plan(spec['machine'])).definition.memory }),
+    disks: new MachineDisks(site),
+    async inspect(spec) {
+      const { disks, memory } = (await site.plan(spec['machine'])).definition
+      return { memoryBytes: memory, hasDisks: disks.length > 0 }
+    },
     run: (spec) => run(site, spec),
-    target: () => new MachineTarget(site),
+    target: () => new Arrival(site),
     recover: () => recover(site),
   }
 }
@@ -44,13 +60,14 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
   const files = site.filesOf(spec.id)
-  const mark = await files.readMark()
-  if (files.hasDisks && mark !== undefined) {
+  const { isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
+  const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
+  if (files.hasDisks && mark !== undefined && !isForced) {
     const what =
       mark.disks === 'copy'
         ? 'are a copy, and it has run on another node since. After a prefetch or a failed move, a copy mixes several moments'
         : 'were being handed to another node, which may have newer ones'
-    const advice = `Start it on that node. To start it here with new disks, delete ${files.directory}; with these all the same, only ${files.markFile}`
+    const advice = 'Start it on that node, or here with --force-disks'
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
   const isNew = !files.hasDisks
@@ -62,6 +79,14 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     await Promise.all([files.writeRecord(record), createDisks(files, record.definition, false)])
     qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
+    await writeLineage(files, {
+      id: spec.id,
+      machine: record.definition.name,
+      ...nextGeneration(isNew ? undefined : former, replaces),
+      ...noted,
+    })
+    // A start that fails from here on must not take forced disks for an arrival, and drop them.
+    if (!isNew && mark !== undefined) await files.removeMark()
     return new Machine(record, files, qemu)
   } catch (error) {
     await qemu?.end()
@@ -70,17 +95,28 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   }
 }
 
-async function recover({ directory }: MachineSite): Promise<readonly HostedWorkload[]> {
-  const machines: Machine[] = []
+async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
+  const machines: (Machine | OffMachine)[] = []
   try {
-    for (const name of await readdir(directory)) {
-      const files = new MachineFiles(join(directory, name))
+    for (const name of await readdir(site.directory)) {
+      const files = new MachineFiles(join(site.directory, name))
       const qemu = await QemuProcess.find(files)
-      if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu))
+      if (SCRATCH.test(name)) {
+        await qemu?.end()
+        await rm(files.directory, { recursive: true })
+      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu))
+      else machines.push(...(await unsettledIn(site, files)))
     }
   } catch (error) {
     await Promise.all(machines.map((machine) => machine.detach()))
     throw error
   }
   return machines
+}
+
+/** Disks that were changing hands are settled by the ownership record, as those of a machine that still runs. */
+async function unsettledIn(site: MachineSite, files: MachineFiles): Promise<readonly OffMachine[]> {
+  const [mark, lineage] = await Promise.all([files.readMark(), readLineage(files).catch(() => undefined)])
+  if (mark?.run === undefined || lineage === undefined || site.filesOf(lineage.id).directory !== files.directory) return []
+  return [new OffMachine(site, lineage.id, site.claim(lineage.id))]
 }

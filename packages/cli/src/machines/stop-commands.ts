@@ -1,0 +1,89 @@
+import { isDwcpError } from '@dwcp/interface'
+import type { Command } from '../command.js'
+import { confirm } from '../confirm.js'
+import { answerWith } from '../control/call.js'
+import { cliError } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { listenForInterruption } from '../interruption.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
+import { findOnlyNode } from '../node/running-node.js'
+import { failCheck } from '../problems.js'
+import { createProgressDisplay } from '../progress-display.js'
+import { formatBytes, parseDuration } from '../units.js'
+import { reachMachine } from './reach-machine.js'
+
+interface DeleteFlags extends DirectoryFlags {
+  readonly on?: string
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+interface Disks {
+  readonly node: string
+  readonly isNewest: boolean
+  readonly sizeBytes: number
+}
+
+interface Deletion {
+  readonly deleted: readonly Disks[]
+  readonly kept: readonly (Disks & { readonly reason: string })[]
+}
+
+const OUTCOMES: Readonly<Record<string, string>> = {
+  'shut down': 'has shut down',
+  'plug pulled': 'did not shut down, so its plug was pulled',
+  'was off': 'was off already',
+}
+
+/** Adds `stop` and `delete-disks`. */
+export function addStopCommands(program: Command): void {
+  addDirectoryFlag(program.command('stop'))
+    .summary('shut a virtual machine down')
+    .description(
+      'Presses the power button of a virtual machine, and pulls the plug if its guest has not shut down in time. Its disks stay, and it stays off until dwcp start, also if it is declared. Ctrl-C ends the wait, and pulls no plug.',
+    )
+    .argument('<machine>')
+    .parsed('--timeout <duration>', 'how long the guest gets to shut down (default: 90s)', parseDuration)
+    .json()
+    .action(async (workload: string, { dir, timeout }: DirectoryFlags & { readonly timeout?: number }, { output }: Command) => {
+      using signal = listenForInterruption()
+      using taker = await reachMachine('stop', workload, dir)
+      using display = await createProgressDisplay(output)
+      display.begin(`stopping ${workload}`)
+      const answer = await taker.caller.call('stop', { workload, timeoutMs: timeout }, { signal }).catch((error: unknown) => {
+        if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
+        throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to shut down, and may still do so`, error)
+      })
+      const { node, outcome } = answerWith<{ readonly node: string; readonly outcome: string }>(answer, 'node', 'outcome')
+      display.end()
+      output.tell(`${workload} ${OUTCOMES[outcome] ?? 'is off'}; its disks stay on ${node}`, { workload, node, outcome })
+    })
+  addDirectoryFlag(program.command('delete-disks'))
+    .summary('delete the disks of a virtual machine that is off')
+    .description(
+      'Deletes the disks of a virtual machine that is off, and their old copies on all nodes of the fleet. It lists them, and asks first. Bases, and files that DWCP has not made, are kept.',
+    )
+    .argument('<machine>')
+    .option('--on <node>', 'delete only the disks on this node, such as an old copy of a machine that runs elsewhere')
+    .option('--dry-run', 'only list what would be deleted')
+    .option('--yes', 'do not ask')
+    .json()
+    .action(async (workload: string, { dir, on, dryRun = false, yes }: DeleteFlags, { output }: Command) => {
+      using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))
+      const call = (more = {}): Promise<unknown> => taker.caller.call('delete-disks', { workload, on, ...more })
+      if (dryRun || !yes) {
+        const preview = answerWith<{ readonly effects: readonly string[] }>(await call({ dryRun: true }), 'effects')
+        output.lines(preview.effects)
+        if (dryRun) return output.record(preview)
+        await confirm('Delete these disks for good?', 'nothing was deleted')
+      }
+      const deletion = answerWith<Deletion>(await call(), 'deleted', 'kept')
+      for (const one of deletion.deleted) output.line(`deleted ${disksText(workload, one)}`)
+      output.record({ workload, ...deletion })
+      for (const one of deletion.kept) failCheck(`kept ${disksText(workload, one)}: ${one.reason}`)
+    })
+}
+
+function disksText(workload: string, { isNewest, node, sizeBytes }: Disks): string {
+  return `${isNewest ? 'the newest disks' : 'an old copy'} of ${workload} on ${node} (${formatBytes(sizeBytes)})`
+}

@@ -1,0 +1,63 @@
+// Declared machines, on real QEMUs that run only their firmware.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { expect, onTestFinished, test } from 'vitest'
+import { eventually, Members, stateOf } from './members.ts'
+
+const { problem } = await inspectHost()
+const NAME = 'acme/db'
+
+test('the loop starts a machine only where its disks are, and leaves a stopped one off', {
+  timeout: 180_000,
+  skip: !!problem,
+}, async () => {
+  const members = new Members('a', 'b')
+  const machines = join(members.home, 'definitions')
+  mkdirSync(machines)
+  writeFileSync(
+    join(machines, 'db.json'),
+    JSON.stringify({ memory: '16392KiB', accelerator: 'tcg', disks: [{ size: '8MiB' }], args: ['-nodefaults'] }),
+  )
+  const all = [await members.start('a', { machines }), await members.start('b', { machines })] as const
+  const [a] = all
+  const fileOf = (node: string, name: string): string => join(machineDirectory(join(members.home, node, 'machines'), NAME), name)
+  const pidOn = (node: string): number => (existsSync(fileOf(node, 'pid')) ? Number(readFileSync(fileOf(node, 'pid'), 'utf8')) : 0)
+  const kill = (node: string): void => void (pidOn(node) > 0 && existsSync(`/proc/${pidOn(node)}`) && process.kill(pidOn(node), 'SIGKILL'))
+  onTestFinished(async () => {
+    await Promise.all(all.map(({ control }) => control.close()))
+    for (const { node } of all) kill(node.id)
+  })
+  const reaches = (state: RegExp): Promise<void> => eventually(async () => expect(await stateOf(a, NAME)).toMatch(state))
+  const asTenant = (tenant: string, operation: string, args: Record<string, unknown>) =>
+    a.node.operations.call(operation, args, { role: 'deployer', tenant })
+  await eventually(() =>
+    a.control.apply([
+      { kind: 'tenant', name: 'acme', machines: ['db'] },
+      { kind: 'workload', name: NAME, machine: 'db' },
+    ]),
+  )
+  await reaches(/^running/)
+  const [home, other] = pidOn('a') > 0 ? all : [all[1], all[0]]
+
+  // The other node has more room now.
+  writeFileSync(join(machines, 'idle.json'), JSON.stringify({ memory: '16392KiB', accelerator: 'tcg', args: ['-nodefaults'] }))
+  await home.node.run({ machine: 'idle' }, { demand: { cpuMilli: 2000 } })
+  onTestFinished(() => home.node.end('idle'))
+  const first = pidOn(home.node.id)
+  kill(home.node.id)
+  await eventually(() => expect([0, first]).not.toContain(pidOn(home.node.id)))
+  await reaches(/^running/)
+  expect(existsSync(fileOf(other.node.id, ''))).toBe(false)
+
+  for (const operation of ['stop', 'delete-disks', 'run-machine'])
+    await expect(asTenant('other', operation, { workload: NAME, machine: NAME })).rejects.toThrow(`there is no workload ${NAME}`)
+  await expect(asTenant('acme', 'run-machine', { machine: 'db', id: 'acme/more' })).rejects.toThrow('there is no workload acme/more')
+  await asTenant('acme', 'stop', { workload: NAME, timeoutMs: 0 })
+  await reaches(/^stopped/)
+  await a.node.fleet.migrate(NAME, other.node.id)
+  await reaches(/^stopped/)
+  expect(all.map(({ node }) => pidOn(node.id))).toEqual([0, 0])
+  expect(await asTenant('acme', 'run-machine', { machine: NAME, on: home.node.id })).toMatchObject({ owner: other.node.id })
+  await reaches(/^running/)
+})

@@ -1,0 +1,67 @@
+// What nodes say of their disks, and which of those are a workload's newest.
+import type { NodeId, WorkloadDisks, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Name } from '../workloads/message-parser.js'
+
+/** What a node publishes about the disks that it has of one workload. */
+export interface DiskRecord extends Omit<WorkloadDisks, 'note'> {
+  readonly kind: string
+  readonly isOff: boolean
+  /** Whether `stop` has turned it off. The control loop then leaves it off. */
+  readonly isStopped: boolean
+}
+
+/** A {@link DiskRecord} and the node that it is from. */
+export interface NodeDisks extends DiskRecord {
+  readonly node: NodeId
+}
+
+/** A workload that is off, such as a virtual machine that was stopped, and the node that has its newest disks. */
+export interface OffWorkload {
+  readonly id: WorkloadId
+  readonly node: NodeId
+  readonly kind: string
+  /** Whether `stop` has turned it off. The control loop then leaves it off until somebody starts it. */
+  readonly isStopped: boolean
+  /** The room that its disks take. */
+  readonly sizeBytes: number
+}
+
+const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+const ENTRIES = {
+  id: Name,
+  kind: Name,
+  identity: Name,
+  generation: Count,
+  replaces: v.array(Name),
+  standing: v.fallback(v.picklist(['own', 'unsettled', 'copy']), 'unsettled'),
+  fields: v.record(Name, v.string()),
+  sizeBytes: Count,
+  isOff: v.boolean(),
+  isStopped: v.boolean(),
+}
+export const DiskRecordSchema: v.GenericSchema<DiskRecord> = v.object(ENTRIES)
+export const NodeDisksSchema: v.GenericSchema<unknown, NodeDisks> = v.object({ ...ENTRIES, node: Name })
+
+/**
+ * Picks the newest among all that is known of one name. There are several only if the name was given to unrelated disks. A node outside
+ * the trusted domain cannot make the disks of a trusted one look old.
+ */
+export function newestOf(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly NodeDisks[] {
+  const outdates = (other: NodeDisks, { generation, identity }: NodeDisks): boolean =>
+    other.replaces.includes(identity) || (other.identity === identity && other.generation - (other.standing === 'own' ? 0 : 1) > generation)
+  const among = (some: readonly NodeDisks[]): readonly NodeDisks[] =>
+    some.filter((one) => one.standing === 'own' && !some.some((other) => outdates(other, one)))
+  const trusted = among(all.filter(({ node }) => !isUntrusted(node)))
+  return trusted.length > 0 ? trusted : among(all)
+}
+
+/** Lists the workloads that are off, each with its newest disks. */
+export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkload[] {
+  const byName = new Map<WorkloadId, NodeDisks[]>()
+  for (const one of all) byName.set(one.id, [...(byName.get(one.id) ?? []), one])
+  return [...byName.keys()]
+    .sort()
+    .flatMap((id) => newestOf(byName.get(id) ?? [], isUntrusted))
+    .flatMap(({ id, isOff, isStopped, kind, node, sizeBytes }) => (isOff ? [{ id, node, kind, isStopped, sizeBytes }] : []))
+}

@@ -1,0 +1,172 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { OwnedMap } from '@dwcp/ass'
+import { SerialQueue } from '@dwcp/base'
+import { type DiskStore, DwcpError, encodeEnding, type HostedWorkload, type WorkloadDisks, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Broadcast } from '../broadcast.js'
+import { type Needs, NeedsSchema } from '../fleet/fleet-messages.js'
+import { NO_NEEDS, withKind } from '../fleet/room.js'
+import type { NodeContext, Runtime } from '../node/runtime.js'
+import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
+
+/** What a node keeps with the disks of a workload. */
+interface Note {
+  readonly needs: Needs
+  readonly isStopped: boolean
+}
+
+interface Entry {
+  readonly record: DiskRecord
+  readonly note: Note
+}
+
+const NoteSchema = v.pipe(v.string(), v.parseJson(), v.object({ needs: NeedsSchema, isStopped: v.boolean() }))
+const Published = v.object({ disks: DiskRecordSchema })
+/** How long a workload that has arrived while it was off stays owned, unless its source says sooner that it knows the outcome. */
+const LINGER_MS = 15_000
+
+/** The text that a driver keeps for a workload with these needs. */
+export const noteText = (note: Note): string => JSON.stringify(note)
+
+/**
+ * The disks on this node, as its drivers report them. A workload that is off has no owner, except while it moves: it is then opened as a
+ * workload that never runs, so that the engine and the ownership protocol treat it as any other.
+ */
+export class LocalDisks implements Disposable {
+  /** Tells that a record has changed. */
+  readonly changes: Broadcast<WorkloadId> = new Broadcast()
+  /** The workloads that an order has opened for a move. */
+  readonly moving: Set<WorkloadId> = new Set()
+  /** The stops that are under way. A move waits for them. */
+  readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
+  readonly #parts: NodeContext & Runtime
+  readonly #entries = new Map<WorkloadId, Entry>()
+  readonly #reads = new SerialQueue()
+  readonly #lingering = new Map<WorkloadId, Disposable>()
+  /** What an earlier process has published for a kind whose driver this one lacks. Those disks are still here. */
+  readonly #unread: readonly DiskRecord[]
+
+  constructor(parts: NodeContext & Runtime, published: OwnedMap<unknown>) {
+    this.#parts = parts
+    this.#unread = [...published.entries()].flatMap(({ owner, value }) =>
+      owner === parts.options.id && v.is(Published, value) && !parts.kinds.find(value.disks.kind) ? [{ ...value.disks, isOff: true }] : [],
+    )
+    parts.changes.follow((change) => {
+      // During a migration nothing is decided, and reading would lengthen the pause.
+      if (change.kind === 'workload' && parts.migrator.phase(change.workload) === undefined) this.#follow(change.workload)
+    })
+  }
+
+  records(): readonly DiskRecord[] {
+    return [...this.#unread, ...[...this.#entries.values()].map(({ record }) => record)]
+  }
+
+  /** What a workload needed when it last ran. */
+  needsOf(workload: WorkloadId): Needs | undefined {
+    return this.#entries.get(workload)?.note.needs
+  }
+
+  /** Reads all disks again, since their user may have deleted or restored some. */
+  async readAll(): Promise<void> {
+    await this.#reads.run(async () => {
+      const gone = new Set(this.#entries.keys())
+      for (const { disks: store, kind } of this.#parts.kinds.drivers)
+        for (const disks of (await store?.list()) ?? []) {
+          gone.delete(disks.id)
+          this.#set(disks.id, this.#entryOf(kind, disks))
+        }
+      for (const workload of gone) this.#set(workload, undefined)
+    })
+  }
+
+  /** Reads the disks of one workload again. */
+  read(workload: WorkloadId): Promise<DiskRecord | undefined> {
+    return this.#reads.run(async () => {
+      const found = await this.#find(workload)
+      this.#set(workload, found && this.#entryOf(found.kind, found.disks))
+      return this.#entries.get(workload)?.record
+    })
+  }
+
+  /** Records whether the control loop is to leave a workload off. @returns false if this node has nothing of it */
+  async setStopped(workload: WorkloadId, isStopped: boolean): Promise<boolean> {
+    const { room, table } = this.#parts
+    const found = await this.#find(workload)
+    if (found === undefined) return false
+    const needs = table.has(workload) ? room.needsOf(workload) : this.#noteOf(found.kind, found.disks).needs
+    await found.store.writeNote(workload, noteText({ needs, isStopped }))
+    await this.read(workload)
+    return true
+  }
+
+  /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
+  async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
+    const { kinds, migrator, options, table } = this.#parts
+    await this.rest(workload)
+    if (table.has(workload) || migrator.arrival(workload) !== undefined)
+      throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })
+    const found = await this.#find(workload)
+    if (found !== undefined && (found.disks.identity !== seen.identity || found.disks.generation !== seen.generation))
+      throw new DwcpError('ERR_CORE_DISKS', `the disks of ${workload} on ${options.id} have changed meanwhile`, { details: { workload } })
+    if (found === undefined) return void kinds.require(this.#unread.find(({ id }) => id === workload)?.kind)
+    await found.store.delete(workload)
+    await this.read(workload)
+  }
+
+  /** Gives up the ownership of a workload that is off, unless it is moving. */
+  async rest(workload: WorkloadId): Promise<void> {
+    const { migrator, table } = this.#parts
+    const isIdle = (): boolean => table.find(workload)?.isOff === true && !migrator.phase(workload) && !this.moving.has(workload)
+    if (!isIdle()) return
+    const isStopped = (await this.read(workload))?.isStopped
+    if (isIdle()) await table.end(workload, encodeEnding(isStopped ? 'stopped' : 'ordered', 'it is off'))
+  }
+
+  [Symbol.dispose](): void {
+    for (const timer of this.#lingering.values()) timer[Symbol.dispose]()
+    this.changes.close()
+  }
+
+  #follow(workload: WorkloadId): void {
+    const { clock, closing, kinds, logger, room, table } = this.#parts
+    const report = (error: unknown): void => logger.warn({ workload, error }, 'the disks of a workload could not be read')
+    if (closing.aborted || !(this.#entries.has(workload) || kinds.find(room.needsOf(workload).kind)?.disks)) return
+    this.read(workload).catch(report)
+    this.#lingering.get(workload)?.[Symbol.dispose]()
+    this.#lingering.delete(workload)
+    const rest = (): void => void this.rest(workload).catch(report)
+    if (table.find(workload)?.isOff) this.#lingering.set(workload, clock.after(LINGER_MS, rest))
+  }
+
+  async #find(workload: WorkloadId): Promise<{ kind: string; store: DiskStore<HostedWorkload>; disks: WorkloadDisks } | undefined> {
+    for (const { disks: store, kind } of this.#parts.kinds.drivers) {
+      const disks = await store?.find(workload)
+      if (store !== undefined && disks !== undefined) return { kind, store, disks }
+    }
+    return undefined
+  }
+
+  #noteOf(kind: string, { note }: WorkloadDisks): Note {
+    const parsed = v.safeParse(NoteSchema, note)
+    return parsed.success ? parsed.output : { needs: withKind(NO_NEEDS, kind), isStopped: false }
+  }
+
+  #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
+    const { room, table } = this.#parts
+    const { note: _text, ...known } = disks
+    const note = this.#noteOf(kind, disks)
+    // A workload without disks is bound to no node, so it is remembered only to stay off.
+    if (disks.sizeBytes === 0 && !note.isStopped) return undefined
+    const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined
+    return { record: { ...known, kind, isOff: here === undefined || here.isOff === true, isStopped: note.isStopped }, note }
+  }
+
+  #set(workload: WorkloadId, entry: Entry | undefined): void {
+    const former = this.#entries.get(workload)?.record
+    // The disks of a running workload grow all the time, which is no news.
+    const next = entry && former && !entry.record.isOff ? { ...entry, record: { ...entry.record, sizeBytes: former.sizeBytes } } : entry
+    if (next === undefined) this.#entries.delete(workload)
+    else this.#entries.set(workload, next)
+    if (!isDeepStrictEqual(former, next?.record)) this.changes.send(workload)
+  }
+}

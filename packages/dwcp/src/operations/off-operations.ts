@@ -1,0 +1,182 @@
+import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { type NodeDisks, NodeDisksSchema } from '../disks/disk-records.js'
+import { callAsTenant } from '../rulebook.js'
+import { Name } from '../workloads/message-parser.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
+import { Amount, Count, Text } from './schemas.js'
+
+interface Chosen {
+  readonly disks: NodeDisks
+  readonly isNewest: boolean
+  readonly isSilent: boolean
+}
+
+const SILENT = 'its node does not answer'
+/** How long a workload gets to shut down. It is what systemd gives a service. */
+const STOP_TIMEOUT_MS = 90_000
+const PRESS_AGAIN_MS = 5_000
+/** A timer cannot wait much longer than three weeks. */
+const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
+const Stopped = v.object({ node: Text, outcome: v.picklist(['shut down', 'plug pulled', 'was off']) })
+const Heard = v.object({ isHeard: v.literal(true) })
+const DISKS = { node: Text, isNewest: v.boolean(), sizeBytes: Count }
+
+/** The operation that turns a workload off, which its owner carries out. */
+export const STOP_OPERATIONS: Operations = {
+  stop: operation({
+    summary: 'Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object({ workload: Text, timeoutMs: v.optional(Timeout, STOP_TIMEOUT_MS) }),
+    result: Stopped,
+    forwarding: {
+      feature: 'disks',
+      isForOff: true,
+      request: async (args) => ({ kind: 'stop', ...args }),
+      isPublished: (_result, { fleet, workload }) => fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
+    },
+    async handle({ workload, timeoutMs }, context) {
+      const { local } = context.fleet.disks
+      if (local.stopping.has(workload))
+        throw new DwcpError('ERR_CORE_DISKS', `${workload} is being stopped already: wait for that, or end it`, { retryable: true })
+      const stopping = stop(workload, timeoutMs, context)
+      local.stopping.set(workload, stopping)
+      const outcome = await stopping.finally(() => local.stopping.delete(workload))
+      await local.read(workload)
+      return { node: context.node.id, outcome }
+    },
+  }),
+}
+
+/** The operation that deletes disks, on all nodes that have some. */
+export const DISK_OPERATIONS: Operations = {
+  'delete-disks': operation({
+    summary: 'Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object({ workload: Text, on: v.optional(Text) }),
+    result: v.object({ deleted: v.array(v.object(DISKS)), kept: v.array(v.object({ ...DISKS, reason: Text })) }),
+    async preview({ workload, on }, context) {
+      return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent }) => {
+        const what = `${isNewest ? 'the newest disks' : 'an old copy'} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB)`
+        return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
+      })
+    },
+    handle: ({ workload, on }, context) => deleteDisks(workload, on, context),
+  }),
+}
+
+/** The calls with which nodes look after disks together, by their names on the wire. */
+export const DISK_PEER_OPERATIONS: Operations = {
+  disks: operation({
+    summary: 'Says which disks of a workload this node has, and what it has heard of those of others.',
+    right: 'view',
+    args: v.object({ workload: Name }),
+    result: v.array(NodeDisksSchema),
+    handle: ({ workload }, { fleet }) => fleet.disks.tell(workload),
+  }),
+
+  rest: operation({
+    summary: 'Gives up the ownership of a workload that has arrived while it was off, since its source knows the outcome.',
+    right: 'send',
+    args: v.object({ workload: Name }),
+    result: v.void(),
+    handle: ({ workload }, { fleet }) => fleet.disks.local.rest(workload),
+  }),
+
+  'delete-disks': operation({
+    summary: "Deletes this node's disks of a workload, unless they are another generation than the caller has seen.",
+    right: 'deploy',
+    args: v.object({ workload: Name, identity: Name, generation: Count }),
+    result: v.void(),
+    handle: ({ workload, ...seen }, { fleet }) => fleet.disks.local.delete(workload, seen),
+  }),
+}
+
+async function stop(workload: WorkloadId, timeoutMs: number, context: OperationContext): Promise<v.InferOutput<typeof Stopped>['outcome']> {
+  const { fleet, node, runtime, signal } = context
+  const { local } = fleet.disks
+  const details = { workload }
+  await local.rest(workload)
+  const running = runtime.table.find(workload)
+  if (runtime.table.has(workload) && running?.orders?.['power-button'] === undefined && !running?.isOff)
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', `"stop" is for virtual machines, and ${workload} is none: end it`, { details })
+  const requireAtRest = (): void => {
+    if (runtime.migrator.phase(workload) === undefined && !local.moving.has(workload)) return
+    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, { details, retryable: true })
+  }
+  requireAtRest()
+  // This comes first, so that the control loop knows of it when it sees the end.
+  const wasKnown = await local.setStopped(workload, true)
+  if (running === undefined && wasKnown) return 'was off'
+  if (running === undefined) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} is not on ${node.id}`, { details })
+  let isClean = false
+  await runtime.table.stop(workload, async () => {
+    try {
+      requireAtRest()
+      isClean = timeoutMs > 0 && (await shutsDown(running, timeoutMs, context))
+      if (!isClean) signal.throwIfAborted()
+    } catch (error) {
+      await local.setStopped(workload, false)
+      throw error
+    }
+    return encodeEnding('stopped', isClean ? 'it has shut down' : 'its plug was pulled')
+  })
+  return isClean ? 'shut down' : 'plug pulled'
+}
+
+/** Presses the power button, again and again, since a system that is still booting does not hear it. */
+async function shutsDown(workload: HostedWorkload, timeoutMs: number, { context, signal }: OperationContext): Promise<boolean> {
+  const { clock, closing } = context
+  using late = new LinkedAbort(signal, closing).abortAfter(clock, timeoutMs, () => undefined)
+  const press = async (): Promise<void> => {
+    while (v.is(Heard, await workload.orders?.['power-button']?.({}, late.signal).catch(() => ({ isHeard: true }))))
+      await sleep(clock, PRESS_AGAIN_MS, late.signal)
+    late.abort()
+  }
+  press().catch(() => undefined)
+  const end = await unlessAborted(late.signal, workload.finished).catch(() => undefined)
+  late.abort()
+  closing.throwIfAborted()
+  return end?.kind === 'exited'
+}
+
+/** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */
+function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role, tenant }: OperationContext): Promise<readonly Chosen[]> {
+  return callAsTenant(role && tenant, workload, async () => {
+    const { all, answered, newest } = await fleet.disks.survey(workload)
+    const chosen = all
+      .filter(({ node }) => node === (on ?? node))
+      .map((disks) => ({ disks, isNewest: newest.includes(disks), isSilent: !answered.has(disks.node) }))
+    const options = { details: { workload } }
+    if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, options)
+    for (const { disks, isNewest, isSilent } of chosen) {
+      // Without the newest disks, their copies are all that is left.
+      if (isNewest && isSilent)
+        throw new DwcpError('ERR_CORE_DISKS', `the newest disks of ${workload} are on ${disks.node}, which does not answer`, options)
+      if (!disks.isOff && !isSilent) throw new DwcpError('ERR_CORE_DISKS', `${workload} runs on ${disks.node}: stop it first`, options)
+    }
+    return chosen.sort((one, other) => Number(one.isNewest) - Number(other.isNewest))
+  })
+}
+
+async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context: OperationContext) {
+  const { fleet, node: self, principal, signal } = context
+  const remove = async ({ generation, identity, node }: NodeDisks): Promise<void> => {
+    signal.throwIfAborted()
+    if (node === self.id) return fleet.disks.local.delete(workload, { identity, generation })
+    const request = { kind: 'delete-disks', workload, identity, generation, ...withoutUndefined({ onBehalfOf: principal }) } as const
+    await fleet.calls.call(node, request, signal)
+  }
+  const outcomes: { node: NodeId; isNewest: boolean; sizeBytes: number; reason: string | undefined }[] = []
+  for (const { disks, isNewest, isSilent } of await chooseDisks(workload, on, context)) {
+    const reason = isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
+    outcomes.push({ node: disks.node, isNewest, sizeBytes: disks.sizeBytes, reason })
+  }
+  return {
+    deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),
+    kept: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [] : [{ ...one, reason }])),
+  }
+}

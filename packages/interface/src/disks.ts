@@ -1,0 +1,45 @@
+import type { WorkloadId } from './ownership.js'
+
+/** The disks that one node has of a workload, whether that runs or is off. */
+export interface WorkloadDisks {
+  readonly id: WorkloadId
+  /** A random name that blank disks get. It stays with them through boots and moves. */
+  readonly identity: string
+  /** Grows with each boot and each move. Disks that have not taken over yet have the generation that they would get. */
+  readonly generation: number
+  /** The identities that an operator has given up for this one. Their disks are kept, but no start uses them. */
+  readonly replaces: readonly string[]
+  /**
+   * - `own`: the workload was here last, as far as this node knows.
+   * - `unsettled`: a move was handing them over, and its outcome is not known here.
+   * - `copy`: the workload has left, or has not arrived.
+   */
+  readonly standing: 'own' | 'unsettled' | 'copy'
+  /** The fields of the spec with which it starts again. */
+  readonly fields: Readonly<Record<string, string>>
+  /** What the node has asked the driver to keep with the disks, in at most 1,000 characters. It moves with them. */
+  readonly note?: string
+  /** The room that the files take, which is 0 for a workload that has none. */
+  readonly sizeBytes: number
+}
+
+/** What a node adds to the spec of a workload whose driver has a {@link DiskStore}, as the field `boot`. */
+export interface BootOrder {
+  readonly note: string
+  /** If there are any, the disks get a new identity, which replaces these. */
+  readonly replaces: readonly string[]
+  /** Whether the disks are used even if they are a copy, or may be. */
+  readonly isForced: boolean
+}
+
+/** The disks of a kind whose workloads exist while they are off. `Off` is the driver's workload for one that is off. */
+export interface DiskStore<Off> {
+  list(): Promise<readonly WorkloadDisks[]>
+  find(id: WorkloadId): Promise<WorkloadDisks | undefined>
+  /** Replaces the note. It is on the disk when this resolves. */
+  writeNote(id: WorkloadId, note: string): Promise<void>
+  /** Makes a workload that has `isOff` and never runs, so that its disks can be migrated. */
+  open(id: WorkloadId): Promise<Off>
+  /** Deletes the disks, and no file that the driver has not made. It refuses while they are in use. */
+  delete(id: WorkloadId): Promise<void>
+}

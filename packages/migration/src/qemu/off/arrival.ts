@@ -1,0 +1,70 @@
+import type { Digest, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import type { MachineSite } from '../machine-site.js'
+import { MachineTarget } from '../machine-target.js'
+import { arrivingLineage, readLineage, writeLineage } from './lineage.js'
+import { OFF_FORMAT_VERSION } from './off-machine.js'
+import { OffTarget } from './off-target.js'
+
+/** Receives a machine, whether it is on or off, and gives its disks their next generation. */
+export class Arrival implements HostingTarget {
+  readonly borrowsPages = true
+  readonly #site: MachineSite
+  readonly #running: MachineTarget
+  #target: MachineTarget | OffTarget
+
+  constructor(site: MachineSite) {
+    this.#site = site
+    this.#running = new MachineTarget(site)
+    this.#target = this.#running
+  }
+
+  get former(): Digest | undefined {
+    return this.#running.former
+  }
+
+  async prepare(manifest: WorkloadManifest): Promise<void> {
+    const lineage = arrivingLineage(manifest)
+    const files = this.#site.filesOf(manifest.workload)
+    const [mark, own] = await Promise.all([files.readMark(), readLineage(files)])
+    // A crash can leave the outcome of a move unmarked. If the same disks now come from another node, they went on there.
+    const isOutdated = mark !== undefined && own?.identity === lineage.identity && own.generation <= lineage.generation
+    const run = isOutdated ? mark.run : manifest.requires['run']
+    if (manifest.version === OFF_FORMAT_VERSION) {
+      this.#target = new OffTarget(this.#site, lineage, run)
+      return this.#target.prepare(manifest)
+    }
+    if (isOutdated && mark.disks !== 'copy') {
+      using _claim = this.#site.claim(manifest.workload)
+      await files.writeMark({ ...mark, run: manifest.requires['run'] })
+    }
+    await this.#running.prepare(manifest)
+    await writeLineage(files, lineage).catch(async (error: unknown) => {
+      await this.#running.discard()
+      throw error
+    })
+  }
+
+  import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    return this.#target.import(chunks)
+  }
+
+  store(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void> {
+    return this.#running.store(chunks, name)
+  }
+
+  sync(): Promise<void> {
+    return this.#target.sync()
+  }
+
+  start(): Promise<HostedWorkload> {
+    return this.#target.start()
+  }
+
+  discard(): Promise<void> {
+    return this.#target.discard()
+  }
+
+  detach(): Promise<void> {
+    return this.#target.detach()
+  }
+}

@@ -5,13 +5,13 @@ import type * as core from '@dwcp/core'
 // biome-ignore format: it is generated
 export interface ApiOperations {
   /** Describes the node, its workloads, its links, its flags, and what is wrong with it or its group. */
-  'status': { args: Record<string, unknown>; result: { id: string; pid: number; address: core.Address; workloads: ReadonlyArray<{ id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus }>; links: ReadonlyArray<core.LinkStatus>; flags: core.FlagsStatus; certificateEndsMs?: number; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  'status': { args: Record<string, unknown>; result: { id: string; pid: number; address: core.Address; workloads: ReadonlyArray<{ id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus }>; off: ReadonlyArray<core.OffWorkload>; links: ReadonlyArray<core.LinkStatus>; flags: core.FlagsStatus; certificateEndsMs?: number; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Starts `program`, which is bundled or a file of this node, or `module`. */
   'run': { args: { program?: string; module?: string; seed?: number; shards?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Starts a durable workload, unless it exists. */
   'run-durable': { args: { program?: string; module?: string; seed?: number; shards?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Starts a virtual machine from a definition that its node has. */
-  'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up. */
+  'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; useDisks?: "blank" | "force" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Moves a workload of this node to a name, an address or `auto`. Events tell the progress. */
   'migrate': { args: { workload: string; to: string; downtimeMs?: number; maxRounds?: number; exceedDowntime?: boolean }; result: core.NodeMigrationReport }
   /** Gives a node a baseline of a workload of this node. Events tell the progress. */
@@ -19,12 +19,12 @@ export interface ApiOperations {
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
   /** Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. */
-  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; placement?: { node: string; reason: string; refused: Record<string, string> } } }
+  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; isOff?: boolean; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. */
   'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Ends a workload and deletes its state. */
+  /** Ends a workload at once. The state of a program is deleted, and the disks of a machine stay. */
   'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
@@ -38,8 +38,12 @@ export interface ApiOperations {
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */
   'console.type': { args: { workload: string; data: string }; result: null }
+  /** Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started. */
+  'stop': { args: { workload: string; timeoutMs?: number }; result: { node: string; outcome: "shut down" | "plug pulled" | "was off" } }
+  /** Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node. */
+  'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; sizeBytes: number; reason: string }> } }
   /** Describes the fleet as this node sees it, and what is wrong with it. */
-  'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; off: ReadonlyArray<core.OffWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
   'fleet-watch': { args: Record<string, unknown>; result: null }
   /** Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`. */
@@ -138,3 +142,4 @@ export interface ApiOperations {
 // biome-ignore format: it is generated
 export type PreviewedOperation =
   | 'end'
+  | 'delete-disks'

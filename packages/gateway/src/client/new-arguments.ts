@@ -3,5 +3,7 @@
 /** The arguments that nodes of a released version would ignore, by operation. */
 // biome-ignore format: it is generated
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  'run-machine': ['useDisks'],
   'end': ['dryRun'],
+  'delete-disks': ['dryRun'],
 }

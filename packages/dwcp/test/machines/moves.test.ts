@@ -56,8 +56,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.expectRunning()
 
     await a.node.end('vm')
-    await expect(b.run()).rejects.toThrow(/are a copy, and it has run on another node since/)
-    await a.run()
+    expect(await b.run()).toMatchObject({ owner: 'a' })
     expect(await a.onDisk('read -q -P 4 3M 4k')).toBe('')
   })
 
@@ -189,7 +188,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.expectRunning()
   })
 
-  test('comes back to a node that crashed before it marked its disks as a copy, and another run does not', async () => {
+  test('comes back to a node that crashed before it marked its disks as a copy, and other disks do not', async () => {
     const [a, b] = await pair({ definition: { disks: [{ size: '1MiB' }] } })
     const markOf = (site: Site) => join(site.directory, 'mark.json')
     await a.run()
@@ -212,6 +211,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
 
     await b.node.end('vm')
     await writeFile(markOf(a), leaving)
+    await rm(join(b.directory, 'lineage.json'))
     await b.run()
     await expect(b.node.migrate('vm', a.node.address)).rejects.toThrow(/has disks of its own/)
   })

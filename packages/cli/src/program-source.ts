@@ -3,6 +3,7 @@ import { messageOf, readFileLimited } from '@dwcp/base'
 import type { loadWorkload as load } from '@dwcp/core/samples'
 import { isApi } from './control/control-socket.js'
 import { usageError } from './errors.js'
+import { printNotice } from './output.js'
 
 /** The programs that come with `@dwcp/core`. */
 export type BundledProgram = Parameters<typeof load>[0]
@@ -32,7 +33,10 @@ export async function loadProgram(source: string): Promise<{ readonly module: Ui
     const { loadWorkload } = await import('@dwcp/core/samples')
     return { module: await loadWorkload(bundled), name: bundled }
   }
-  if (isClassFile(source)) return { module: await (await import('@dwcp/program')).buildProgram(source), name: defaultName(source) }
+  if (isClassFile(source)) {
+    const { buildProgram } = await import('@dwcp/program')
+    return { module: await buildProgram(source, { onWarning: (text) => printNotice(`warning: ${text}`) }), name: defaultName(source) }
+  }
   try {
     return { module: new Uint8Array(await readFileLimited(source, { maxBytes: MAX_MODULE_BYTES })), name: defaultName(source) }
   } catch (cause) {

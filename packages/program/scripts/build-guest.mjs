@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFile
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { gunzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { link } from './link.mjs'
 
@@ -30,12 +31,16 @@ async function buildGuest() {
     // The package says that it has no side effects, but these files set globals.
     ignoreAnnotations: true,
     target: 'es2023',
+    define: intlConstants(),
     minifyWhitespace: true,
     minifySyntax: true,
     write: false,
   })
   for (const { path, contents } of outputFiles) replace(path, contents)
-  replace(join(root, 'dist', 'guest', 'LICENSES.txt'), [...CONTAINED.map(licenseOf), ...ENGINE_LICENSES.map(textOf)].join('\n\n'))
+  replace(
+    join(root, 'dist', 'guest', 'LICENSES.txt'),
+    [...CONTAINED.map(licenseOf), textOf('guest/intl/license.txt'), ...ENGINE_LICENSES.map(textOf)].join('\n\n'),
+  )
   const engine = readFileSync(require.resolve('quickjs-wasi/quickjs.wasm'))
   const extensions = EXTENSIONS.map((name) => readFileSync(require.resolve(`quickjs-wasi/${name}.so`)))
   replace(join(root, 'dist', 'guest', 'engine.wasm'), link({ engine, extensions, glue: await compileGlue() }))
@@ -54,6 +59,12 @@ async function compileGlue() {
   const { error } = await asc.main([source, ...flags], { stderr: process.stderr, writeFile: (_name, bytes) => replace(kept, bytes) })
   if (error) throw error
   return readFileSync(kept)
+}
+
+/** The tables of Intl, which scripts/intl/tables.mjs writes. */
+function intlConstants() {
+  const { tables } = JSON.parse(gunzipSync(readFileSync(join(root, 'guest', 'intl', 'tables.json.gz'))))
+  return Object.fromEntries(Object.entries(tables).map(([name, table]) => [name, JSON.stringify(table)]))
 }
 
 function licenseOf(name) {

@@ -49,7 +49,11 @@ test.each([
     `export default class {\n  a() { return process.env.KEY }\n}`,
     /^main\.ts:2:16: a program has no `process`.*effects/,
   ],
-  ['Intl', `export default class {\n  a() { return new Intl.NumberFormat() }\n}`, /^main\.ts:2:\d+: a program has no `Intl`/],
+  [
+    'a part of Intl',
+    `export default class {\n  a() { return new Intl.ListFormat() }\n}`,
+    /^main\.ts:2:\d+: a program has no `Intl.ListFormat`/,
+  ],
 ])('refuses %s', async (_what, text, message) => {
   await expect(buildText(text).then(() => 'built')).rejects.toMatchObject({
     code: 'ERR_PROGRAM_BUILD',
@@ -85,6 +89,7 @@ test('a class with a feed runs in Node too, as in a unit test', () => {
 
 test('the package has the licenses of what its engine is compiled from', () => {
   const licenses = readFileSync(new URL('../dist/guest/LICENSES.txt', import.meta.url), 'utf8')
-  for (const owner of ['Fabrice Bellard', 'Daniel Lemire', 'The Mbed TLS Contributors', 'Rich Felker']) expect(licenses).toContain(owner)
+  for (const owner of ['Fabrice Bellard', 'Daniel Lemire', 'The Mbed TLS Contributors', 'Rich Felker', 'Unicode, Inc.', 'Exodus'])
+    expect(licenses).toContain(owner)
   expect(licenses).toMatch(/Apache License\s+Version 2\.0/)
 })

@@ -42,6 +42,7 @@ export async function serveProgram(
   return openServer(options, (parts) => {
     const feeds = new Feeds(programs, parts)
     const tenants = rules && new TenantGate({ rules }, parts.clock)
+    let hasWarnedOfObject = false
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
       const { method = 'GET', url = '', rawHeaders } = request
@@ -49,7 +50,16 @@ export async function serveProgram(
       if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
       using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
       const feed = method === 'GET' ? feedsByPath.get(url.split('?', 1)[0] ?? '') : undefined
-      if (feed !== undefined) return await feeds.stream(request, response, { target, feed })
+      if (feed !== undefined) {
+        if (!hasWarnedOfObject && /[?&]object=[^&]/.test(url)) {
+          hasWarnedOfObject = true
+          parts.logger.warn(
+            { workload, feed },
+            `a reader of ${feed} has asked for ?object=, but this port serves only the main object's feeds`,
+          )
+        }
+        return await feeds.stream(request, response, { target, feed })
+      }
       const headers: [string, string][] = []
       for (let at = 0; at < rawHeaders.length; at += 2) {
         const name = rawHeaders[at]?.toLowerCase() ?? ''

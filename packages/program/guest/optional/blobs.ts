@@ -16,8 +16,15 @@ Object.assign(library.Blob.prototype, {
     return new Uint8Array(await this.arrayBuffer())
   },
 })
-// The library reads a Blob inside another one as a stream, if it has that method.
-if (!('ReadableStream' in globalThis)) Reflect.deleteProperty(library.Blob.prototype, 'stream')
+// The library's stream throws if it is cancelled. Without streams the method must go, since the library would read inner Blobs by it.
+const { streamOf } = shared
+Object.assign(library.Blob.prototype, {
+  stream:
+    streamOf &&
+    function stream(this: Blob) {
+      return streamOf(async () => new Uint8Array(await this.arrayBuffer()))
+    },
+})
 Object.assign(globalThis, { Blob: library.Blob, File: library.File, FormData: Form })
 
 const quoted = (name: string): string => `"${name.replaceAll(/["\r\n]/g, encodeURIComponent)}"`

@@ -2,6 +2,7 @@
 import type { webcrypto } from 'node:crypto'
 import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
+import { urlOf } from '../web/url.js'
 import { lose } from './lost.js'
 
 interface Leaf {
@@ -25,7 +26,11 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
   [
     'Query',
     URLSearchParams.prototype,
-    { split: (query: URLSearchParams) => [String(query)], make: (text: string) => new URLSearchParams(text) },
+    {
+      // The `searchParams` of a URL stay tied to it.
+      split: (query: URLSearchParams) => [String(query), urlOf(query)],
+      make: (text: string, url?: URL) => url?.searchParams ?? new URLSearchParams(text),
+    },
   ],
   [
     'RegExp',

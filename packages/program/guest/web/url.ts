@@ -8,7 +8,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const queries = new WeakMap<URL, URLSearchParams>()
 let bind: (query: URLSearchParams, url: URL) => void
 /** The URL whose `searchParams` a query is. */
-export let urlOf: (query: URLSearchParams) => URL | undefined
+export let urlOf: (query: object) => URL | undefined
 
 class URLSearchParams extends PairList {
   #pairs: Pair[]
@@ -25,7 +25,7 @@ class URLSearchParams extends PairList {
 
   static {
     bind = (query, url) => void (query.#url = url)
-    urlOf = (query) => query.#url
+    urlOf = (query) => (#url in query ? query.#url : undefined)
   }
 
   get size(): number {

@@ -5,6 +5,7 @@ import { checkInteger, checkObject, checkSignal, checkString, packageFolder } fr
 import { ProgramError } from '../messages/program-error.js'
 import { bundle } from './bundle.js'
 import { withLineTable } from './line-table.js'
+import { partsFor } from './parts.js'
 import { snapshot } from './snapshot.js'
 import { writeModule } from './write-module.js'
 
@@ -18,17 +19,13 @@ export interface BuildOptions {
    * @defaultValue 50 million, which take a few seconds
    */
   readonly maxSteps?: number | undefined
+  /**
+   * Hears of each global that a library or the class uses and a program lacks, with its file and line. A call that comes there throws.
+   *
+   * @defaultValue `process.emitWarning`
+   */
+  readonly onWarning?: ((warning: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
-}
-
-/** The Web APIs that a program gets only if its code has one of their words. Each may use those before it. */
-const OPTIONAL = {
-  clone: /\bstructuredClone\b/,
-  encodings: /\bTextDecoder(Stream)?\b(?!\(("utf-?8"|\)))/i,
-  events: /\b(Abort(Controller|Signal)|EventTarget|CustomEvent|(new|extends|instanceof) Event)\b|\.signal\b|[{,] signal( }|,)/,
-  streams:
-    /\b(Readable|Writable|Transform|Text(En|De)coder)Stream|QueuingStrategy\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(|\.body\??\.(cancel|locked|values)\b/,
-  blobs: /\b(Blob|[Ff]ormData|(new|extends|instanceof) File)\b|\.blob\(/,
 }
 
 /** Whether a file's name is that of source code, which {@link buildProgram} takes, and not that of a module. @public */
@@ -52,17 +49,18 @@ export function isProgramSource(file: string): boolean {
 export async function buildProgram(file: string | URL, options: BuildOptions = {}): Promise<Uint8Array> {
   if (!(file instanceof URL)) checkString('file', file)
   checkObject('options', options)
-  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal } = options
+  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal, onWarning = emitWarning } = options
   checkInteger('maxHeapBytes', maxHeapBytes, { min: 16 << 20, max: 2 ** 31 })
   checkInteger('maxSteps', maxSteps, { min: 100_000 })
   checkSignal(signal)
+  if (typeof onWarning !== 'function') throw new TypeError('"onWarning" must be a function')
   signal?.throwIfAborted()
   const path = file instanceof URL ? fileURLToPath(file) : resolve(file)
   if (!(await stat(path).catch(() => undefined))?.isFile()) throw new ProgramError('ERR_PROGRAM_BUILD', `there is no file ${path}`)
   if (!isProgramSource(path)) throw new ProgramError('ERR_PROGRAM_BUILD', `${basename(path)} is no source; its name must end in .ts or .js`)
-  const { code, map, source } = await bundle(path)
-  const parts = Object.entries(OPTIONAL).flatMap(([name, words]) => (words.test(code) ? [name] : []))
-  const scripts = await Promise.all(['runtime', ...parts].map(async (name) => String(await guestFile(`${name}.js`))))
+  const { code, map, source, warnings } = await bundle(path)
+  for (const warning of warnings) onWarning(warning)
+  const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
   return writeModule(
@@ -70,6 +68,10 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
     await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps }),
     source,
   )
+}
+
+function emitWarning(warning: string): void {
+  process.emitWarning(warning, 'DwcpWarning')
 }
 
 function guestFile(name: string): Promise<Buffer> {

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
 import { basename, dirname, resolve } from 'node:path'
+import { decodeText } from '@dwcp/interface'
 import type { BuildFailure, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
+import { DEFINED, type MissingGlobal, missingGlobals, warningsOf } from './globals.js'
 import { inWords, readSource, refusals } from './refusals.js'
 
 /** The user's code with its libraries, as one script. */
@@ -10,6 +12,7 @@ export interface Bundle {
   readonly map: string
   /** A hash of the files that went into it. Neither their places nor the versions of our tools change it. */
   readonly source: string
+  readonly warnings: readonly string[]
 }
 
 const MOST_ERRORS = 5
@@ -29,7 +32,7 @@ export async function bundle(file: string): Promise<Bundle> {
     platform: 'browser',
     conditions: ['worker', 'module'],
     loader: { '.html': 'text', '.css': 'text', '.svg': 'text', '.md': 'text' },
-    define: { 'process.env.NODE_ENV': '"production"' },
+    define: DEFINED,
     logOverride: { 'empty-import-meta': 'debug' },
     legalComments: 'none',
     sourcemap: 'external',
@@ -44,9 +47,15 @@ export async function bundle(file: string): Promise<Bundle> {
   })
   const inputs = Object.keys(metafile.inputs).filter((name) => !/^(<stdin>|dwcp:|\(disabled\):|<data:)/.test(name))
   const hashes: string[] = []
-  for (const name of inputs) hashes.push(sha256(await readSource(resolve(folder, name.replace(/ with \{.*\}$/, '')))))
+  const uses: MissingGlobal[] = []
+  for (const name of inputs) {
+    const content = await readSource(resolve(folder, name.replace(/ with \{.*\}$/, '')))
+    hashes.push(sha256(content))
+    const isUsed = (metafile.outputs['program.js']?.inputs[name]?.bytesInOutput ?? 0) > 0
+    if (isUsed && /\.([cm]?[jt]s|[jt]sx)$/i.test(name)) uses.push(...(await missingGlobals(name, decodeText(content))))
+  }
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)
-  return { code, map, source: sha256(hashes.toSorted().join()) }
+  return { code, map, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
 }
 
 const runtime: Plugin = {

@@ -2,9 +2,9 @@ import { isBuiltin } from 'node:module'
 import { relative } from 'node:path'
 import { readFileLimited } from '@dwcp/base'
 import { decodeText } from '@dwcp/interface'
-import { originalPositionFor, TraceMap } from '@jridgewell/trace-mapping'
-import type { Message, PartialMessage, Plugin, PluginBuild } from 'esbuild'
+import type { Message, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
+import { IN_APPLICATION, missingGlobals } from './globals.js'
 
 /** What a program uses instead of a module of Node. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
@@ -17,19 +17,8 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^events/, 'use a `Feed` or an `EventTarget`, or install the npm package "events" and import that'],
   [/^stream/, 'use the globals `ReadableStream` and `TransformStream`'],
 ]
-const IN_APPLICATION = 'do that work in a function of the application, `startNode({ effects })`, and call it through `effects()`'
 /** Packages that do nothing but load a native module. */
 const NATIVE = /\.node$|^(bindings|node-gyp-build|node-gyp-build-optional-packages|(@mapbox\/)?node-pre-gyp)$/
-/** What a program uses instead of a global that it lacks. */
-const GLOBALS: Readonly<Record<string, string>> = {
-  process: `pass settings in a call, and for secrets ${IN_APPLICATION}`,
-  Buffer: 'use `Uint8Array`, `TextEncoder` and `TextDecoder`',
-  Intl: 'format in the client, or use a library such as date-fns',
-  WebSocket: 'use a `Feed` to push, and `fetch` to call out',
-  WebAssembly: 'run that module as a workload of its own',
-  setImmediate: 'use `setTimeout` or `queueMicrotask`',
-  __dirname: 'import a .txt, .html or .json file to have its content',
-}
 
 /** Reads a file of the program. A larger one could not fit into a module that a node takes. */
 export function readSource(path: string): Promise<Buffer> {
@@ -43,7 +32,12 @@ export const refusals: Plugin = {
     build.onLoad({ filter: /\.([cm]?[jt]s|[jt]sx)$/i }, async ({ path }) => {
       if (/[\\/]node_modules[\\/]/.test(path)) return undefined
       const contents = decodeText(await readSource(path))
-      return { contents, loader: 'default', errors: await missingGlobals(build, path, contents) }
+      const uses = await missingGlobals(relative(build.initialOptions.absWorkingDir ?? '', path), contents)
+      return {
+        contents,
+        loader: 'default',
+        errors: uses.filter(({ isRefused }) => isRefused).map(({ text, location }) => ({ text, location })),
+      }
     })
     build.onResolve({ filter: /^@dwcp\// }, ({ path }) => {
       const text = `"${path}" runs beside a program, and not in one: a class imports only Feed, effects and program from "@dwcp/program"`
@@ -71,25 +65,4 @@ function explained(text: string): string {
   if (!isBuiltin(missing) && !missing.startsWith('node:')) return `the package "${missing}" is not installed: install it with npm`
   const instead = INSTEAD.find(([pattern]) => pattern.test(missing.replace('node:', '')))?.[1] ?? 'use a library that runs in browsers'
   return `a program has no "${missing}", since its whole state must be able to move: ${instead}. Or ${IN_APPLICATION}`
-}
-
-/** The bundler marks each use of such a global, and no variable of its name. A file that asks `typeof` knows what it does. */
-async function missingGlobals(build: PluginBuild, path: string, contents: string): Promise<PartialMessage[]> {
-  const names = Object.keys(GLOBALS).filter((name) => contents.includes(name) && !contents.includes(`typeof ${name}`))
-  if (names.length === 0) return []
-  const define = { ...Object.fromEntries(names.map((name) => [name, `$lacks_${name}`])), ...build.initialOptions.define }
-  const loader = /x$/i.test(path) ? 'tsx' : 'ts'
-  // The build itself reports a syntax error.
-  const marked = await build.esbuild.transform(contents, { define, loader, sourcemap: true }).catch(() => undefined)
-  if (marked === undefined) return []
-  const [map, file] = [new TraceMap(marked.map), relative(build.initialOptions.absWorkingDir ?? '', path)]
-  return marked.code.split('\n').flatMap((text, index) => {
-    const { index: at, 1: name = '' } = /\$lacks_(\w+)/.exec(text) ?? { index: -1, 1: '' }
-    const { line, column } = originalPositionFor(map, { line: index + 1, column: Math.max(0, at) })
-    if (at < 0 || line === null) return []
-    return {
-      text: `a program has no \`${name}\`: ${GLOBALS[name]}`,
-      location: { file, line, column, lineText: contents.split('\n')[line - 1] ?? '' },
-    }
-  })
 }

@@ -1,0 +1,21 @@
+/** What a program gets only if its code has one of these words: the files of guest/optional. Each may use those before it. */
+const WORDS: Readonly<Record<string, RegExp>> = {
+  clone: /\bstructuredClone\b/,
+  encodings: /\bTextDecoder(Stream)?\b(?!\(("utf-?8"|\)))/i,
+  events: /\b(Abort(Controller|Signal)|EventTarget|CustomEvent|(new|extends|instanceof) Event)\b|\.signal\b|[{,] signal( }|,)/,
+  streams:
+    /\b(Readable(Byte)?|Writable|Transform|Text(En|De)coder)Stream|QueuingStrategy\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(|\.body\??\.(cancel|locked|values)\b/,
+  blobs: /\b(Blob|[Ff]ormData|(new|extends|instanceof) File)\b|\.blob\(/,
+  // A library that only asks whether there is an Intl, or a Segmenter, can do without.
+  intl: /(?<!typeof )\bIntl\b(?!\??\.Segmenter)/,
+  casing: /\btoLocale(Upper|Lower)Case\b/,
+  collation: /\b(localeCompare|Collator)\b/,
+  numbers: /\b(toLocaleString|NumberFormat)\b/,
+  dates: /\b(toLocale(Date|Time)?String|DateTimeFormat)\b/,
+}
+
+/** The names of the optional parts that a bundle needs, in the order in which they are evaluated. */
+export function partsFor(code: string): string[] {
+  const parts = Object.entries(WORDS).flatMap(([name, words]) => (words.test(code) ? [name] : []))
+  return parts.includes('dates') && /\btimeZone\b/.test(code) ? [...parts, 'zones'] : parts
+}

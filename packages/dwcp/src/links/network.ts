@@ -142,6 +142,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     greetings.fleets.get(peer) === fleet && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && doubt() === undefined
   own(watchClocks({ transport, greetings, clock, logger }))
   const dialling = { nodeId: options.id, streams: 1, ...security }
+  const isOwn = (address: Address): boolean => isSame(address, bound) || isSame(address, advertised.address)
   return {
     fleet,
     transport,
@@ -151,10 +152,10 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     greetings,
     advertised,
     doubt,
-    seeds: seeds.filter((seed) => !isSame(seed, bound) && !isSame(seed, advertised.address)),
+    seeds: seeds.filter((seed) => !isOwn(seed)),
     isConnected,
     serveClients: (serve) => void (serveClient = serve),
-    resolve: (address, signal) => nameAt(address, { transport, peers, clock, dialling }, signal),
+    resolve: async (address, signal) => (isOwn(address) ? options.id : nameAt(address, { transport, peers, clock, dialling }, signal)),
   }
 }
 

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import { DwcpError, type Region } from '@dwcp/interface'
 import { PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
 
-/** Pages are written in sections of this size, so that QEMU loads one while the next is put together. */
-const SECTION_PAGES = 256
+/** Pages are written in sections of up to this size. One holds a whole batch, so that QEMU loads it while the next is decoded. */
+const SECTION_PAGES = 512
 /** The address, the longest name of a block, and the content. */
 const MAX_RECORD_BYTES = 8 + 256 + PAGE_BYTES
 const ZERO_RECORD_BYTES = 9

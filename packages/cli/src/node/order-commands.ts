@@ -1,4 +1,5 @@
 import type { WorkloadStatus } from '@dwcp/core'
+import type { UpgradeReport } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
@@ -6,6 +7,7 @@ import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
+import { upgradeLines } from './upgrade-text.js'
 
 export function addOrderCommands(program: Command): void {
   addDirectoryFlag(program.command('revive'))
@@ -17,7 +19,7 @@ export function addOrderCommands(program: Command): void {
   addDirectoryFlag(program.command('upgrade'))
     .summary('replace the program of a durable workload')
     .description(
-      'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/programs.md explains how). If that fails, the old one goes on.',
+      'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/upgrades.md explains how). If that fails, the old one goes on. For a class, the command prints what was kept, added, dropped and ended.',
     )
     .argument('<workload>')
     .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
@@ -58,6 +60,6 @@ async function callOwner(
   using taker = await findOrderTaker(operation, workload, dir)
   const { caller, directory } = taker
   const args = { workload, ...(source !== undefined && (await programArguments(source, directory))) }
-  const status = answerWith<WorkloadStatus>(await caller.call(operation, args), 'id', 'state')
-  outputFor(json).tell(success, { ...status, directory })
+  const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport }>(await caller.call(operation, args), 'id', 'state')
+  outputFor(json).tell([success, ...upgradeLines(status.upgrade)], { ...status, directory })
 }

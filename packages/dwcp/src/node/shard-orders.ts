@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { messageOf } from '@dwcp/base'
-import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import type { NodeFleet } from '../fleet/fleet-types.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { ShardRouter } from '../programs/shard-router.js'
@@ -53,12 +53,15 @@ export class ShardOrders {
   }
 
   /** Call this when the first shard has the new program. */
-  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array): Promise<void> {
+  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array): Promise<(UpgradeReport | undefined)[]> {
+    const reports: (UpgradeReport | undefined)[] = []
     for (const shard of laterShards(workload, count)) {
-      await this.#parts.orders.upgrade(shard, module).catch((error: unknown) => {
+      const { upgrade } = await this.#parts.orders.upgrade(shard, module).catch((error: unknown) => {
         throw explained(error, `${shard} could not be upgraded`, `only the shards before it run the new program: upgrade ${workload} again`)
       })
+      reports.push(upgrade)
     }
+    return reports
   }
 
   /** The first shard ends last, since only it says how many there are. A node that may never come back does not keep it alive. */

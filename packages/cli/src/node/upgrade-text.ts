@@ -1,0 +1,24 @@
+import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
+
+/** What an upgrade has done to a class, in one line for each part of the report that is not empty. */
+export function upgradeLines(report: UpgradeReport | undefined): string[] {
+  if (report === undefined) return []
+  const counted = (all: readonly UpgradeWork[]): string[] =>
+    all.map(({ method, count }) => (method === '' ? String(count) : `${count} of ${method}`))
+  const parts = {
+    kept: report.kept,
+    added: report.added,
+    'changed by upgraded': report.changed,
+    dropped: report.dropped,
+    transient: report.transient,
+    'schedules kept': counted(report.keptSchedules),
+    'timers ended': counted(report.endedTimers),
+    'waiting calls ended': counted(report.endedCalls),
+    'effects whose results nobody takes': counted(report.unawaitedEffects),
+  }
+  return [
+    `objects: ${report.objects}`,
+    ...Object.entries(parts).flatMap(([name, items]) => (items.length === 0 ? [] : [`${name}: ${items.join(', ')}`])),
+    ...report.warnings.map((warning) => `warning: ${warning}`),
+  ].map((line) => `  ${line}`)
+}

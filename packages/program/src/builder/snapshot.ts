@@ -26,6 +26,7 @@ declare const WebAssembly: {
 const STACK_BYTES = 256 << 10
 /** The glue's variables lie below this, and the stack above, up to the engine's data. */
 const [SCRATCH_START, SCRATCH_END] = [4096, 1 << 20]
+const [SMALLEST_BLOCK_BYTES, LARGEST_BLOCK_BYTES] = [128, 16 << 10]
 const WITH_STACK_TRACES = 8
 const WITHOUT_SOURCE_TEXT = 16
 
@@ -80,6 +81,18 @@ export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Pr
     call('free', at)
   }
 
+  /** Takes every free block from the allocator and erases it. The compiler leaves much behind, which would become data of the module. */
+  function eraseFreeBlocks(): void {
+    const end = memory().length
+    const blocks: (readonly [at: number, length: number])[] = []
+    for (let length = LARGEST_BLOCK_BYTES; length >= SMALLEST_BLOCK_BYTES; length /= 2) {
+      let at = call('malloc', length)
+      for (; at !== 0 && at + length <= end; at = call('malloc', length)) blocks.push([at, length])
+      call('free', at)
+    }
+    for (const [at, length] of blocks) erase(at, length)
+  }
+
   function ask(name: string, value: number): string {
     const values = place(new Uint8Array(Uint32Array.of(value).buffer))
     const at = call('qjs_get_string', call('qjs_call', call('qjs_get_prop_string', shared, place(name)), shared, 1, values))
@@ -118,6 +131,7 @@ export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Pr
   isWatching = true
   evaluate(options.code, 'program.js')
   call('qjs_run_gc')
+  eraseFreeBlocks()
   return memory().fill(0, SCRATCH_START, SCRATCH_END)
 }
 

@@ -155,6 +155,8 @@ export type {
   TrafficClass,
   TrustChange,
   TrustDomain,
+  UpgradeReport,
+  UpgradeWork,
   Workload,
   WorkloadId,
   WorkloadImage,
@@ -336,6 +338,7 @@ export type {
   RemoteFeed,
   RemoteOptions,
 } from './programs/program-types.js'
+export type { UpgradedWorkload } from './programs/upgrade-reports.js'
 export { callAsTenant, type NodeRules, type TenantRules } from './rulebook.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */

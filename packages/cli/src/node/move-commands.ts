@@ -94,7 +94,9 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
   const onProgress = showMove(workload, { display, output })
   using watching = new LinkedAbort(signal)
   const migrateByName = async (): Promise<void> => {
-    const answer = await caller.call('fleet-migrate', args, { signal })
+    // That operation takes only names, so an address stands for the member that has announced it.
+    const member = taker.view?.nodes.find(({ address }) => `${address?.host}:${address?.port}` === flags.to.replace(/[[\]]/g, ''))
+    const answer = await caller.call('fleet-migrate', { ...args, to: member?.id ?? flags.to }, { signal })
     display.end()
     printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
   }

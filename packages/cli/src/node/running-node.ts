@@ -3,6 +3,7 @@ import type { FlagsStatus, Health, LinkStatus, MigrationProgress, NodeMigrationR
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
+import type { FleetView } from '../fleet/fleet-view.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 
@@ -54,6 +55,8 @@ const FOR_OFF = ['migrate', 'stop']
 /** A node that can give orders about a workload. `owner` is absent if it is that node. */
 export interface OrderTaker extends ReachedNode {
   readonly owner?: string
+  /** The fleet as that node sees it. Present with `owner`. */
+  readonly view?: FleetView
 }
 
 /** Finds the node of this user that runs the workload, or else one that forwards the operation to its owner. Close it afterwards. */

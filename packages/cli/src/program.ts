@@ -19,6 +19,7 @@ import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
 import { addMoveCommands } from './node/move-commands.js'
 import { addOrderCommands } from './node/order-commands.js'
+import { addRevertCommand } from './node/revert-command.js'
 import { addPsCommand } from './node/ps-command.js'
 import { addStartCommands } from './node/start-commands.js'
 import { addPlaceCommand } from './place/place-command.js'
@@ -53,6 +54,7 @@ export function createProgram(version: string): Command {
   addStartCommands(program)
   addClientCommands(program)
   addOrderCommands(program)
+  addRevertCommand(program)
   program.commandsGroup('Operate virtual machines:')
   addStopCommands(program)
   addGuestCommands(program)

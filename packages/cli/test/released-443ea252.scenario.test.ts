@@ -4,13 +4,14 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { brotliDecompressSync } from 'node:zlib'
 import { connectClient } from '@dwcp/core'
+import type { Feed } from '@dwcp/core/program'
 import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
 interface Room {
-  readonly said: unknown
+  readonly said: Feed<string>
   say(name: string, text: string): number
   describe(): unknown
 }
@@ -58,7 +59,7 @@ test('a class has its objects, shards and feeds, also after an upgrade to a buil
     for (const colour of COLOURS)
       expect(await room(colour).describe()).toEqual(described(colour === 'red' ? ['ann', 'bob', 'eve'] : ['ann']))
     const events: unknown[] = []
-    for await (const event of room('red').said as AsyncIterable<unknown>) if (events.push(event) === 3) break
+    for await (const event of room('red').said) if (events.push(event) === 3) break
     expect(events).toEqual(['ann: red', 'bob: second', 'eve: third'])
   }
   await expectAll()

@@ -27,6 +27,8 @@ export interface NodeRules {
   whyNotOn(workload: WorkloadId, node: NodeId): string | undefined
   /** The most that a program may use. Undefined if only its node bounds it. */
   limitsOf(workload: WorkloadId): { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
+  /** Keeps whoever upgrades a declared workload from doing so again, until its spec changes. */
+  haltUpgrades?(workload: WorkloadId, why: string): Promise<void>
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
@@ -61,6 +63,7 @@ export class Rulebook implements NodeRules {
   readonly tenant: NodeRules['tenant'] = (name) => this.#rules?.tenant(name)
   readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
   readonly limitsOf: NodeRules['limitsOf'] = (workload) => this.#rules?.limitsOf(workload)
+  readonly haltUpgrades: NonNullable<NodeRules['haltUpgrades']> = async (workload, why) => this.#rules?.haltUpgrades?.(workload, why)
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 

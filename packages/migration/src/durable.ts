@@ -12,6 +12,7 @@ export type {
   DurableWorkload,
   LogShipping,
   StoredWorkload,
+  UpgradeOptions,
 } from './durable/durable-types.js'
 export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'
 export type { KeepersOptions } from './keepers/context.js'

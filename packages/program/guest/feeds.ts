@@ -19,6 +19,7 @@ Feed.onPush = (feed) => {
 }
 
 export function readFeed(held: Held, feed: Feed<never>, position: unknown): void {
+  Feed.renumber(feed)
   const from = position === 'oldest' ? oldestOf(feed) : position === 'next' ? feed.next : position
   if (typeof from !== 'number' || !Number.isSafeInteger(from))
     throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'a feed is read from a whole number')

@@ -42,6 +42,8 @@ export const standIns: WeakMap<object, readonly string[]> = new WeakMap()
 /** The effects without a result, in the order of their ids. */
 export const outbox: Map<number, Effect> = new Map()
 const freeLanes: number[] = []
+/** Whether the node's next poll may still name an id of the heap that this one has replaced. */
+let isRewound = false
 let poll: { readonly held: Held; readonly after: number } | undefined
 
 /** Adds an effect. Its promise rejects with the error that the node reports, which gets the stack of this call. */
@@ -92,13 +94,21 @@ export function continueNumbering(incarnation: string, lastId: number, carried: 
   for (const effect of begun) addEffect(Object.assign(effect, { id: ++numbering.lastId, lane: effect.lane && takeLane() }))
 }
 
+/** Lets the effects of a rewound heap count on from `lastId`. Those that it had begun keep their keys, and are sent again. */
+export function skipNumbers(lastId: number): void {
+  numbering.lastId = Math.max(numbering.lastId, lastId)
+  poll = undefined
+  isRewound = true
+}
+
 function logFailure([head]: Outcome): void {
   if (head.startsWith('E')) log(`an effect from before the upgrade has failed: ${JSON.parse(head.slice(1)).message}`)
 }
 
 export function pollEffects(held: Held, after: number): void {
   if (poll !== undefined) answer(poll.held, `X["${numbering.incarnation}",[]]`)
-  poll = { held, after }
+  poll = { held, after: isRewound ? 0 : after }
+  isRewound = false
   servePoll()
 }
 

@@ -8,6 +8,7 @@ import { fetch, Request, Response } from './http.js'
 import { addClasses, classes, objectNamed } from './objects.js'
 import { effects, numbering, program } from './outbox.js'
 import { type Note, serveRequest } from './requests.js'
+import { rewind } from './rewind.js'
 import { schedule, schedules, unschedule } from './schedules.js'
 import { isUpgrading } from './set-up.js'
 import { errorText, framesOf, lastError } from './stack.js'
@@ -76,6 +77,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   (promise: unknown, reason: unknown) => rejected.set(promise, reason),
   (promise: unknown) => rejected.delete(promise),
   logRejections,
+  orTrap(rewind),
 ]
 
 Object.assign(shared, {

@@ -28,7 +28,7 @@ const MAX_EVENT_LENGTH = 256 << 10
 export class Feed<Event = unknown> {
   /** How many of the last events the feed keeps. */
   readonly keep: number
-  /** The number that the next event gets. The first has 0. */
+  /** The number that the next event gets. The first has 0, unless the workload was reverted. */
   next = 0
   /** It has no event before this one, even if `keep` has room for it. Feeds of former versions lack it. @internal */
   declare first?: number
@@ -38,9 +38,22 @@ export class Feed<Event = unknown> {
   /** Tells the runtime of a new event. @internal */
   static onPush: ((feed: Feed<never>) => void) | undefined
 
+  /** The lowest position that is not used up. A revert raises it. @internal */
+  static firstPosition = 0
+
+  /** Moves the events of a feed above the positions that are used up. @internal */
+  static renumber(feed: Feed<never>): void {
+    const [{ firstPosition }, { keep, next }] = [Feed, feed]
+    if (next >= firstPosition) return
+    const [oldest, texts] = [Math.max(feed.first ?? 0, next - keep), feed.texts.splice(0)]
+    for (let at = 0; at < next - oldest; at++) feed.texts[(firstPosition + at) % keep] = texts[(oldest + at) % keep] ?? 'J'
+    Object.assign(feed, { first: firstPosition, next: firstPosition + next - oldest })
+  }
+
   constructor({ keep = 1000 }: FeedOptions = {}) {
     if (!Number.isSafeInteger(keep) || keep < 1) throw new RangeError(`keep is ${keep}; it must be a whole number of at least 1`)
     this.keep = keep
+    Feed.renumber(this)
   }
 
   get [Symbol.toStringTag](): 'Feed' {
@@ -51,6 +64,7 @@ export class Feed<Event = unknown> {
   push(event: Event): void {
     const text = writeValue(event)
     if (text.length > MAX_EVENT_LENGTH) throw new RangeError(`the event takes ${text.length} characters; ${MAX_EVENT_LENGTH} are allowed`)
+    Feed.renumber(this)
     this.texts[this.next++ % this.keep] = text
     Feed.onPush?.(this)
   }

@@ -2,6 +2,7 @@ import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { NodeResources, NodeRules } from '@dwcp/core'
 import { DEFAULT_DEMAND } from '../plan/declared.js'
 import { deleteLive, putLive } from '../store/store.js'
+import { observe } from './observe.js'
 import type { Parts } from './parts.js'
 
 const TICK_MS = 2000
@@ -103,7 +104,8 @@ const isNear = (one: NodeResources, other: NodeResources | undefined): boolean =
   other !== undefined && RESOURCES.every((name) => Math.max(one[name], other[name]) <= CHANGE_RATIO * Math.min(one[name], other[name]))
 
 /** The rules that the node obeys, whoever gives it an order. Once the control plane is closed, they stay as they were. */
-export function nodeRules({ contents, quota, store }: Parts): NodeRules {
+export function nodeRules(parts: Parts): NodeRules {
+  const { audit, contents, quota, store } = parts
   return {
     async refresh(name, signal) {
       for await (const _ of store.changes(signal ? AbortSignal.any([signal, store.closing]) : store.closing)) if (store.revision >= 0) break
@@ -114,6 +116,14 @@ export function nodeRules({ contents, quota, store }: Parts): NodeRules {
     tenant: (name) => contents.rules.tenant(name),
     whyNotOn: (workload, node) => contents.rules.whyNotOn(workload, node),
     limitsOf: (workload) => (contents.rules.tenantOf(workload) ? (contents.declared.get(workload)?.demand ?? DEFAULT_DEMAND) : undefined),
+    async haltUpgrades(workload, why) {
+      await store.sync(undefined)
+      const declared = contents.declared.get(workload)
+      // If the spec names the former program again, nothing would upgrade the workload.
+      if (declared === undefined || declared.spec.program !== observe(parts).workloads.get(workload)?.report?.program) return
+      const halt = putLive(`memos/${workload}`, { revision: declared.revision, halt: why })
+      await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [halt])
+    },
     machineOf(workload) {
       const declared = contents.declared.get(workload)
       if (declared?.spec.machine === undefined || declared.isDeleted) return undefined

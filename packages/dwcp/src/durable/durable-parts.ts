@@ -1,6 +1,7 @@
 import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
-import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, Principal, WorkloadId } from '@dwcp/interface'
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
+import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
 import type { Rulebook } from '../rulebook.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
@@ -23,6 +24,11 @@ export interface DurableParts {
   readonly rules: Rulebook
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
+  readonly peers: {
+    supports(node: NodeId, feature: Feature): boolean
+    /** Throws unless the node may send workloads. */
+    authorize(from: Principal): void
+  }
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger

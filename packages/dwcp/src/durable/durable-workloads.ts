@@ -29,6 +29,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import type { ForeignArrival } from '../workloads/handed-over.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
+import { type FormerState, FormerStates } from './former-states.js'
 import { Holds } from './holds.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
 import { RollBack } from './roll-back.js'
@@ -53,6 +54,7 @@ export async function openDurable(parts: DurableParts): Promise<DurableWorkloads
     await storeCluster(dataDirectory, parts.groupNames)
     const workloads = new DurableWorkloads(parts, store)
     await workloads.repairRollBack()
+    await workloads.formerStates.open()
     return workloads
   } catch (error) {
     await store.close()
@@ -67,6 +69,7 @@ export async function openDurable(parts: DurableParts): Promise<DurableWorkloads
 export class DurableWorkloads implements AsyncDisposable {
   readonly loaded: LoadedWorkloads
   readonly holds: Holds
+  readonly formerStates: FormerStates
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
@@ -87,6 +90,8 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#marks = new WorkloadMarks(parts)
     this.holds = new Holds(parts, this.#closing.signal)
     this.loaded = new LoadedWorkloads(parts, store, (id) => this.holds.has(id))
+    const loaded = (id: WorkloadId): DurableWorkload | undefined => this.loaded.get(id)
+    this.formerStates = new FormerStates({ ...parts, loaded, settled: (id) => (this.#busy.has(id) ? undefined : loaded(id)) })
   }
 
   /** Takes back what an older version has given up on this directory. Call this before `start`. */
@@ -106,6 +111,7 @@ export class DurableWorkloads implements AsyncDisposable {
     if (group !== undefined) this.#started = this.#startKeepers(group)
     if (group !== undefined) void this.#marks.follow(() => this.loaded.all(), this.#closing.signal)
     this.#inBackground(undefined, this.#started)
+    void this.formerStates.run(this.#closing.signal)
   }
 
   stored(id: WorkloadId): StoredWorkload | undefined {
@@ -196,6 +202,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Call this when a migration is over, whatever its result. */
   review(id: WorkloadId): void {
+    this.formerStates.review(id, this.#closing.signal)
     if (this.#parts.group === undefined && (this.stored(id) || this.owned(id)))
       this.#inBackground(
         id,
@@ -241,10 +248,26 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   async upgrade(id: WorkloadId, module: Uint8Array): Promise<UpgradeReport | undefined> {
-    const report = await this.#inTurn(id, () => this.loaded.require(id).upgrade(module))
+    const report = await this.#inTurn(id, () => this.formerStates.upgrade(this.loaded.require(id), module))
     this.#parts.table.changed(id)
     logUpgrade(this.#parts.logger, id, report)
     return report
+  }
+
+  /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */
+  formerState(id: WorkloadId): FormerState & { readonly path: string } {
+    return this.formerStates.require(this.loaded.require(id))
+  }
+
+  async revert(id: WorkloadId): Promise<void> {
+    const { logger, rules, table } = this.#parts
+    await this.#inTurn(id, async () => {
+      const state = this.formerState(id)
+      await rules.haltUpgrades(id, `${id} was reverted to its state from before this program`)
+      await this.formerStates.revert(this.loaded.require(id), state)
+      logger.warn({ workload: id, to: new Date(state.savedMs).toISOString() }, 'the workload was reverted to its state from before an upgrade')
+    })
+    table.changed(id)
   }
 
   /** Ends a workload, and then deletes its files. @param only - Another workload of that name is left alone. */
@@ -260,6 +283,7 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.#untilKnown(() => ownership.end(grant, reason))
       this.loaded.failures.delete(id)
       await this.#store.remove(id)
+      await this.formerStates.forget(id)
       await this.#rollBack?.forget(id)
       await this.#marks.forget(id, this.#closing.signal)
     }).finally(() => this.review(id))
@@ -267,6 +291,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
+    this.formerStates[Symbol.dispose]()
     // A turn may wait for a workload whose answers are held back, so the workloads are closed first.
     const loaded = this.loaded.all()
     await this.loaded.close()

@@ -9,7 +9,9 @@ import { ForeignArrival } from '../workloads/handed-over.js'
 import type { DurableParts } from './durable-parts.js'
 import type { DurableWorkloads } from './durable-workloads.js'
 
-type LazyParts = Omit<DurableParts, 'candidates' | 'wasm'> & { readonly options: KindOptions }
+/** What is known only once the node has joined its fleet. */
+type FleetParts = Pick<DurableParts, 'candidates'> & DurableParts['peers']
+type LazyParts = Omit<DurableParts, 'candidates' | 'peers' | 'wasm'> & { readonly options: KindOptions }
 
 /** Loads the code and opens the store of durable workloads when a node first needs them. */
 export class LazyDurable implements AsyncDisposable {
@@ -19,7 +21,7 @@ export class LazyDurable implements AsyncDisposable {
   readonly #closing = new AbortController()
   #opening: Promise<DurableWorkloads> | undefined
   /** Undefined until `start`. */
-  #candidates: DurableParts['candidates'] | undefined
+  #fleet: FleetParts | undefined
 
   constructor(parts: LazyParts) {
     this.#parts = parts
@@ -32,12 +34,12 @@ export class LazyDurable implements AsyncDisposable {
   }
 
   /** Call this when the node can run workloads. */
-  start(candidates: (workload: WorkloadId) => readonly NodeId[]): void {
+  start(fleet: FleetParts): void {
     const { group, logger } = this.#parts
     const { signal } = this.#closing
     const onFull = (error: unknown): void =>
       logger.warn({ error }, 'this node keeps no copies of durable workloads until its disk has room')
-    this.#candidates = candidates
+    this.#fleet = fleet
     this.current?.start()
     group?.ownership
       .durableInUse({ signal })
@@ -78,14 +80,21 @@ export class LazyDurable implements AsyncDisposable {
   async #open(): Promise<DurableWorkloads> {
     try {
       const { openDurable } = await import('./durable-workloads.js')
-      const candidates = (workload: WorkloadId): readonly NodeId[] => this.#candidates?.(workload) ?? []
-      this.current = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates })
+      const candidates = (workload: WorkloadId): readonly NodeId[] => this.#fleet?.candidates(workload) ?? []
+      const peers: DurableParts['peers'] = {
+        supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
+        authorize: (from) => {
+          if (this.#fleet === undefined) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} is starting`)
+          this.#fleet.authorize(from)
+        },
+      }
+      this.current = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates, peers })
     } catch (error) {
       this.#opening = undefined
       throw error
     }
     this.#parts.table.answerFor(this.current)
-    if (this.#candidates !== undefined) this.current.start()
+    if (this.#fleet !== undefined) this.current.start()
     return this.current
   }
 }

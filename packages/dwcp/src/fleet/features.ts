@@ -23,6 +23,8 @@ const FEATURES = [
   'strict-calls',
   // It says which disks it has, and takes `stop` and `delete-disks`.
   'disks',
+  // It takes `revert`, and the state from before an upgrade that follows a workload.
+  'revert',
 ] as const
 
 /** Something that a node understands from some version on. */

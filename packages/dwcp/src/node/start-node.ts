@@ -188,7 +188,11 @@ async function openParts(
   const backups = backupAccess(context, runtime, fleet, shared.system)
   const node: DwcpNode = createNode(context, { backups, requester, router, runtime, fleet, operations, state: shared.state, close })
   fleet.calls.answerWith((...call) => operations.answer(...call))
-  runtime.durable.start((workload) => fleet.scheduler.keeperCandidates(workload))
+  runtime.durable.start({
+    candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
+    supports: (peer, feature) => fleet.view.supports(peer, feature),
+    authorize: (from) => context.rights.require(from, 'deploy'),
+  })
   network.links.watchSessions(transport)
   await Promise.all([fleet.join(formerContacts), runtime.adopted])
   // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.

@@ -9,6 +9,7 @@ import { PEER_OPERATIONS } from './peer-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
 import { STATE_OPERATIONS } from './state-operations.js'
 import { STORE_OPERATIONS } from './store-operations.js'
+import { UPGRADE_OPERATIONS } from './upgrade-operations.js'
 import { WORKLOAD_OPERATIONS } from './workload-operations.js'
 
 /** All that a node can be told to do, by name. A name that was released never changes. */
@@ -16,6 +17,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
+    ...UPGRADE_OPERATIONS,
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
@@ -33,7 +35,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS }).map(
     ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
   ),
-  ...Object.entries({ ...OWNER_OPERATIONS, ...STOP_OPERATIONS }).map(
+  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
   ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),

@@ -13,13 +13,23 @@ export type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
 /** Reads a whole checkpoint, and verifies its module and its memory. It runs nothing. @throws `ERR_MIGRATION_STATE_INVALID` */
 export async function inspectCheckpoint(bytes: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
   checkIterable('bytes', bytes)
-  return summaryOf(whole(new MemoryDigest(await loadHash()).verify(decodeParts(bytes))))
+  return summaryOf(wholeParts(bytes, new MemoryDigest(await loadHash())))
 }
 
-export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<CheckpointSummary> {
+/** The parts of a whole checkpoint, which are verified as they are read. */
+export function wholeParts(bytes: AsyncIterable<Uint8Array>, digest: MemoryDigest): AsyncGenerator<CheckpointPart> {
+  return whole(digest.verify(decodeParts(bytes)))
+}
+
+export async function stateOf(parts: AsyncIterable<CheckpointPart>): Promise<CheckpointState> {
   let state: CheckpointState | undefined
   for await (const part of parts) if (part.kind === 'state') state = part.state
   if (state === undefined) throw invalidState('a checkpoint ends early')
+  return state
+}
+
+export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<CheckpointSummary> {
+  const state = await stateOf(parts)
   return { program: state.program, memoryDigest: state.memoryDigest, memoryBytes: state.memoryBytes, settings: state.profile.settings }
 }
 

@@ -46,6 +46,15 @@ export interface DurableStats {
   readonly replayedRecords: number
 }
 
+/** Options of {@link DurableWorkload.upgrade}. */
+export interface UpgradeOptions {
+  /**
+   * Is given the last checkpoint of the former program, with its index in the log, while requests wait. It is not called for a class that
+   * 3.0.0 has built, which would repeat its idempotency keys after a `revert`.
+   */
+  readonly keepFormer?: (checkpoint: AsyncIterable<Uint8Array>, index: number) => Promise<void>
+}
+
 /** Options of {@link DurableWorkload.addDisk}. */
 export interface AddDiskOptions {
   /** What the disk has. Undefined if it has nothing that can be used. */
@@ -96,7 +105,16 @@ export interface DurableWorkload extends WasmWorkload {
    *
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
    */
-  upgrade(module: Uint8Array): Promise<UpgradeReport | undefined>
+  upgrade(module: Uint8Array, options?: UpgradeOptions): Promise<UpgradeReport | undefined>
+  /** Upgrades a copy of the state, and throws it away. The program runs on meanwhile, and no effect of the copy is carried out. @throws as `upgrade` */
+  tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined>
+  /**
+   * Goes on from a checkpoint that `keepFormer` was given. What has happened since is lost, and held requests are answered with zero bytes.
+   *
+   * @param checkpoint - Gives its bytes, each time that it is called.
+   * @throws `ERR_MIGRATION_STATE_INVALID`, `ERR_WORKLOAD_DISK_FULL`. The present program then goes on.
+   */
+  revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void>
 }
 
 /** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */

@@ -1,10 +1,10 @@
-import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
   type DwcpError,
   type ExportControl,
   type StateChunk,
-  systemClock,
+  silentLogger,
   type UpgradeReport,
   type WorkloadManifest,
 } from '@dwcp/interface'
@@ -13,12 +13,13 @@ import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } 
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
-import { type CheckpointSink, lendCheckpoint } from './checkpoint-copies.js'
+import type { CheckpointSink } from './checkpoint-copies.js'
 import { CheckpointSchedule } from './checkpoint-schedule.js'
-import { isDamage, isDiskFull } from './disk-health.js'
+import { Checkpointer } from './checkpointer.js'
+import { isDiskFull } from './disk-health.js'
 import { DiskSet } from './disk-set.js'
 import { type Profile, requirementsOf } from './durable-settings.js'
-import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping } from './durable-types.js'
+import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from './durable-types.js'
 import { exportWithLog } from './export-with-log.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
@@ -27,7 +28,8 @@ import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
 import { Revivals } from './revivals.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
-import { successorOf } from './upgrade.js'
+import { predecessorOf } from './revert.js'
+import { type Change, type Successor, successorOf, tryUpgrade } from './upgrade.js'
 
 interface KeptWorkloadOptions {
   readonly runtime: Runtime
@@ -38,7 +40,6 @@ interface KeptWorkloadOptions {
   onClosed(): void
 }
 
-const CHECKPOINT_RETRY_MS = 500
 /** Freeing a memory holds up the whole process. After a migration it waits this long, so that it does not lengthen the pause. */
 const FREE_DELAY_MS = 50
 /** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
@@ -53,6 +54,7 @@ export class KeptWorkload implements DurableWorkload {
   readonly #profile: Profile
   readonly #disks: DiskSet
   readonly #schedule: CheckpointSchedule
+  readonly #checkpointer: Checkpointer
   /** Whatever reads or writes a checkpoint, or replaces the instance. */
   readonly #tasks = new SerialQueue()
   readonly #finished = new Deferred<WorkloadEnd>()
@@ -75,7 +77,6 @@ export class KeptWorkload implements DurableWorkload {
   #isUpgrading = false
   #isStarted = false
   #isHeld = false
-  #isCheckpointing = false
 
   constructor(instance: Instance, { records, ...options }: KeptWorkloadOptions) {
     this.id = options.disk.id
@@ -86,11 +87,20 @@ export class KeptWorkload implements DurableWorkload {
     this.#instance = instance
     this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
+    this.#checkpointer = new Checkpointer({
+      ...options,
+      schedule: this.#schedule,
+      ending: this.#ending.signal,
+      disks: () => this.#disks,
+      instance: () => this.#instance,
+      exclusive: (task) => this.#exclusive(task),
+      review: () => this.#review(),
+    })
     this.#disks = new DiskSet(options.disk, {
       term: options.epoch,
       records,
       exclusive: (task) => this.#exclusive(task),
-      checkpoint: () => this.#checkpoint(),
+      checkpoint: () => this.#checkpointer.take(),
       onProgress: () => this.#review(),
       onError: (error) => this.fail(error),
     })
@@ -176,17 +186,17 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   checkpoint(): Promise<void> {
-    return this.#exclusive(() => this.#checkpoint())
+    return this.#exclusive(() => this.#checkpointer.take())
   }
 
   copy(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
-    return this.#lend(sink, signal, () => this.#checkSettled())
+    return this.#checkpointer.lend(sink, signal, () => this.#checkSettled())
   }
 
   handOver(): LogShipping {
     this.#checkSettled()
     this.#move = 'copying'
-    const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#lend.bind(this), () => (this.#move = 'stopped')]
+    const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#checkpointer.lend, () => (this.#move = 'stopped')]
     return new Shipping(this.#instance, this.#disks, { ending: this.#ending.signal, exclusive, lend, onStop, resume: () => this.resume() })
   }
 
@@ -201,34 +211,18 @@ export class KeptWorkload implements DurableWorkload {
     await this.#disks.safe()
   }
 
-  async upgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
-    let report: UpgradeReport | undefined
-    await this.#exclusive(async () => {
-      this.#checkSettled()
-      const former = this.#instance
-      let next: Instance | undefined
-      this.#isUpgrading = true
-      try {
-        const [{ runtime }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
-        ;({ next, report } = await successorOf(former, { runtime, profile: this.#profile, module, signal, holdBack, log: this.#disks }))
-        // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
-        next.startIndex = this.#disks.index + 1
-        const parts = next.checkpoint(this.#options.epoch)
-        await this.#schedule.take(() => this.#disks.checkpoint(parts))
-        this.#lastTrap = undefined
-        this.#adopt(next)
-        await former.close()
-      } catch (error) {
-        await next?.close()
-        if (former.isRetired) await this.#reload(former)
-        throw error
-      } finally {
-        this.#isUpgrading = false
-        this.#requests.letThrough()
-      }
-    })
-    await this.#disks.safe()
-    return report
+  upgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<UpgradeReport | undefined> {
+    return this.#replace((former, change) => successorOf(former, { ...change, ...options, module }))
+  }
+
+  async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
+    const runtime = { ...this.#options.runtime, logger: silentLogger }
+    const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records]))
+    return tryUpgrade(copy, { runtime, profile: this.#profile, module })
+  }
+
+  async revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#replace((present, change) => predecessorOf(present, checkpoint, change))
   }
 
   async describe(): Promise<WorkloadManifest> {
@@ -265,7 +259,7 @@ export class KeptWorkload implements DurableWorkload {
     const reason = wasmError('ERR_WORKLOAD_STOPPED', `"${this.id}" has stopped on this node; ask again`, { workload: this.id })
     return this.end({ kind: 'closed' }, reason, async () => {
       await this.#instance.thread.call('stop', undefined)
-      if (this.#disks.records.length > 0) await this.#checkpoint()
+      if (this.#disks.records.length > 0) await this.#checkpointer.take()
     })
   }
 
@@ -287,7 +281,7 @@ export class KeptWorkload implements DurableWorkload {
       this.#replaced.notify()
       this.#revivals.cancel()
       this.#disks.detach(reason)
-      if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#warn(error))
+      if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#checkpointer.warn(error))
       this.#disks.stop(reason)
       if (end.kind === 'moved' && this.#move === 'stopped') {
         await this.#tasks.idle()
@@ -320,7 +314,34 @@ export class KeptWorkload implements DurableWorkload {
     }
   }
 
-  #exclusive(task: () => Promise<void>): Promise<void> {
+  async #replace(follow: (former: Instance, change: Change) => Promise<Successor>): Promise<UpgradeReport | undefined> {
+    const report = await this.#exclusive(async () => {
+      this.#checkSettled()
+      const former = this.#instance
+      let successor: Successor | undefined
+      this.#isUpgrading = true
+      try {
+        const [{ runtime, epoch }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
+        successor = await follow(former, { runtime, epoch, profile: this.#profile, signal, holdBack, log: this.#disks })
+        await this.#checkpointer.takeFirst(successor.next)
+        this.#lastTrap = undefined
+        this.#adopt(successor.next)
+        await former.close()
+        return successor.report
+      } catch (error) {
+        await successor?.next.close()
+        if (former.isRetired) await this.#reload(former)
+        throw error
+      } finally {
+        this.#isUpgrading = false
+        this.#requests.letThrough()
+      }
+    })
+    await this.#disks.safe()
+    return report
+  }
+
+  #exclusive<Result>(task: () => Promise<Result>): Promise<Result> {
     return this.#tasks.run(() => {
       this.#ending.signal.throwIfAborted()
       return task()
@@ -386,29 +407,6 @@ export class KeptWorkload implements DurableWorkload {
     )
   }
 
-  #checkpoint(): Promise<void> {
-    const { disk, epoch, runtime } = this.#options
-    return this.#schedule.take(async (cost, isRepeated) => {
-      // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
-      const instance = this.#instance
-      const base = instance.hasBase && !isDamage(this.#schedule.error) ? disk.state.memoryDigest : undefined
-      await this.#disks.checkpoint(instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
-      instance.hasBase = true
-      runtime.logger.debug(
-        { workload: this.id, pages: cost.pages, pausedMs: cost.pauseMsLongest, pausedMsTotal: cost.pauseMsTotal },
-        'a checkpoint was taken',
-      )
-    })
-  }
-
-  #lend(sink: CheckpointSink, signal: AbortSignal | undefined, check?: () => void): Promise<void> {
-    return this.#exclusive(async () => {
-      check?.()
-      await this.#checkpoint()
-      await lendCheckpoint(this.#options.disk, sink, [signal, this.#ending.signal])
-    })
-  }
-
   /** The error with which requests are refused while the log cannot grow. */
   get #full(): unknown {
     const { error } = this.#schedule
@@ -422,31 +420,12 @@ export class KeptWorkload implements DurableWorkload {
     const isHeld = gate.isFull || logBytes >= 2 * this.settings.logBytes
     if (isHeld !== this.#isHeld) this.#instance.thread.call('hold', isHeld).catch(() => undefined)
     this.#isHeld = isHeld
-    if (this.#isStarted && !this.#isCheckpointing && this.#move !== 'stopped' && this.#schedule.isDue(logBytes))
-      void this.#checkpointWhenDue()
+    if (this.#isStarted && this.#move !== 'stopped') void this.#checkpointer.takeIfDue()
     const working = this.#full === undefined ? 'running' : 'disk full'
     const state = this.#instance.failure === null ? working : 'failed'
     if (state === this.#state) return
     this.#state = state
     for (const listener of this.#listeners) queueMicrotask(listener)
-  }
-
-  async #checkpointWhenDue(): Promise<void> {
-    this.#isCheckpointing = true
-    const isRepeated = this.#schedule.error !== undefined
-    try {
-      await this.checkpoint()
-    } catch (error) {
-      if (!isRepeated && !this.#ending.signal.aborted) this.#warn(error)
-      this.#review()
-      await sleepUntilAborted(systemClock, CHECKPOINT_RETRY_MS, this.#ending.signal)
-    }
-    this.#isCheckpointing = false
-    this.#review()
-  }
-
-  #warn(error: unknown): void {
-    this.#options.runtime.logger.warn({ workload: this.id, error }, 'a checkpoint could not be written; the log still has every answer')
   }
 
   #checkSettled(): void {

@@ -89,7 +89,7 @@ async function replayUnconfirmed(instance: Instance): Promise<void> {
 }
 
 /** The worker copies one batch while the next one is read. */
-async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>): Promise<void> {
+export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>): Promise<void> {
   const buffers = new BufferPool(BATCH_PAGES * PAGE_BYTES, 2)
   let writing: Promise<void> | undefined
   for await (const part of parts) {

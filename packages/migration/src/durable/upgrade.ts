@@ -5,20 +5,26 @@ import { wasmError } from '../wasm/errors.js'
 import { drainNotice } from '../wasm/module/class-module.js'
 import { checkFunction } from '../wasm/module/module-check.js'
 import { readModule } from '../wasm/module/module-layout.js'
+import type { LeftState } from '../wasm/worker/worker-commands.js'
+import { encodeParts } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
+import type { UpgradeOptions } from './durable-types.js'
 import { Instance, type Runtime } from './instance.js'
 import { readEntered } from './upgrade-report.js'
 
-interface UpgradeOptions {
+/** What a workload lends to whatever replaces its program. */
+export interface Change {
   readonly runtime: Runtime
   readonly profile: Profile
-  readonly module: Uint8Array
+  readonly epoch: number
   readonly signal: AbortSignal
   /** Keeps new calls from the running program until the upgrade is over. */
   holdBack(): void
   /** The workload's log, with the index of its end. */
   readonly log: { readonly index: number }
 }
+
+type NewProgram = Pick<Change, 'profile' | 'runtime'> & { readonly module: Uint8Array }
 
 /** A new program that has taken over. */
 export interface Successor {
@@ -40,7 +46,56 @@ const UNDERSTOOD_BYTE = 0x4a
  *
  * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`
  */
-export async function successorOf(former: Instance, options: UpgradeOptions): Promise<Successor> {
+export function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
+  return withNew(former, options, async (next) => {
+    const busy = await stopWhenIdle(former, options)
+    former.isRetired = true
+    former.limit = 'upgradeTimeoutMs'
+    if (canRewind(former)) await options.keepFormer?.(encodeParts(former.checkpoint(options.epoch)), options.log.index)
+    const { refused, report, obstacles } = await carry(former, next)
+    if (obstacles.length > 0) throw stillBusy(former, busy, options, `, or let the new class allow that with ${allowing(obstacles)}`)
+    await next.thread.call('record', { failure: null, refused })
+    next.limit = 'stopTimeoutMs'
+    return { next, report }
+  })
+}
+
+/** Hands the state of a copy to a new program, and closes both. The copy has no node, so what it has under way cannot be waited for. */
+export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<UpgradeReport | undefined> {
+  try {
+    return await withNew(copy, options, async (next) => {
+      copy.watch()
+      const busy = await copy.thread.call('stopUnlessBusy', true)
+      // Only the classes that can be rewound can leave in the middle of their work.
+      if (busy > 0 && !hasExport(copy.module, 'rewind'))
+        throw wasmError('ERR_WORKLOAD_BUSY', `"${copy.workload.id}" has ${busy} calls and effects under way; try again`, { busy })
+      const { report, obstacles } = await carry(copy, next)
+      await next.close()
+      const waits = `${busy} calls and effects were under way; an upgrade first waits up to ${options.runtime.limits.stopTimeoutMs} ms for them`
+      const fails = obstacles.length === 0 ? '' : `, and then fails without ${allowing(obstacles)}`
+      return report && busy > 0 ? { ...report, warnings: [...report.warnings, waits + fails] } : report
+    })
+  } finally {
+    await copy.close()
+  }
+}
+
+async function carry(former: Instance, next: Instance): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
+  former.limit = next.limit = 'upgradeTimeoutMs'
+  const left = await former.thread.call('leave', undefined)
+  const { report, obstacles = [] } = readEntered(await next.thread.call('enter', left)) ?? {}
+  return { refused: left.refused, report, obstacles }
+}
+
+const allowing = (methods: readonly string[]): string => `\`static interruptible = [${methods.map((method) => `'${method}'`).join(', ')}]\``
+
+/** Only a class numbers effects and events, and so has to know that it was rewound. */
+const canRewind = ({ module, suspect }: Instance): boolean => suspect === undefined || hasExport(module, 'rewind')
+
+const hasExport = (module: Uint8Array, name: string): boolean => readModule(module).exports.has(name)
+
+/** Loads the new program for `use`, and closes it if that fails. */
+async function withNew<Result>(former: Instance, options: NewProgram, use: (next: Instance) => Promise<Result>): Promise<Result> {
   const { runtime, profile } = options
   const { id } = former.workload
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)
@@ -50,18 +105,7 @@ export async function successorOf(former: Instance, options: UpgradeOptions): Pr
   try {
     await next.load({ seed: 0, restoring: false, memoryBytes: 0 })
     next.watch()
-    const busy = await stopWhenIdle(former, options)
-    former.isRetired = true
-    former.limit = next.limit = 'upgradeTimeoutMs'
-    const left = await former.thread.call('leave', undefined)
-    const { report, obstacles = [] } = readEntered(await next.thread.call('enter', left)) ?? {}
-    if (obstacles.length > 0) {
-      const names = obstacles.map((method) => `'${method}'`).join(', ')
-      throw stillBusy(former, busy, options, `, or let the new class allow that with \`static interruptible = [${names}]\``)
-    }
-    await next.thread.call('record', { failure: null, refused: left.refused })
-    next.limit = 'stopTimeoutMs'
-    return { next, report }
+    return await use(next)
   } catch (error) {
     // If a worker was ended because it did not return, that is the better explanation.
     const end =
@@ -79,7 +123,7 @@ export async function successorOf(former: Instance, options: UpgradeOptions): Pr
  *
  * @returns how much is still under way.
  */
-async function stopWhenIdle(former: Instance, options: UpgradeOptions): Promise<number> {
+async function stopWhenIdle(former: Instance, options: Change): Promise<number> {
   const { stopTimeoutMs } = options.runtime.limits
   const startMs = performance.now()
   const notice = { isOpen: false, isUnderstood: false, atMs: Number.NEGATIVE_INFINITY }
@@ -107,7 +151,7 @@ async function stopWhenIdle(former: Instance, options: UpgradeOptions): Promise<
   }
 }
 
-function stillBusy({ workload }: Instance, busy: number, { runtime }: UpgradeOptions, remedy = ''): DwcpError {
+function stillBusy({ workload }: Instance, busy: number, { runtime }: Change, remedy = ''): DwcpError {
   const what = `"${workload.id}" still has ${busy} calls and effects under way after ${runtime.limits.stopTimeoutMs} ms (stopTimeoutMs)`
   return wasmError('ERR_WORKLOAD_BUSY', `${what}, which an upgrade would cut off; try again when they have ended${remedy}`, { busy })
 }

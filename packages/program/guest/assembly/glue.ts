@@ -73,7 +73,7 @@
 @inline const FULFILLED = 1
 
 // guest/host.ts has the same numbers.
-const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled }
+const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind }
 const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf }
 const enum Reason { Steps, Memory }
 
@@ -115,7 +115,7 @@ function report(): void {
 
 /** One turn of the event loop: an event, and all jobs of promises that follow from it. */
 function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0): void {
-  store<f64>(STEPS, load<f64>(MAX_STEPS) * (event == Event.Leave || event == Event.Enter ? 20 : 1))
+  store<f64>(STEPS, load<f64>(MAX_STEPS) * (event == Event.Leave || event == Event.Enter || event == Event.Rewind ? 20 : 1))
   tell(event, first, second, third)
   runJobs()
   if (!load<i32>(HAS_REJECTIONS)) return
@@ -221,6 +221,11 @@ export function leave(): void {
   store<i32>(MAX_PAGES, 65536)
   collectAt(-1)
   turn(Event.Leave)
+}
+
+export function rewind(): void {
+  start()
+  turn(Event.Rewind)
 }
 
 export function enter(): void {

@@ -46,6 +46,8 @@ export interface ShapeDetails {
 
 /** What was under way. The first programs did not write it, and left only when they had no calls and effects. */
 export interface Work {
+  /** The lowest position that a feed may use, which a revert has raised. */
+  readonly firstPosition?: number
   readonly timerIds: readonly number[]
   /** Without those that a constructor has set. */
   readonly timers: readonly UpgradeWork[]

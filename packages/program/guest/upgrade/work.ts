@@ -1,6 +1,7 @@
 // What is under way when a program leaves: timers, schedules, calls and effects. An upgrade carries data and no code, so it carries
 // the schedules and the effects, ends the rest, and names it.
 import type { UpgradeReport } from '@dwcp/interface'
+import { Feed } from '../../src/feed.js'
 import { type Held, Refusal, refuse, waiting } from '../calls.js'
 import { classes } from '../objects.js'
 import { continueNumbering, outbox } from '../outbox.js'
@@ -26,12 +27,14 @@ export function describeWork(): Work {
     }),
     methodsOfConstructors: [...methodsOfConstructors],
     fieldsOfSetUp: fieldsOfSetUp(),
+    firstPosition: Feed.firstPosition,
   }
 }
 
 export function takeEffects({ incarnation, lastId, work }: Header): void {
   const carried = (work?.effects ?? []).map((effect) => ({ ...effect, body: fromBase64(effect.body) }))
   continueNumbering(incarnation, lastId, carried)
+  Feed.firstPosition = work?.firstPosition ?? 0
 }
 
 /** Sets the former schedules. What the former constructor has scheduled too may have run or been cancelled, so it is not set again. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
 
 const [CUSTOM, MEMORY, EXPORTS, DATA] = [0, 5, 7, 11]
-const PROGRAM_EXPORTS = new Set(['memory', 'init', 'step', 'busy', 'leave', 'enter'])
+const PROGRAM_EXPORTS = new Set(['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind'])
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16
 

@@ -244,9 +244,9 @@ export class ClientRequests {
   }
 
   /** Answers all held requests with zero bytes, since the program that knew their tickets is gone. */
-  dropHeld(): void {
+  dropHeld(nextTicket?: number): void {
     for (const ticket of this.#held.keys()) this.answer(ticket, NOTHING)
-    this.#nextTicket = undefined
+    this.#nextTicket = nextTicket
   }
 
   #putAside(ticket: number, request: WorkloadRequest): void {

@@ -216,6 +216,21 @@ export class Program {
     return this.#entered
   }
 
+  /** Lets a memory from before an upgrade go on with the clock, the random numbers and the clients of its successor. */
+  rewind(saved: HostState, present: HostState): void {
+    const { begun, finished, globals, memoryPages } = saved
+    const { secret: laterSecret, ...later } = present
+    const secret = saved.secret && (laterSecret ?? saved.secret)
+    this.restore({ ...later, begun, finished, globals, memoryPages, ...(secret && { secret }), wakeMs: undefined, more: true })
+    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + present.sinceMs, Date.now())
+    // The memory still has the tickets of requests that were answered long ago. No new request may get one of those.
+    this.#clientRequests.dropHeld(saved.mailbox.held?.nextTicket)
+    if (!begun || !this.isClass) return
+    this.#entering = []
+    this.#guarded(() => this.#call('rewind'), 'rewind')
+    this.#entering = undefined
+  }
+
   /** Grows the memory to at least `pages` pages of 64 KiB. Throws RangeError past the maximum. */
   growTo(pages: number): void {
     const missing = pages - this.memory.buffer.byteLength / WASM_PAGE_BYTES

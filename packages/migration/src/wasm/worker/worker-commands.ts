@@ -239,6 +239,13 @@ export class WorkerWorkload {
       const { refused } = this.#require(this.#recorder).retire()
       return { refused, parts: this.#require(this.#program).leave(), host: this.#hostState() }
     },
+    /** Gives up the clock and the clients, without asking the program for its state. */
+    retire: (): Omit<LeftState, 'parts'> => ({ refused: this.#require(this.#recorder).retire().refused, host: this.#hostState() }),
+    rewind: ({ saved, present }: { saved: HostState; present: HostState }): void => {
+      const program = this.#require(this.#program)
+      program.rewind(saved, present)
+      this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : present.sinceMs)
+    },
     enter: ({ host, parts }: LeftState): Uint8Array | undefined => {
       const program = this.#require(this.#program)
       const reply = program.enter(host, parts)

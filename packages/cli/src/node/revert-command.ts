@@ -1,0 +1,32 @@
+import type { DryRun, WorkloadStatus } from '@dwcp/core'
+import type { Command } from '../command.js'
+import { confirm } from '../confirm.js'
+import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
+import { findOrderTaker } from './running-node.js'
+
+type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
+
+export function addRevertCommand(program: Command): void {
+  addDirectoryFlag(program.command('revert'))
+    .summary('return a workload to its state from before its last upgrade')
+    .description(
+      'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead.',
+    )
+    .argument('<workload>')
+    .option('--yes', 'do not ask')
+    .dryRun()
+    .json()
+    .action(async (workload: string, { dir, dryRun, yes }: RevertFlags, { output }: Command) => {
+      using taker = await findOrderTaker('revert', workload, dir)
+      const { caller, directory } = taker
+      if (dryRun || !yes) {
+        const preview = await caller.call('revert', { workload, dryRun: true })
+        if (dryRun) return printDryRun(preview, output)
+        await confirm(`${answerWith<DryRun>(preview, 'effects').effects.join('.\n')}.`, 'nothing was changed')
+      }
+      const status = answerWith<WorkloadStatus>(await caller.call('revert', { workload }), 'id', 'state')
+      output.tell(`${workload} has its program and its state from before the upgrade`, { ...status, directory })
+    })
+}

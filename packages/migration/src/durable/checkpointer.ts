@@ -1,0 +1,89 @@
+import { sleepUntilAborted } from '@dwcp/base'
+import { systemClock } from '@dwcp/interface'
+import { type CheckpointSink, lendCheckpoint } from './checkpoint-copies.js'
+import type { CheckpointSchedule } from './checkpoint-schedule.js'
+import { isDamage } from './disk-health.js'
+import type { DiskSet } from './disk-set.js'
+import type { Instance, Runtime } from './instance.js'
+import type { LocalDisk } from './local-disk.js'
+
+interface CheckpointerParts {
+  readonly runtime: Runtime
+  readonly disk: LocalDisk
+  readonly epoch: number
+  readonly schedule: CheckpointSchedule
+  readonly ending: AbortSignal
+  disks(): DiskSet
+  instance(): Instance
+  /** Runs a task while nothing else reads or writes a checkpoint, or replaces the instance. */
+  exclusive(task: () => Promise<void>): Promise<void>
+  /** Called when a checkpoint that was due has been written or has failed. */
+  review(): void
+}
+
+const RETRY_MS = 500
+
+/** Takes the checkpoints of a workload on its owner. */
+export class Checkpointer {
+  readonly #parts: CheckpointerParts
+  #isAtWork = false
+
+  constructor(parts: CheckpointerParts) {
+    this.#parts = parts
+  }
+
+  /** Writes the pages that have changed. The caller has the workload's turn. */
+  take(): Promise<void> {
+    const { disk, epoch, runtime, schedule } = this.#parts
+    return schedule.take(async (cost, isRepeated) => {
+      // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
+      const instance = this.#parts.instance()
+      const base = instance.hasBase && !isDamage(schedule.error) ? disk.state.memoryDigest : undefined
+      await this.#parts.disks().checkpoint(instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+      instance.hasBase = true
+      runtime.logger.debug(
+        { workload: disk.id, pages: cost.pages, pausedMs: cost.pauseMsLongest, pausedMsTotal: cost.pauseMsTotal },
+        'a checkpoint was taken',
+      )
+    })
+  }
+
+  /** Writes the first checkpoint of an instance that replaces the present one. The caller has the workload's turn. */
+  takeFirst(next: Instance): Promise<void> {
+    const disks = this.#parts.disks()
+    // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
+    next.startIndex = disks.index + 1
+    const parts = next.checkpoint(this.#parts.epoch)
+    return this.#parts.schedule.take(() => disks.checkpoint(parts))
+  }
+
+  /** Takes a checkpoint, and gives it whole to `sink`. */
+  readonly lend = (sink: CheckpointSink, signal: AbortSignal | undefined, check?: () => void): Promise<void> =>
+    this.#parts.exclusive(async () => {
+      check?.()
+      await this.take()
+      await lendCheckpoint(this.#parts.disk, sink, [signal, this.#parts.ending])
+    })
+
+  /** Takes a checkpoint in the background, if one is due and none is being taken. */
+  async takeIfDue(): Promise<void> {
+    const { ending, schedule } = this.#parts
+    if (this.#isAtWork || !schedule.isDue(this.#parts.disks().logBytes)) return
+    this.#isAtWork = true
+    const isRepeated = schedule.error !== undefined
+    try {
+      await this.#parts.exclusive(() => this.take())
+    } catch (error) {
+      if (!isRepeated && !ending.aborted) this.warn(error)
+      this.#parts.review()
+      await sleepUntilAborted(systemClock, RETRY_MS, ending)
+    }
+    this.#isAtWork = false
+    this.#parts.review()
+  }
+
+  warn(error: unknown): void {
+    const { disk, runtime } = this.#parts
+    runtime.logger.warn({ workload: disk.id, error }, 'a checkpoint could not be written; the log still has every answer')
+  }
+}

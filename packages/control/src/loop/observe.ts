@@ -24,7 +24,7 @@ export interface LoopState {
 }
 
 /** Who owns what comes from the group's log. Gossip, which may be late, only adds how nodes and workloads do. */
-function observe(parts: Parts): Observed {
+export function observe(parts: Parts): Observed {
   const { contents, node } = parts
   const { members, protocol } = node.group.status()
   const fleet = new Map(node.fleet.nodes().map((member) => [member.id, member]))

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createMachines } from './manual-machines.mjs'
 import { root } from './workspace.mjs'
 
-const LONGEST_BLOCK_MS = 60_000
+const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 60_000)
 /** Matches the blocks that a reader sees, and those in comments, which only the test uses. */
 const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\n([^]*?)^(?:```|-->)| -->)$/gm
 /** Languages of blocks that are only read. */

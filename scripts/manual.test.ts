@@ -10,10 +10,10 @@ const LONGEST_PAGE_MS = 110_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
-/** Its commands need servers that only `npm run test:kube` has. */
-const UNTYPED = 'kubernetes.md'
+/** Their commands need what only `npm run test:kube` and `test:machines` have. */
+const UNTYPED = ['kubernetes.md', 'debian.md']
 
-const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (name === UNTYPED ? [] : `docs/guides/${name}`))
+const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (UNTYPED.includes(name) ? [] : `docs/guides/${name}`))
 const pages = ['README.md', 'docs/start.md', 'docs/operations.md', ...guides]
 const canBeApart = spawnSync('unshare', [...APART, 'ip', 'link', 'set', 'lo', 'up']).status === 0
 

@@ -56,7 +56,14 @@ const PACKAGES = [
   { name: 'qemu-system-x86', for: MACHINES, present: () => onPath('qemu-system-x86_64'), without: 'virtual machines' },
   { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },
   { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },
-  { name: 'e2fsprogs', for: ['bench'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
+  { name: 'ovmf', for: ['test', 'debian'], present: () => existsSync('/usr/share/OVMF/OVMF_CODE_4M.fd'), without: 'machines with UEFI' },
+  ...Object.entries({ debootstrap: '/usr/sbin/debootstrap', fdisk: '/sbin/sfdisk', mtools: '/usr/bin/mcopy' }).map(([name, path]) => ({
+    name,
+    for: ['debian'],
+    present: () => existsSync(path),
+    without: 'the test of a Debian machine',
+  })),
+  { name: 'e2fsprogs', for: ['bench', 'debian'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
   ...Object.entries(WASM_TOOLS).map(([name, path]) => ({
     name,
     for: ['languages'],

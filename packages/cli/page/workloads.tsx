@@ -56,7 +56,7 @@ export function Workloads({ fleet, isLive }: { readonly fleet: FleetView; readon
             ))}
             {matches.slice(0, MAX_ROWS).map((workload, index) => {
               const { id, node, demand, durable, migration } = workload
-              const condition = durable?.condition ?? 'running'
+              const condition = workload.condition?.name ?? durable?.condition ?? 'running'
               const canMove = isLive && migration === undefined
               return (
                 <tr key={matches[index - 1]?.id === id ? `${node}/${id}` : id}>

@@ -55,6 +55,8 @@ export interface ExportControl {
   readonly since?: Digest
   /** Set for a prefetch, which ends with the first round. The target keeps what it got under this name. */
   readonly prefetchAs?: Digest
+  /** The `extensions` of the target. One of an earlier version has none. @defaultValue none */
+  readonly extensions?: readonly string[]
 }
 
 /** A memory that native jobs of all threads of this process can access: `LentMemory` of `@dwcp/native-rdma/memory`. */
@@ -160,6 +162,8 @@ export interface WorkloadTarget {
    * with `placed`. Undefined if the pages have to come with their bytes.
    */
   memory?(region: number, lengthBytes: number): Promise<LentMemory | undefined>
+  /** Up to 8 words of up to 16 small letters for what it takes beyond the version of its format. The export of a migration learns them. */
+  readonly extensions?: readonly string[]
   /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */
   readonly borrowsPages?: boolean
   /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */

@@ -112,14 +112,15 @@ class ConsoleLine implements Disposable {
     // Ends with an answer, an error that will not pass, or the end of the patience.
     for (;;) {
       try {
+        // Keys must not go to a node that has hung up, since they could not be sent again.
+        if (this.#nodes.get(operation)?.caller.input?.destroyed) this.#hangUp(operation)
         const node = this.#nodes.get(operation) ?? (await reachMachine(operation, this.machine, this.#directories))
         this.#nodes.set(operation, node)
         const answer = await node.caller.call(operation, { workload: this.machine, ...args }, { signal })
         this.#wasReached = true
         return answer
       } catch (error) {
-        this.#nodes.get(operation)?.caller.close()
-        this.#nodes.delete(operation)
+        this.#hangUp(operation)
         const mayPass = NOT_THERE.includes(codeOf(error)) || (operation === 'console.read' && CUT_OFF.includes(codeOf(error)))
         if (!isDwcpError(error, 'ERR_MIGRATION_IN_PROGRESS')) giveUpAtMs ??= performance.now() + PATIENCE_MS
         if (!this.#wasReached || !mayPass || performance.now() > (giveUpAtMs ?? Number.POSITIVE_INFINITY)) throw error
@@ -130,5 +131,10 @@ class ConsoleLine implements Disposable {
 
   [Symbol.dispose](): void {
     for (const { caller } of this.#nodes.values()) caller.close()
+  }
+
+  #hangUp(operation: string): void {
+    this.#nodes.get(operation)?.caller.close()
+    this.#nodes.delete(operation)
   }
 }

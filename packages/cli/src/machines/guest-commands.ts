@@ -3,12 +3,13 @@ import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
-import { parseDuration } from '../units.js'
+import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../units.js'
 import { reachMachine } from './reach-machine.js'
 
 interface Outcome {
   readonly condition: string
   readonly isClean?: boolean
+  readonly sizeBytes?: number
 }
 
 interface RebootFlags extends DirectoryFlags {
@@ -30,13 +31,14 @@ export function addGuestCommands(program: Command): void {
   add('reboot')
     .summary('shut a guest down and boot it again')
     .description('Presses the power button of a virtual machine, and resets the machine when its guest has shut down, or after --timeout.')
-    .parsed('--timeout <duration>', 'how long the guest may take to shut down (default: 60s)', parseDuration)
+    .parsed('--timeout <duration>', 'how long the guest may take to shut down (default: 90s)', parseDuration)
     .option('--force', 'reset it at once; the guest loses what it has not written to its disks')
     .conflicts('timeout')
     .json()
     .action(async (workload: string, { dir, force, timeout }: RebootFlags, { output }: Command) => {
       const outcome = await give('reboot', { workload, timeoutMs: force ? 0 : timeout }, dir)
-      output.tell(`${workload} ${outcome.isClean ? 'has shut down' : 'was reset without shutting down'}, and boots again`, outcome)
+      const now = outcome.condition === 'running' ? 'boots again' : `stands still in the state ${outcome.condition}`
+      output.tell(`${workload} ${outcome.isClean ? 'has shut down' : 'was reset without shutting down'}, and ${now}`, outcome)
     })
   add('pause')
     .summary('pause a virtual machine')
@@ -53,6 +55,18 @@ export function addGuestCommands(program: Command): void {
     .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
       const outcome = await give('resume', { workload }, dir)
       output.tell(conditionText(workload, outcome), outcome)
+    })
+  add('grow-disk')
+    .summary('make a disk of a running virtual machine larger')
+    .description(
+      'Makes a disk larger while its guest runs. The guest sees that at once, and has to grow its partition and its file system itself. The machine keeps the size through moves and boots, so its definition need not change.',
+    )
+    .argument('<size>', 'the new size, such as 40GiB')
+    .parsed('--disk <number>', 'which of the definition’s disks, counted from 0', wholeNumber(0), 0)
+    .json()
+    .action(async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number }, { output }: Command) => {
+      const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, dir)
+      output.tell(`disk ${disk} of ${workload} has ${formatBytes(outcome.sizeBytes ?? 0)} now`, { ...outcome, disk })
     })
 }
 

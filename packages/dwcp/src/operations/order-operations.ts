@@ -7,7 +7,7 @@ import { Amount, Base64, Count, NoResult, Text } from './schemas.js'
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
 /** How long a guest gets to shut down for a reboot. */
-const SHUTDOWN_MS = 60_000
+const SHUTDOWN_MS = 90_000
 /** A timer cannot wait much longer than three weeks. */
 const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
 /** A reader of a console is answered within this time, so that its node is not taken for silent. */
@@ -39,6 +39,14 @@ export const ORDER_OPERATIONS: Operations = {
     args: v.object({ workload: Text }),
     result: v.object({ ...Outcome.entries, isHeard: v.boolean() }),
   }),
+  ...order('grow-disk', {
+    summary: 'Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0.',
+    // No quota bounds the disks of a tenant.
+    isForTenants: false,
+    audited: ['workload', 'disk', 'sizeBytes'],
+    args: v.object({ workload: Text, disk: v.optional(Count, 0), sizeBytes: Count }),
+    result: v.object({ ...Outcome.entries, sizeBytes: Count }),
+  }),
   ...order('console.read', {
     summary:
       'Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first.',
@@ -63,11 +71,14 @@ export const ORDER_OPERATIONS: Operations = {
 /** Makes the operation that passes its arguments to the order of that name in `HostedWorkload.orders`. */
 function order<Args extends { readonly workload: WorkloadId }>(
   name: string,
-  entry: Pick<Operation<Args>, 'summary' | 'args' | 'result'> & Partial<Operation<Args>>,
+  {
+    isForTenants = true,
+    ...entry
+  }: Pick<Operation<Args>, 'summary' | 'args' | 'result'> & Partial<Operation<Args>> & { readonly isForTenants?: boolean },
 ): Operations {
   const defaults = {
     ...DEPLOY,
-    tenants: 'confined',
+    ...(isForTenants && ({ tenants: 'confined' } as const)),
     forwarding: { feature: 'workload-orders', request: async (args: Args): Promise<FleetRequest> => ({ ...args, kind: `order.${name}` }) },
     async handle(args: Args, context: OperationContext) {
       const carryOut = orderOf(name, args.workload, context)

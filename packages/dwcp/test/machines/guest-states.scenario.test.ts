@@ -57,8 +57,11 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     const pid = await a.pid()
     const shown = (site: Site) => site.node.fleet.workloads().find(({ id }) => id === 'vm')?.condition
     const enterAgain = async () => {
-      expect(await order(a, 'reboot', { timeoutMs: 0 })).toMatchObject({ condition: 'running' })
-      await a.expectRunning()
+      // QEMU repeats a request that has failed even after a reset, and that drive goes on failing.
+      if (name !== 'io-error') {
+        expect(await order(a, 'reboot', { timeoutMs: 0 })).toMatchObject({ condition: 'running' })
+        await a.expectRunning()
+      }
       await enter(a)
       await expect.poll(() => a.status(), { timeout: 20_000 }).toBe(name)
     }
@@ -79,8 +82,20 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     await enterAgain()
     await order(a, 'console.type', { data: 'eA==' })
     await order(a, 'console.read')
-    expect(await order(a, 'reboot', { timeoutMs: 50 })).toEqual({ condition: 'running', isClean: name === 'shutdown' })
+    expect(await order(a, 'reboot', { timeoutMs: 50 })).toMatchObject({ isClean: name === 'shutdown' })
+    await enterAgain()
+    // The failing drive of io-error would stay behind.
+    if (name === 'restore-vm' || name === 'io-error') {
+      await expect(a.node.migrate('vm', b.node.address)).rejects.toThrow('cannot move')
+      expect([await a.pid(), await a.status()]).toEqual([pid, name])
+      return
+    }
     expect(await a.pid()).toBe(pid)
+    await a.node.migrate('vm', b.node.address, { downtimeMs: 10_000 })
+    await expect.poll(async () => (shown(b)?.name ?? 'running') === (await b.status())).toBe(true)
+    if (needsReset) expect(await b.status()).toBe(name)
+    expect(await order(b, 'reboot', { timeoutMs: 0 })).toMatchObject({ condition: 'running' })
+    await b.expectRunning()
   })
 
   test('that shuts down for a reboot boots again in the same QEMU, and ends when it shuts down by itself', async () => {

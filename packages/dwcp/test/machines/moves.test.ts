@@ -83,7 +83,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.monitor('device_add', { driver: 'virtio-rng-pci', id: 'late' })
     const cases: [Parameters<Site['define']>[0], RegExp][] = [
       [{ memory: '32776KiB' }, /"memory" is 32776 KiB here, and 16392 KiB there/],
-      [{ cpu: 'Nehalem' }, /"cpu" is Nehalem here, and qemu64 there/],
+      [{ cpu: 'Nehalem' }, /"cpu" is Nehalem here, and qemu64,\S+ there/],
       [{ type: 'q35' }, /the machine type is pc-q35-\S+ here, and pc-i440fx-\S+ there/],
       [{ disks: [{ size: '1MiB' }] }, /"disks" is 1 MiB here, and none there/],
       [{}, /only the source has 1 × device virtio-rng-pci/],

@@ -34,6 +34,8 @@ export interface ApiOperations {
   'reboot': { args: { workload: string; timeoutMs?: number }; result: { condition: string; isClean: boolean } }
   /** Asks a guest to shut down, and does not wait for it. `isHeard` is false if the guest has crashed. */
   'power-button': { args: { workload: string }; result: { condition: string; isHeard: boolean } }
+  /** Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0. */
+  'grow-disk': { args: { workload: string; disk?: number; sizeBytes: number }; result: { condition: string; sizeBytes: number } }
   /** Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first. */
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */

@@ -72,7 +72,7 @@ export class IncomingMigration {
 
   /** The states of the workload that this node has already. Sources that do not know the entry for a former state ignore it. */
   get baselines(): readonly string[] {
-    return statesHeld(this.#context.codec.baselines(this.workload), this.#target.former)
+    return statesHeld(this.#context.codec.baselines(this.workload), this.#target.former, this.#target.extensions)
   }
 
   get takenFrames(): number {

@@ -28,9 +28,21 @@ const MAX_BASELINES = 64
 /** With this before its digest, a target names among its baselines the state of the workload that it still has from when it left. */
 export const FORMER = 'former-'
 
-/** What a target names to a source: its baselines of a workload, newest first, and the entry for its former state. */
-export function statesHeld(baselines: readonly Digest[], former: Digest | undefined): readonly string[] {
-  return former === undefined ? baselines.slice(0, MAX_BASELINES) : [...baselines.slice(0, MAX_BASELINES - 1), FORMER + former]
+/** An extension of a target's format is named as a former state that never was, since earlier sources refuse any further field. */
+const EXTENSION = /^former-with-([a-z]{1,16}):0{8}$/
+
+/** What a target names to a source: its baselines of a workload, newest first, and the entries for its former state and its extensions. */
+export function statesHeld(
+  baselines: readonly Digest[],
+  former: Digest | undefined,
+  extensions: readonly string[] = [],
+): readonly string[] {
+  const others = [...(former === undefined ? [] : [FORMER + former]), ...extensions.map((name) => `${FORMER}with-${name}:00000000`)]
+  return [...baselines.slice(0, MAX_BASELINES - others.length), ...others]
+}
+
+export function extensionsIn(states: readonly string[]): readonly string[] {
+  return states.flatMap((state) => EXTENSION.exec(state)?.[1] ?? [])
 }
 
 export type Outcome =

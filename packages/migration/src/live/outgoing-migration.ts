@@ -152,6 +152,7 @@ export class OutgoingMigration {
       migration: target.migration,
       since,
       mayReturn,
+      extensions: target.extensions,
       sync: target.isDurable || workload.timing ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })

@@ -1,6 +1,6 @@
 import { type Digest, DwcpError, type NodeId, type Workload } from '@dwcp/interface'
 import { type MigrationContext, OUTCOME_TIMEOUT_MS } from './migration-context.js'
-import { FORMER, parsePrepared } from './migration-messages.js'
+import { extensionsIn, FORMER, parsePrepared } from './migration-messages.js'
 
 /** What a target has of a workload already. */
 export interface HeldStates {
@@ -9,6 +9,7 @@ export interface HeldStates {
   readonly since: Digest | undefined
   /** The one of the workload's `knownStates` that the target has. */
   readonly knownState: Digest | undefined
+  readonly extensions: readonly string[]
 }
 
 /** Asks a target to prepare for a migration or a prefetch. */
@@ -24,7 +25,12 @@ export async function prepareTarget(
     const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && answer.have.some((each) => each === FORMER + digest)
     const { arrivedAs, knownStates } = workload
     const baselines = answer.have.filter((digest) => !digest.startsWith(FORMER))
-    return { baselines, since: isHeld(arrivedAs) ? arrivedAs : undefined, knownState: knownStates?.find(isHeld) }
+    return {
+      baselines,
+      since: isHeld(arrivedAs) ? arrivedAs : undefined,
+      knownState: knownStates?.find(isHeld),
+      extensions: extensionsIn(answer.have),
+    }
   } catch (error) {
     // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
     cancelTarget(context, to, question.migration)

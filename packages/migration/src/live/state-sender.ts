@@ -37,9 +37,10 @@ export interface StateSenderOptions {
   readonly notify: (phase: MigrationPhase) => void
   readonly signal: AbortSignal
   readonly migration: string
-  /** `since` and `mayReturn` have the meaning that they have in `ExportControl`. */
+  /** `since`, `mayReturn` and `extensions` have the meaning that they have in `ExportControl`. */
   readonly since?: Digest | undefined
   readonly mayReturn: boolean
+  readonly extensions?: readonly string[]
   /** Waits until the target has so many frames in place. Only a durable workload and one with a `timing` have this. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
   readonly isDurable?: boolean
@@ -131,7 +132,7 @@ export class StateSender {
       signal: this.#parts.signal,
       takesCopies: this.#parts.encoder.takesCopies === true,
       mayReturn,
-      ...withoutUndefined({ since }),
+      ...withoutUndefined({ since, extensions: this.#parts.extensions }),
     }
     let stoppedMs = 0
     let standstill: Workload['standstill']

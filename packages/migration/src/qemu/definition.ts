@@ -15,14 +15,22 @@ export interface MachineDefinition {
   readonly type: string
   readonly cpu: string
   readonly accelerator: 'auto' | 'kvm' | 'tcg'
-  readonly disks: readonly { readonly size: number; readonly base?: string; readonly from?: string }[]
+  /** The disks that the file lists, and then the drives that its other keys ask for, each with its `role`. */
+  readonly disks: readonly { readonly size: number; readonly base?: string; readonly from?: string; readonly role?: DriveRole }[]
+  readonly cloudInit?: { readonly hostname?: string; readonly userData?: string; readonly networkConfig?: string }
   readonly args: readonly string[]
 }
 
+/** A drive that is a disk of the machine without being among the `disks` of its file. */
+export type DriveRole = 'firmware' | 'cloud-init'
+
+export const BUILT_IN_BYTES: Readonly<Record<DriveRole, number>> = { firmware: 4 << 20, 'cloud-init': 1440 << 10 }
+/** The level x86-64-v2, which RHEL 9 and its like need. Unlike a named model, it suits the processors of Intel and AMD alike. */
+export const DEFAULT_CPU = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'
 const MAX_FILE_BYTES = 1 << 20
 const MAX_DISKS = 16
 /** The codec numbers the pages of memory and disks with 32 bits. */
-const MAX_TOTAL_BYTES = 15 * 1024 ** 4
+export const MAX_TOTAL_BYTES: number = 15 * 1024 ** 4
 /** QEMU rounds the memory up to this. */
 const MEMORY_STEP_BYTES = 8192
 const NAME = /^\w[\w.-]{0,63}$/
@@ -39,12 +47,15 @@ const RESERVED: Readonly<Record<string, string>> = {
   snapshot: 'give the image as the "base" of a disk',
 }
 
+/** Reads a size such as `20GiB`. It is NaN for any other text. */
+export function bytesOf(text: string): number {
+  const [, amount, unit = ''] = SIZE.exec(text) ?? []
+  return Number(amount) * 1024 ** (1 + 'kmgt'.indexOf(unit.toLowerCase()))
+}
+
 function sizeIn(stepBytes: number): v.GenericSchema<string, number> {
   const expected = 'must be a size with its unit, such as "512MiB" or "20GiB"'
-  const toBytes = (text: string): number => {
-    const [, amount, unit = ''] = SIZE.exec(text) ?? []
-    return Math.ceil((Number(amount) * 1024 ** (1 + 'kmgt'.indexOf(unit.toLowerCase()))) / stepBytes) * stepBytes
-  }
+  const toBytes = (text: string): number => Math.ceil(bytesOf(text) / stepBytes) * stepBytes
   return v.pipe(v.string(expected), v.regex(SIZE, expected), v.transform(toBytes), v.minValue(1, 'must be more than 0'))
 }
 
@@ -54,11 +65,18 @@ const reservedBy = (argument: string): string | undefined =>
 const CPUS = 'must be a whole number from 1 to 255'
 
 const DISK_KEYS = { size: sizeIn(PAGE_BYTES), base: v.exactOptional(text('a path')), from: v.exactOptional(text('a path')) }
+const CLOUD_INIT_KEYS = {
+  hostname: v.exactOptional(text('a name')),
+  userData: v.exactOptional(text('the path of a file')),
+  networkConfig: v.exactOptional(text('the path of a file')),
+}
 const KEYS = {
   memory: sizeIn(MEMORY_STEP_BYTES),
   cpus: v.optional(v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(255, CPUS)), 1),
   type: v.optional(text('a machine type such as "pc" or "q35"'), 'pc'),
-  cpu: v.optional(text('a processor model such as "qemu64"'), 'qemu64'),
+  cpu: v.optional(text('a processor model such as "qemu64"'), DEFAULT_CPU),
+  firmware: v.optional(v.picklist(['bios', 'uefi'], 'must be "bios" or "uefi"'), 'bios'),
+  cloudInit: v.exactOptional(v.strictObject(CLOUD_INIT_KEYS, 'must be an object such as { "userData": "db.yaml" }')),
   accelerator: v.optional(v.picklist(['auto', 'kvm', 'tcg'], 'must be "auto", "kvm" or "tcg"'), 'auto'),
   disks: v.optional(
     v.pipe(
@@ -100,12 +118,23 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   const value = parseJsonText(decodeText(bytes), (reason, cause) => refusal(`${file} is not JSON: ${reason}`, cause))
   const result = v.safeParse(v.strictObject(KEYS, 'must be an object such as { "memory": "512MiB" }'), value)
   if (!result.success) throw refusal(`${file}: ${explain(result.issues)}`)
-  const disks = result.output.disks.map(({ size, base, from }) => ({
+  const { cloudInit, firmware, ...keys } = result.output
+  if (firmware === 'uefi' && keys.args.some((argument) => /^--?(bios|pflash)$|(^|,)(if=pflash|pflash0=)/.test(argument)))
+    throw refusal(`${file}: "firmware" is "uefi", and "args" name a firmware too: leave one of them out`)
+  const disks: MachineDefinition['disks'][number][] = keys.disks.map(({ size, base, from }) => ({
     size,
     ...(base && { base: resolve(folder, base) }),
     ...(from && { from: resolve(folder, from) }),
   }))
-  return { ...result.output, name, file, disks }
+  if (firmware === 'uefi') disks.push({ role: 'firmware', size: BUILT_IN_BYTES.firmware })
+  if (cloudInit === undefined) return { ...keys, name, file, disks }
+  disks.push({ role: 'cloud-init', size: BUILT_IN_BYTES['cloud-init'] })
+  const { networkConfig, userData } = cloudInit
+  const paths = {
+    ...(userData && { userData: resolve(folder, userData) }),
+    ...(networkConfig && { networkConfig: resolve(folder, networkConfig) }),
+  }
+  return { ...keys, name, file, disks, cloudInit: { ...cloudInit, ...paths } }
 }
 
 /** Whether the arguments of a definition lead the serial port elsewhere. */
@@ -117,7 +146,7 @@ function explain(issues: readonly [v.BaseIssue<unknown>, ...v.BaseIssue<unknown>
   const issue = unknown ?? issues[0]
   const path = v.getDotPath(issue)?.replaceAll(/\.(\d+)/g, '[$1]')
   if (unknown !== undefined) {
-    const known = Object.keys(unknown.path?.length === 1 ? KEYS : DISK_KEYS)
+    const known = Object.keys(unknown.path?.length === 1 ? KEYS : unknown.path?.[0].key === 'disks' ? DISK_KEYS : CLOUD_INIT_KEYS)
     return `there is no key ${JSON.stringify(path)}; did you mean "${nearestWord(String(unknown.input), known)}"?`
   }
   if (path === undefined) return `the file ${issue.message}`

@@ -8,6 +8,7 @@ import { type Base, requireRecordedBases } from './drives/base-record.js'
 import { digestOfFile } from './drives/file-content.js'
 import { filesOfImage, type Image, ImageSchema } from './drives/image-files.js'
 import { machineError, sizeText } from './errors.js'
+import { fillBuiltInDrive } from './guest/built-in-drives.js'
 import { runTool } from './host.js'
 import type { MachineFiles } from './machine-files.js'
 
@@ -20,8 +21,9 @@ const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '
  */
 export async function createDisks(files: MachineFiles, definition: MachineDefinition, isIncoming: boolean): Promise<void> {
   const made = new Set<number>()
-  for (const [index, { base, from, size }] of definition.disks.entries()) {
-    if (existsSync(files.disk(index))) continue
+  for (const [index, { base, from, role, size }] of definition.disks.entries()) {
+    const disk = files.disk(index, role)
+    if (existsSync(disk)) continue
     made.add(index)
     const path = base ?? (isIncoming ? undefined : from)
     const [image] = path === undefined ? [] : await chainOf(path, definition)
@@ -30,12 +32,13 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
       throw machineError('ERR_MACHINE_DEFINITION', `${definition.file}: ${message}`)
     }
     // A disk gets its name only when it is whole, since one that has it is never made again.
-    const part = `${files.disk(index)}.part`
+    const part = `${disk}.part`
     try {
       const backing = base !== undefined && image !== undefined ? ['-b', base, '-F', image.format] : []
       await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, part, `${size}`])
       if (base === undefined && image !== undefined) await runTool('qemu-img', [...FILL_NEW_DISK, '-f', image.format, image.filename, part])
-      await rename(part, files.disk(index))
+      if (role !== undefined && !isIncoming) await fillBuiltInDrive(role, part, definition)
+      await rename(part, disk)
     } finally {
       await rm(part, { force: true })
     }

@@ -5,14 +5,14 @@ import { dirname, join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { MachineDefinition } from './definition.js'
+import type { DriveRole, MachineDefinition } from './definition.js'
 import { durableStampOf, type FileStamp } from './drives/file-content.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
-const DISK = /^disk-(0|[1-9]\d*)\.qcow2$/
+const DISK = /^(disk-(0|[1-9]\d*)|firmware|cloud-init)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
 const OWN_FILES: readonly RegExp[] = [
-  /^(disk-\d+\.qcow2|\.dwcp-[\w-]+)\.part$/,
+  /^((disk-\d+|firmware|cloud-init)\.qcow2|\.dwcp-[\w-]+)\.part$/,
   /^(machine|bases|lineage)\.json$/,
   /^(console|qemu)\.log(\.\d+)?$/,
   /^(pid|\w+\.sock)$/,
@@ -75,26 +75,31 @@ export class MachineFiles {
     this.markFile = join(directory, 'mark.json')
   }
 
-  disk(index: number): string {
-    return join(this.directory, `disk-${index}.qcow2`)
+  /** The file of a disk of a definition. A built-in drive is named by its role, so it stays what it is when disks are added. */
+  disk(index: number, role?: DriveRole): string {
+    return join(this.directory, `${role ?? `disk-${index}`}.qcow2`)
+  }
+
+  disksOf({ disks }: MachineDefinition): readonly string[] {
+    return disks.map(({ role }, index) => this.disk(index, role))
   }
 
   /** One is enough: its user may have deleted the first to get a new system, and kept the data. */
   get hasDisks(): boolean {
-    return this.diskIndexes().length > 0
+    return this.presentDisks().length > 0
   }
 
-  /** The numbers of the disks that are here, whether a definition names them or not. */
-  diskIndexes(): readonly number[] {
+  /** The files of the disks that are here, whether a definition names them or not. */
+  presentDisks(): readonly string[] {
     const names = existsSync(this.directory) ? readdirSync(this.directory) : []
-    return names.flatMap((name) => DISK.exec(name)?.[1] ?? []).map(Number)
+    return names.flatMap((name) => (DISK.test(name) ? [join(this.directory, name)] : []))
   }
 
-  /** How many disks the last QEMU here was given. A disk beyond them has been taken out of the definition, and no move has carried it. */
-  definedDisks(): Promise<number> {
+  /** The disks that the last QEMU here was given. Any other has been taken out of the definition, and no move has carried it. */
+  definedDisks(): Promise<readonly string[]> {
     return this.readRecord().then(
-      ({ definition }) => definition.disks.length,
-      () => 0,
+      ({ definition }) => this.disksOf(definition),
+      () => [],
     )
   }
 
@@ -106,8 +111,7 @@ export class MachineFiles {
   /** Deletes the disks that the last QEMU here was given and the driver's other files, and the directory if nothing else is in it. */
   async remove(): Promise<void> {
     if (!existsSync(this.directory)) return
-    const count = await this.definedDisks()
-    for (const index of this.diskIndexes()) if (index < count) await rm(this.disk(index), { force: true })
+    for (const path of await this.definedDisks()) await rm(path, { force: true })
     // The record and the mark go last, since disks without them count as a machine's own.
     await syncDirectory(this.directory)
     for (const name of await readdir(this.directory))
@@ -141,7 +145,7 @@ export class MachineFiles {
 
   /** Marks the disks as a copy that holds `state`, with the stamps by which a later change is noticed. No QEMU may have them open. */
   async markAsCopy(state: string | undefined): Promise<void> {
-    const paths = Array.from({ length: await this.definedDisks() }, (_, index) => this.disk(index))
+    const paths = await this.definedDisks()
     const stamps = paths.every((path) => existsSync(path)) ? await Promise.all(paths.map(durableStampOf)) : undefined
     await this.writeMark({ disks: 'copy', state, stamps })
   }

@@ -4,6 +4,7 @@ import { disposable } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import { readDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
+import { asSent, asStored } from './guest/kept-settings.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { type Launch, livingPid } from './qemu-process.js'
@@ -50,7 +51,8 @@ export class MachineSite {
    * @param source - What an arriving machine runs with. It can only choose among what this QEMU lists and the definition allows.
    */
   async plan(name: unknown, source?: Readonly<Record<string, string>>): Promise<Launch> {
-    const definition = await readDefinition(this.#definitions, name)
+    const read = await readDefinition(this.#definitions, name)
+    const definition = source === undefined ? read : asSent(read, source)
     const { file } = definition
     const host = await this.#hostWith(source?.['type'] ?? definition.type)
     if (host.problem !== undefined) throw machineError('ERR_MACHINE_HOST', host.problem)
@@ -81,6 +83,12 @@ export class MachineSite {
       )
     }
     return { definition, type, accelerator, isIncoming: source !== undefined }
+  }
+
+  /** Decides how the machine of a name runs here, with what its disks and its former run have settled. */
+  async planFor(id: WorkloadId, name: unknown): Promise<Launch> {
+    const launch = await this.plan(name)
+    return { ...launch, definition: await asStored(launch.definition, this.filesOf(id)) }
   }
 
   /** Asks QEMU again only where the last answer would lead to a refusal, since it may have been installed or upgraded meanwhile. */

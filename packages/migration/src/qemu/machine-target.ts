@@ -20,6 +20,7 @@ import { DiskImport } from './disk-import.js'
 import { inspectOldCopy } from './drives/old-copy.js'
 import { describeMedia, readDrives } from './drives/open-drives.js'
 import { machineError } from './errors.js'
+import { CONSOLE_EXTENSION, consoleReceiver } from './guest/console-transfer.js'
 import { saveFlash, startGuest } from './guest-pause.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
 import { MachineFiles, type MachineRecord } from './machine-files.js'
@@ -46,6 +47,7 @@ export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
   former: Digest | undefined
   readonly borrowsPages = true
+  readonly extensions: readonly string[] = [CONSOLE_EXTENSION]
   readonly #site: MachineSite
   readonly #connections = new AbortController()
   #claim: Disposable | undefined
@@ -162,9 +164,10 @@ export class MachineTarget implements HostingTarget {
     const { disks, memory, qemu, record } = this.#require()
     const digest = createTransferDigest(await loadHash())
     const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
+    const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
     let isWhole = false
     for await (const chunk of this.#afterOpening(chunks, digest.add)) {
-      if (chunk.kind !== 'pages' && chunk.kind !== 'opaque') continue
+      if ((chunk.kind !== 'pages' && chunk.kind !== 'opaque') || takeConsole(chunk)) continue
       if (isWhole) throw invalid('there is more after the state of the devices')
       if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
       else if (this.#writer === undefined) {

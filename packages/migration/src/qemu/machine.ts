@@ -19,6 +19,8 @@ import { requireMovable, requireStillMovable } from './drives/movable.js'
 import { type Drive, describeMedia, digestsOfOpenBases } from './drives/open-drives.js'
 import { stopOwnServer } from './drives/own-server.js'
 import { machineError } from './errors.js'
+import { CONSOLE_EXTENSION, withConsole } from './guest/console-transfer.js'
+import { followGrowth, requireSentSizes } from './guest/disk-growth.js'
 import { GuestCondition } from './guest/guest-condition.js'
 import { GuestOrders } from './guest/guest-orders.js'
 import { restoreActions } from './guest/guest-power.js'
@@ -50,7 +52,7 @@ export class Machine implements HostedWorkload {
   knownStates: readonly Digest[] = []
   pendingBytes: number | undefined
   readonly #run: string
-  readonly #definition: MachineDefinition
+  #definition: MachineDefinition
   readonly #files: MachineFiles
   readonly #qemu: QemuProcess
   readonly #end = new Deferred<HostedEnd>()
@@ -117,7 +119,8 @@ export class Machine implements HostedWorkload {
   async describe(): Promise<WorkloadManifest> {
     this.#orders.requireIdle()
     const { qmp } = this.#qemu
-    const definition = this.#definition
+    const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
+    this.#definition = definition
     const drives = await requireMovable(this.#qemu, this.#files, definition)
     this.#drives = drives
     const [hardware, defined, disks, media] = await Promise.all([
@@ -168,14 +171,15 @@ export class Machine implements HostedWorkload {
       }
       this.pendingBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since) + Math.min(definition.memory, qemu.residentBytes)
       const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, hash, signal: over.signal }, control)
-      for await (const chunk of readAhead(chunks, () => over.abort())) {
+      const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, this.#files.directory) : chunks
+      for await (const chunk of readAhead(all, () => over.abort())) {
         digest.add(chunk)
         if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
         if (chunk.kind === 'round') [this.pendingBytes, unusedState] = [chunk.remainingBytes, undefined]
         yield chunk
         control.signal.throwIfAborted()
       }
-      await requireStillMovable(qemu.qmp, definition, this.#drives)
+      await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
       this.#leftAs = digest.value()
       yield { kind: 'final', digest: this.#leftAs }
     } catch (error) {

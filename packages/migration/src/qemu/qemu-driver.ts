@@ -56,7 +56,7 @@ export function createQemuDriver({ definitions, directory }: QemuDriverOptions):
 }
 
 async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkload> {
-  const launch = await site.plan(spec['machine'])
+  const launch = await site.planFor(spec.id, spec['machine'])
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
   const files = site.filesOf(spec.id)

@@ -5,7 +5,7 @@ import { connect, createServer, Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
-import { hasOwnSerial, type MachineDefinition } from './definition.js'
+import { type DriveRole, hasOwnSerial, type MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { CONSOLE_LOG, ConsoleHistory } from './guest/console-history.js'
 import { QEMU } from './host.js'
@@ -187,19 +187,25 @@ function isAlive({ directory }: MachineFiles, pid: number): boolean {
 
 function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
   const { args, cpu, cpus, disks, memory } = definition
-  const diskArguments = disks.flatMap((_, index) => {
-    const file = { driver: 'file', filename: files.disk(index) }
-    const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', file }
-    return ['-blockdev', JSON.stringify(node), '-device', `virtio-blk-pci,drive=${diskNode(index)}`]
-  })
+  const paths = files.disksOf(definition)
+  const drives = (wanted: DriveRole | undefined): string[] =>
+    disks.flatMap(({ role }, index) => {
+      const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', file: { driver: 'file', filename: paths[index] } }
+      const device =
+        role === 'firmware' ? ['-machine', `pflash0=${diskNode(index)}`] : ['-device', `virtio-blk-pci,drive=${diskNode(index)}`]
+      return role === wanted ? ['-blockdev', JSON.stringify(node), ...device] : []
+    })
   return [
     ['-machine', `${type},suppress-vmdesc=on`, '-accel', accelerator, '-cpu', cpu, '-smp', `${cpus}`, '-m', `${memory / 1024}K`],
     // The lock on the pid file keeps a second QEMU out of the directory.
     ['-S', '-no-user-config', '-pidfile', `${files.directory}/pid`, '-qmp', `unix:${INHERITED}/qmp.sock,server=on,wait=off`],
     args.includes('-display') ? [] : ['-display', 'none'],
     hasOwnSerial(definition) ? [] : ['-serial', `file:${INHERITED}/${CONSOLE_LOG}`],
-    diskArguments,
+    drives('firmware'),
+    drives(undefined),
     args,
+    // The seed comes last, so that the other devices keep their slots and names if it is added later.
+    drives('cloud-init'),
     isIncoming ? ['-incoming', 'defer'] : [],
   ].flat()
 }

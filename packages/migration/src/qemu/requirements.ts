@@ -41,7 +41,7 @@ export async function requirementsOf(definition: MachineDefinition, bases?: read
     memory: sizeText(memory),
     cpus: `${cpus}`,
     cpu,
-    disks: disks.map(({ size }) => sizeText(size)).join(', ') || 'none',
+    disks: disks.map(({ role, size }) => role ?? sizeText(size)).join(', ') || 'none',
   }
   for (const [index, { base }] of disks.entries())
     all[`disks[${index}].base`] = bases?.[index] ?? (base === undefined ? 'none' : await digestOfBase(base, definition))

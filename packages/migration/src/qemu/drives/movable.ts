@@ -61,8 +61,8 @@ export async function requireStillMovable(qmp: Qmp, definition: MachineDefinitio
 }
 
 /** Says of each disk that lies in the directory, but has been taken out of the definition, that it would stay behind. */
-export function detachedDisks(files: MachineFiles, { disks }: MachineDefinition): readonly string[] {
-  const paths = files.diskIndexes().flatMap((index) => (index < disks.length ? [] : [files.disk(index)]))
+export function detachedDisks(files: MachineFiles, definition: MachineDefinition): readonly string[] {
+  const paths = files.presentDisks().filter((path) => !files.disksOf(definition).includes(path))
   return paths.map((path) => `${path} is not among its "disks" and would stay behind (list it again, or move that file elsewhere)`)
 }
 

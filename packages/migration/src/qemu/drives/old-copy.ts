@@ -27,20 +27,20 @@ const Image = v.object({ snapshots: Named, 'format-specific': v.optional(v.objec
  * @throws `ERR_MACHINE_DISKS` if they hold anything that exists nowhere else
  */
 export async function inspectOldCopy(files: MachineFiles, id: string, run: string | undefined): Promise<OldCopy | undefined> {
-  const indexes = files.diskIndexes()
-  if (indexes.length === 0) return undefined
+  const paths = files.presentDisks()
+  if (paths.length === 0) return undefined
   const mark = await files.readMark()
   if (mark === undefined || (mark.disks !== 'copy' && (run === undefined || mark.run !== run))) {
     const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
     throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
   }
-  const count = mark.stamps?.length ?? (await files.definedDisks())
-  let isUntouched = indexes.length === count
+  const defined = (await files.definedDisks()).slice(0, mark.stamps?.length)
+  let isUntouched = paths.length === defined.length
   let fileBytes = 0
-  for (const index of indexes) {
-    const path = files.disk(index)
+  for (const path of paths) {
+    const index = defined.indexOf(path)
     const isSame = isSameStamp(mark.stamps?.[index], await stampOf(path))
-    const why = index >= count ? 'did not leave with the machine' : isSame ? undefined : await whyNeeded(files, index, mark)
+    const why = index < 0 ? 'did not leave with the machine' : isSame ? undefined : await whyNeeded(files, path, index, mark)
     if (why !== undefined) {
       const advice = 'Move that file elsewhere, or delete it if it is no longer needed'
       throw machineError('ERR_MACHINE_DISKS', `${id} would arrive over ${path}, which ${why}. ${advice}`)
@@ -60,19 +60,23 @@ export async function additionsTo(path: string): Promise<readonly string[]> {
   ]
 }
 
-async function whyNeeded(files: MachineFiles, index: number, mark: DiskMark): Promise<string | undefined> {
-  const path = files.disk(index)
+async function whyNeeded(files: MachineFiles, path: string, index: number, mark: DiskMark): Promise<string | undefined> {
   const additions = await additionsTo(path).catch((error: unknown) => messageOf(error))
   if (typeof additions === 'string') return `is in use or damaged (${additions})`
   if (additions.length > 0) return `has ${additions.join(' and ')}`
-  return (await isWrittenSince(files, index, mark)) ? 'somebody has written to since the machine left' : undefined
+  return (await isWrittenSince(files, path, index, mark)) ? 'somebody has written to since the machine left' : undefined
 }
 
-async function isWrittenSince(files: MachineFiles, index: number, { disks, isArriving, stamps, state }: DiskMark): Promise<boolean> {
-  if (stamps !== undefined) return stamps[index]?.written !== (await stampOf(files.disk(index))).written
+async function isWrittenSince(
+  files: MachineFiles,
+  path: string,
+  index: number,
+  { disks, isArriving, stamps, state }: DiskMark,
+): Promise<boolean> {
+  if (stamps !== undefined) return stamps[index]?.written !== (await stampOf(path)).written
   if (disks !== 'copy' || isArriving || state === undefined) return false
   // An earlier version took no stamps, but it wrote this mark after its QEMU had ended.
-  const [disk, mark] = await Promise.all([stat(files.disk(index)), stat(files.markFile)])
+  const [disk, mark] = await Promise.all([stat(path), stat(files.markFile)])
   return disk.mtimeMs > mark.mtimeMs
 }
 

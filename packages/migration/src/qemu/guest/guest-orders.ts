@@ -2,6 +2,7 @@ import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import type { QemuProcess } from '../qemu-process.js'
+import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
 import { pressPowerButton, rebootGuest, resumeGuest } from './guest-power.js'
 import type { SerialConsole } from './serial-console.js'
@@ -18,6 +19,7 @@ export interface OrderParts {
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
 const Reboot = v.object({ timeoutMs: v.number() })
+const Growth = v.object({ disk: v.number(), sizeBytes: v.number() })
 const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
 const Typed = v.object({ data: v.string() })
 
@@ -38,6 +40,11 @@ export class GuestOrders {
         this.#change('rebooting', async () => ({
           isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal),
         })),
+      'grow-disk': (args) =>
+        this.#change('being given a larger disk', async () => {
+          const { disk, sizeBytes } = v.parse(Growth, args)
+          return { sizeBytes: await growDisk(qmp, parts.definition(), disk, sizeBytes) }
+        }),
       async 'console.read'(args, signal) {
         const { from, waitMs } = v.parse(Read, args)
         const { bytes, position } = await parts.serial.read(from, waitMs, signal)

@@ -13,6 +13,7 @@ const SOCKET = 'console.sock'
 const READ_BYTES = 32 << 10
 const POLL_MS = 20
 const TRIM_MS = 1000
+const TYPING_REST_MS = 3000
 /** A guest's output waits for whoever is connected, so the connection for typing is closed after this much silence in both directions. */
 const TYPING_IDLE_MS = 60_000
 /** How much may wait for a guest that does not read its console. */
@@ -28,6 +29,7 @@ export class SerialConsole {
   readonly #definition: MachineDefinition
   readonly #changes = new SerialQueue()
   #keyboard: Socket | undefined
+  #typedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(qemu: QemuProcess, directory: string, definition: MachineDefinition) {
     this.#qemu = qemu
@@ -64,6 +66,7 @@ export class SerialConsole {
       if (keyboard.writableLength > MAX_UNREAD_BYTES)
         throw machineError('ERR_MACHINE_STATE', 'the guest does not read its console, and much that was typed is waiting')
       keyboard.write(bytes)
+      this.#typedAtMs = performance.now()
     })
   }
 
@@ -77,7 +80,9 @@ export class SerialConsole {
   }
 
   async #trim(): Promise<void> {
-    if ((this.history.logBytes ?? HISTORY_BYTES) < HISTORY_BYTES) return
+    // A new connection drops the keys that the guest has not read yet, so it waits for a rest in the typing, up to a limit.
+    const limitBytes = performance.now() - this.#typedAtMs < TYPING_REST_MS ? 4 * HISTORY_BYTES : HISTORY_BYTES
+    if ((this.history.logBytes ?? limitBytes) < limitBytes) return
     this.history.setAside()
     if (this.#keyboard?.writable) await this.#connect()
     else await this.#change('file', { out: this.#qemu.pathOf(CONSOLE_LOG), append: true })

@@ -43,7 +43,7 @@ export async function findDrives(files: MachineFiles, id: string, launch: Launch
     await createDisks(trial, definition, true)
     qemu = await QemuProcess.launch(trial, launch)
     const drives = await readDrives(qemu.qmp, definition)
-    const carried = new Map(definition.disks.map((_, index) => [basename(files.disk(index)), files.disk(index)]))
+    const carried = new Map(files.disksOf(definition).map((path) => [basename(path), path]))
     for (const { image, isReadOnly, kind } of drives) {
       if (kind === 'disk' || isReadOnly) continue
       const [name = '', ...others] = filesOfImage(image).names

@@ -51,7 +51,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
     const files = this.#site.filesOf(id)
     // What a crash leaves of them must not boot.
     await files.writeMark({ disks: 'copy', isArriving: true })
-    for (const index of files.diskIndexes()) await rm(files.disk(index))
+    for (const path of files.presentDisks()) await rm(path)
     await files.remove()
   }
 
@@ -74,7 +74,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
 
 async function describe(files: MachineFiles, { machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
   const mark = await files.readMark()
-  const sizes = await Promise.all(files.diskIndexes().map((index) => roomOf(files.disk(index))))
+  const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
   return { ...lineage, standing: mark === undefined ? 'own' : STANDING[mark.disks], fields: { machine }, sizeBytes }
 }

@@ -9,6 +9,7 @@ import { requireSameBases } from '../disk-images.js'
 import { type FileStamp, isSameStamp, stampOf } from '../drives/file-content.js'
 import { detachedDisks } from '../drives/movable.js'
 import { machineError } from '../errors.js'
+import { withConsole } from '../guest/console-transfer.js'
 import { KIND } from '../machine.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -68,7 +69,7 @@ export class OffMachine implements HostedWorkload {
 
   async describe(): Promise<WorkloadManifest> {
     const { id } = this
-    const launch = await this.#site.plan((await readLineage(this.#files))?.machine)
+    const launch = await this.#site.planFor(id, (await readLineage(this.#files))?.machine)
     const { definition } = launch
     const detached = detachedDisks(this.#files, definition)
     if (detached.length > 0) throw cannotMove(id, detached.join('; '))
@@ -82,7 +83,7 @@ export class OffMachine implements HostedWorkload {
       files.push({ name, path, lengthBytes: size, stamp })
       roomBytes += Math.min(size, blocks * 512)
     }
-    for (const [index, { base }] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index), base, id)
+    for (const [index, { base, role }] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index, role), base, id)
     this.#cargo = { definition, files }
     const pages = files.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0)
     const requires = {
@@ -101,7 +102,7 @@ export class OffMachine implements HostedWorkload {
     if (cargo === undefined) throw new Error('a machine that is off must be described before it is exported')
     const digest = createTransferDigest(await loadHash())
     try {
-      for await (const chunk of this.#read(cargo)) {
+      for await (const chunk of withConsole(this.#read(cargo), this.#files.directory)) {
         digest.add(chunk)
         yield chunk
         signal.throwIfAborted()

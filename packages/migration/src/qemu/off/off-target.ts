@@ -9,6 +9,9 @@ import type { MachineDefinition } from '../definition.js'
 import { requireSameBases } from '../disk-images.js'
 import { inspectOldCopy } from '../drives/old-copy.js'
 import { differs, machineError } from '../errors.js'
+import { ConsoleHistory, HISTORY_BYTES } from '../guest/console-history.js'
+import { consoleReceiver } from '../guest/console-transfer.js'
+import { asSent } from '../guest/kept-settings.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { requireSameDefinition, requireSameMedia } from '../requirements.js'
@@ -102,8 +105,9 @@ export class OffTarget implements HostingTarget {
   }
 
   async #prepare({ requires, workload: id }: WorkloadManifest): Promise<void> {
-    const launch = await this.#site.plan(requires['definition'])
-    const { definition } = launch
+    const planned = await this.#site.plan(requires['definition'])
+    const definition = asSent(planned.definition, requires)
+    const launch = { ...planned, definition }
     await requireSameDefinition(definition, requires)
     const listed = v.safeParse(Files, requires['files'])
     if (!listed.success) throw invalid('its list of files is malformed')
@@ -133,8 +137,10 @@ export class OffTarget implements HostingTarget {
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
     const digest = createTransferDigest(await loadHash())
     let theirs: Digest | undefined
+    const takeConsole = consoleReceiver(this.#staging)
     for await (const chunk of chunks) {
       digest.add(chunk)
+      takeConsole(chunk)
       if (chunk.kind === 'pages') await this.#write(chunk)
       if (chunk.kind === 'final') theirs = chunk.digest
     }
@@ -167,8 +173,8 @@ export class OffTarget implements HostingTarget {
     const [files, definition, { id }] = [this.#files, this.#definition, this.#lineage]
     if (definition === undefined || this.#nextPage !== this.#parts.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0))
       throw invalid('its pages are not those of its files')
-    for (const [index, { base }] of definition.disks.entries()) {
-      const part = this.#parts.find(({ path }) => path === files.disk(index))
+    for (const [index, { base, role }] of definition.disks.entries()) {
+      const part = this.#parts.find(({ path }) => path === files.disk(index, role))
       if (part !== undefined) await adoptDisk(part.staged, base, id)
     }
     await this.sync()
@@ -182,6 +188,7 @@ export class OffTarget implements HostingTarget {
     await writeLineage(files, this.#lineage)
     for (const { path, staged } of this.#parts) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
     await requireSameBases(files, definition)
+    new ConsoleHistory(files.directory).take(new ConsoleHistory(this.#staging).read(undefined, HISTORY_BYTES), true)
     await syncDirectory(files.directory)
     await files.writeMark({ disks: 'arrived', run })
   }

@@ -145,8 +145,8 @@ export class HandOvers {
     const [former, { awayAt, open }] = [declared.get(spec.name), handOvers.get(spec.name) ?? NO_RECORD]
     this.#requireAdmitted(attempt, papers)
     if (open !== undefined) throw handOverRefusal(`another hand-over of ${spec.name} is not settled yet`)
-    if (isNamesake(handOvers.get(spec.name) ?? NO_RECORD, papers.identity))
-      throw handOverRefusal(`the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}`)
+    if (isNamesake(handOvers.get(spec.name) ?? NO_RECORD, attempt.cluster, papers.identity))
+      throw handOverRefusal(`the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}; dwcp delete there frees it`)
     const isBack = awayAt !== undefined && !former?.isDeleted
     // One of several workloads of a spec comes back under that spec.
     if (isBack && former?.spec.count !== undefined) return []

@@ -88,8 +88,9 @@ export function forgetting(workload: string, record: HandOverRecord | undefined,
 }
 
 /** Whether an arriving workload is another than the one that has left under its name. Between earlier versions, that cannot be told. */
-export function isNamesake({ awayAt, guestOf, identity }: HandOverRecord, arriving: string | undefined): boolean {
-  if (awayAt === undefined || arriving === undefined) return false
+export function isNamesake({ awayAt, guestOf, identity }: HandOverRecord, from: string, arriving: string | undefined): boolean {
+  // A guest that has left holds its name against all but the cluster that sent it, whose quota a later one counts against too.
+  if (awayAt === undefined || arriving === undefined || from === guestOf) return false
   // Only its home gives a workload an identity, so one that has left home without any comes back without.
   return identity === undefined ? guestOf === undefined : identity !== arriving
 }

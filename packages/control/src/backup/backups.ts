@@ -171,7 +171,9 @@ export class Backups {
             const workloads = await (workload === undefined || as === undefined
               ? restoreCluster(this.#parts, backup, options)
               : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
-            return { ...reportOf(backup.manifest, place), workloads }
+            const flags = Object.entries((workload === undefined && backup.manifest.flags) || {}).map((flag) => flag.join('='))
+            const note = `the fleet has the flags of the backup: ${flags.join(', ')}`
+            return { ...reportOf(backup.manifest, place), workloads, ...(flags.length > 0 && { note }) }
           })
         },
       }),

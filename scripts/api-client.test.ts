@@ -21,6 +21,8 @@ function typeOf(schema: JsonSchema | boolean | undefined): string {
   const { additionalProperties, anyOf = schema.oneOf, description = '', items, properties = {}, required = [], type = 'unknown' } = schema
   const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const])
   if (values) return values.map((one) => JSON.stringify(one)).join(' | ')
+  // Released programs pass any record as a spec.
+  if (description === 'Spec') return 'Record<string, unknown>'
   if (anyOf) return anyOf.map(typeOf).join(' | ')
   if (type === 'array') return `ReadonlyArray<${typeOf(Array.isArray(items) ? undefined : items)}>`
   if (type !== 'object') return [type].flat().join(' | ').replace('integer', 'number')

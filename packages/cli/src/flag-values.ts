@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { readAddress } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
-import type { Address } from '@dwcp/interface'
+import { type Address, readCores } from '@dwcp/interface'
 import { usageError } from './errors.js'
 import { parseBytes } from './units.js'
 
@@ -27,9 +27,10 @@ export function parseResources(text: string, flag: string): Partial<NodeResource
   const wrong = (): Error => usageError(`${flag} ${text}: write the cores, the memory or both, such as cpu=0.5,memory=256MiB`)
   if (!text.includes('=')) throw wrong()
   const { cpu, memory, ...others } = parsePairs(text, flag)
-  if (Object.keys(others).length > 0 || (cpu !== undefined && !/^\d{1,9}(\.\d+)?$/.test(cpu))) throw wrong()
+  const cores = readCores(cpu ?? '0')
+  if (Object.keys(others).length > 0 || cores === undefined || cores >= 1e9) throw wrong()
   return {
-    ...(cpu === undefined ? {} : { cpuMilli: Math.round(1000 * Number(cpu)) }),
+    ...(cpu === undefined ? {} : { cpuMilli: Math.round(1000 * cores) }),
     ...(memory === undefined ? {} : { memoryBytes: parseBytes(memory, flag) }),
   }
 }

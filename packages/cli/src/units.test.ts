@@ -39,7 +39,7 @@ describe('parseBytes', () => {
     expect(parseBytes('1.5GiB', '--bytes')).toBe(1.5 * 2 ** 30)
   })
 
-  test.each(['', '-1', '1G', '1gib', 'MiB', '1e9', '0x10', '1 2', '999999999999GiB', '1MiB/s', 'constructor', '1constructor'])(
+  test.each(['', '-1', '1G', '512m', '10Mb', 'MiB', '1e9', '0x10', '1 2', '999999999999GiB', '1MiB/s', 'constructor', '1constructor'])(
     'refuses %j with the name of the option and an example',
     (text) => {
       expect(() => parseBytes(text, '--bytes')).toThrow(

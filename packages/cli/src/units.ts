@@ -1,20 +1,11 @@
+import { readBytes, readDuration } from '@dwcp/interface'
 import { usageError } from './errors.js'
 
-const BYTE_UNITS: Readonly<Record<string, number>> = {
-  B: 1,
-  kB: 1e3,
-  MB: 1e6,
-  GB: 1e9,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
-}
 const BIT_UNITS: Readonly<Record<string, number>> = { bit: 1, k: 1e3, kbit: 1e3, m: 1e6, mbit: 1e6, g: 1e9, gbit: 1e9 }
-const TIME_UNITS_MS: Readonly<Record<string, number>> = { us: 1e-3, ms: 1, s: 1e3, min: 60e3, h: 3600e3, d: 86_400e3 }
 const BINARY_STEPS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
 
 /**
- * Reads an amount of bytes: `64MiB`, `1GiB`, `10MB` (decimal), `4096` or `4096B`.
+ * Reads an amount of bytes: `64MiB`, `1Gi`, `10MB` (decimal), `4096` or `4096B`.
  *
  * @param name - The option that the amount belongs to, such as `--bytes`. Error messages begin with it.
  * @returns a whole number of bytes, at least 0.
@@ -22,7 +13,7 @@ const BINARY_STEPS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const
  * @public
  */
 export function parseBytes(text: string, name: string): number {
-  return Math.round(amount(text, name, BYTE_UNITS, 'B', 'an amount of bytes such as 64MiB, 1GiB or 4096'))
+  return Math.round(readBytes(text) ?? refuse(text, name, 'an amount of bytes such as 64MiB, 1Gi, 10MB or 4096'))
 }
 
 /**
@@ -33,7 +24,7 @@ export function parseBytes(text: string, name: string): number {
  * @public
  */
 export function parseByteRate(text: string, name: string): number {
-  return amount(text.replace(/\/s$/, ''), name, BYTE_UNITS, 'B', 'a rate such as 20MiB/s')
+  return readBytes(text.replace(/\/s$/, '')) ?? refuse(text, name, 'a rate such as 20MiB/s')
 }
 
 /**
@@ -46,19 +37,19 @@ export function parseByteRate(text: string, name: string): number {
 export function parseBitRate(text: string, name: string): number {
   const what = 'a rate in bits above 0, such as 500mbit or 1gbit'
   const value = amount(text.replace(/\/s$/, '').toLowerCase(), name, BIT_UNITS, 'bit', what)
-  if (value === 0) throw unreadable(text, name, what)
+  if (value === 0) refuse(text, name, what)
   return value
 }
 
 /**
- * Reads a duration: `100ms`, `1.5s`, `2min`, `12h`, `7d`. The unit must be there.
+ * Reads a duration: `100ms`, `1.5s`, `2min` or `2m`, `1h30m`, `7d`. The unit must be there.
  *
  * @returns milliseconds, at least 0.
  * @throws `ERR_CLI_USAGE`
  * @public
  */
 export function parseDuration(text: string, name: string): number {
-  return amount(text, name, TIME_UNITS_MS, undefined, 'a duration such as 100ms, 1.5s, 2min, 12h or 7d')
+  return readDuration(text) ?? refuse(text, name, 'a duration such as 100ms, 1.5s, 2min, 1h30m or 7d')
 }
 
 /**
@@ -70,7 +61,7 @@ export function parseDuration(text: string, name: string): number {
  */
 export function parseRatio(text: string, name: string): number {
   const value = amount(text, name, { '%': 0.01, '': 1 }, '', 'a share below 100%, such as 0.1% or 0.001')
-  if (value >= 1) throw unreadable(text, name, 'a share below 100%, such as 0.1% or 0.001')
+  if (value >= 1) refuse(text, name, 'a share below 100%, such as 0.1% or 0.001')
   return value
 }
 
@@ -78,7 +69,7 @@ export function parseRatio(text: string, name: string): number {
 export function wholeNumber(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string, name: string) => number {
   return (text, name) => {
     if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
-    throw unreadable(text, name, `a whole number from ${min} to ${max}`)
+    return refuse(text, name, `a whole number from ${min} to ${max}`)
   }
 }
 
@@ -122,16 +113,16 @@ function threeDigits(value: number): string {
   return value.toFixed(size >= 99.95 || Number.isInteger(value) ? 0 : size >= 9.995 ? 1 : 2)
 }
 
-function amount(text: string, name: string, units: Readonly<Record<string, number>>, without: string | undefined, what: string): number {
+function amount(text: string, name: string, units: Readonly<Record<string, number>>, without: string, what: string): number {
   const [, number, unit] = /^(\d{1,15}(?:\.\d{1,9})?)\s?([A-Za-z%]*)$/.exec(text) ?? []
   const unitName = unit === '' ? without : unit
   const factor = unitName !== undefined && Object.hasOwn(units, unitName) ? units[unitName] : undefined
-  if (number === undefined || factor === undefined) throw unreadable(text, name, what)
+  if (number === undefined || factor === undefined) refuse(text, name, what)
   const value = Number(number) * factor
-  if (value > Number.MAX_SAFE_INTEGER) throw unreadable(text, name, what)
+  if (value > Number.MAX_SAFE_INTEGER) refuse(text, name, what)
   return value
 }
 
-function unreadable(text: string, name: string, what: string): Error {
-  return usageError(`${name} ${text}: write ${what}`)
+function refuse(text: string, name: string, what: string): never {
+  throw usageError(`${name} ${text}: write ${what}`)
 }

@@ -84,6 +84,7 @@ export class ControlClient {
   async delete(name: string, options: DeleteOptions = {}): Promise<void> {
     checkString('name', name)
     checkOptions(options)
+    if ('dryRun' in options && options.dryRun) throw new TypeError('delete has no option dryRun: call the operation spec.delete with it')
     const { kind = 'workload', signal } = options
     const { stays } = await this.#call<{ readonly stays?: string }>('spec.delete', { kind, name }, { signal })
     if (stays !== undefined) options.onStays?.(stays)

@@ -41,7 +41,7 @@ test.for<[string, string]>([
   [`${CART}replica: 2\n`, ':4: "replica" is unknown: did you mean "replicas"?'],
   [`${CART}demand:\n  cpu: 1\n  memroy: 1GiB\n`, ':6: "demand.memroy" is unknown: did you mean "memory"?'],
   [`${CART}demand: { memory: 256 }`, ':4: "demand.memory" must be an amount such as 256MiB or 2GiB, but is 256'],
-  [`${CART}demand: { cpu: 500m }`, ':4: "demand.cpu" must be a number of cores'],
+  [`${CART}demand: { cpu: 500M }`, ':4: "demand.cpu" must be a number of cores'],
   [`${CART}demand: [1]`, ':4: "demand" must be a mapping with the keys cpu, memory'],
   [`${CART}durable: yes`, ':4: "durable" must be true or false, but is "yes"'],
   [`${CART}replicas:`, ':4: "replicas" must be a whole number from 0 to 8, but is empty'],

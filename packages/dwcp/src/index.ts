@@ -323,6 +323,7 @@ export {
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export { allowedHosts } from './programs/allowed-hosts.js'
+export type { EffectUse } from './programs/effect-uses.js'
 export type {
   EffectContext,
   EffectOptions,

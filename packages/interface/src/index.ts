@@ -1,3 +1,4 @@
+export { readBytes, readCores, readDuration } from './amounts.js'
 export { decodeBounded } from './bounded-msgpack.js'
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'

@@ -19,6 +19,7 @@ import { Lease, type LeaseOptions } from './lease.js'
 import { firstInLine, type Lock, type LockOptions, queueUp } from './lock.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
 import type { Selection } from './selection.js'
+import { SnapshotReader } from './snapshot.js'
 import type { KvChanges } from './watch.js'
 
 /** Which store to open, and with which roles. */
@@ -187,16 +188,23 @@ export class Kv implements AsyncDisposable {
 
   /**
    * Replaces the whole store by a backup, in one new revision. Watchers get `ERR_KV_COMPACTED`. The backup's pieces may have any length.
+   * With `dryRun` it only checks the backup.
    *
    * @throws `ERR_KV_MALFORMED` if the backup is damaged. Then nothing has changed.
    */
-  async restore(backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, options: Signalled = {}): Promise<void> {
+  async restore(
+    backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    options: Signalled & { readonly dryRun?: boolean } = {},
+  ): Promise<void> {
     checkIterable('backup', backup)
     checkOptions(options)
     const id = crypto.randomUUID()
     const check = new BackupCheck()
+    // A dry run reads here what the members would.
+    const reader = options.dryRun ? new SnapshotReader() : undefined
     let part = 0
     const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
+      if (reader !== undefined) return
       await this.#engine.submit({ kind: 'restore', id, part, isLast, bytes }, this.#roles, options.signal)
       part += 1
     }
@@ -204,9 +212,11 @@ export class Kv implements AsyncDisposable {
       for await (const bytes of backup) {
         checkBytes('each piece of a backup', bytes)
         check.push(bytes)
+        reader?.push(bytes)
         for (let at = 0; at < bytes.length; at += PIECE_BYTES) await send(bytes.subarray(at, at + PIECE_BYTES), false)
       }
       check.finish()
+      reader?.finish()
     } catch (error) {
       // This makes all members drop the parts that were sent. Otherwise they would keep them until the next restore.
       part = 0

@@ -1,4 +1,4 @@
-import { nearestWord } from '@dwcp/base'
+import { similarWord } from '@dwcp/base'
 import type { FlagsOfNode, FleetFlags } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith, isUnknownOperation } from '../control/call.js'
@@ -81,8 +81,9 @@ async function changesOf(pairs: readonly (readonly [string, unknown])[]): Promis
   const names = Object.keys((await import('@dwcp/core')).FLAG_DEFAULTS)
   const nameOf = (given: string): string => {
     const name = names.find((one) => one.toLowerCase() === given.toLowerCase())
-    const like = names.find((one) => one.toLowerCase().includes(given.toLowerCase()))
-    if (name === undefined) throw usageError(`there is no flag "${given}"; did you mean "${like ?? nearestWord(given, names)}"?`)
+    const like = names.find((one) => one.toLowerCase().includes(given.toLowerCase())) ?? similarWord(given, names)
+    const hint = like === undefined ? `the flags are ${names.join(', ')}` : `did you mean "${like}"?`
+    if (name === undefined) throw usageError(`there is no flag "${given}"; ${hint}`)
     return name
   }
   return Object.fromEntries(pairs.map(([given, value]) => [nameOf(given), value]))

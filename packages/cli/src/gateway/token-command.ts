@@ -3,6 +3,7 @@ import type { Role } from '@dwcp/core'
 import { Option } from 'commander'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { addMemberFlags, type MemberFlags, withQuestions } from '../group/members.js'
 import { printNotice } from '../output.js'
 import { formatTable } from '../table.js'
@@ -58,8 +59,10 @@ export function addTokenCommand(program: Command): void {
   addMemberFlags(token.command('revoke'))
     .description('Makes a token invalid. Its open streams end within ten seconds.')
     .argument('<name>')
-    .action((name: string, flags: MemberFlags) =>
+    .dryRun()
+    .action((name: string, { dryRun, ...flags }: MemberFlags & DryRunFlags) =>
       withQuestions(flags, async (question, output) => {
+        if (dryRun) return printDryRun(await question('token.revoke', { name, dryRun }), output)
         await question('token.revoke', { name })
         output.tell(`${name} is revoked`, { name })
       }),

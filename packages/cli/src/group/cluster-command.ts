@@ -6,6 +6,7 @@ import { Argument } from 'commander'
 import type { Command } from '../command.js'
 import { hasFields } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor, printNotice } from '../output.js'
@@ -39,6 +40,7 @@ export function addClusterCommand(program: Command): void {
     )
     .argument('<name>')
     .option('--force', 'also if the node has a virtual machine, or the only copy of a durable workload, which it deletes if it comes back')
+    .dryRun()
     .action((name: string, { force, ...flags }: MemberFlags & { readonly force?: boolean }) => {
       const args = { node: checkNodeId(name), ...(force && { force }) }
       return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
@@ -54,6 +56,7 @@ export function addClusterCommand(program: Command): void {
   addMemberFlags(cluster.command('restore'), BACKUP_TIMEOUT_MS)
     .description('Replaces the whole content of the key-value store by a backup, for all members at once.')
     .argument('<file>')
+    .dryRun()
     .action((name: string, flags: MemberFlags) => {
       const file = resolve(name)
       return runOperation('kv.restore', { file }, flags, `the store is as it was in ${file}`)
@@ -61,11 +64,18 @@ export function addClusterCommand(program: Command): void {
 }
 
 /** Runs an operation. A person then sees the text `done`, and a program gets the arguments back. */
-async function runOperation(op: string, args: ControlArguments, flags: MemberFlags, ...done: readonly string[]): Promise<void> {
+async function runOperation(
+  op: string,
+  given: ControlArguments,
+  flags: MemberFlags & DryRunFlags,
+  ...done: readonly string[]
+): Promise<void> {
   using signal = listenForInterruption()
   const options = { signal, timeout: flags.timeout }
+  const args = flags.dryRun ? { ...given, dryRun: true } : given
   const isFar = 'file' in args && flags.dir.some(isApi)
-  await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
+  const answer = await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
+  if (flags.dryRun) return printDryRun(answer, outputFor(flags.json))
   outputFor(flags.json).tell(done, { ...args, done: true })
 }
 
@@ -84,6 +94,7 @@ function addChangeCommands(cluster: Command): void {
     .description('Removes members, even if they do not run any more.')
     .argument('<names...>')
     .option('--force', 'also if they run workloads, or have the only copy of a durable one')
+    .dryRun()
     .action((names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) =>
       changeMembers({ remove: names.map(checkNodeId), ...(force && { force }) }, flags, `${names.join(', ')} removed`),
     )
@@ -101,7 +112,8 @@ const addChangeFlags = (command: Command): Command =>
       'under PBFT, sign the order with this private key (PEM) (default: a key of this user that the group follows)',
     )
 
-async function changeMembers(args: ControlArguments, flags: ChangeFlags, done: string): Promise<void> {
+async function changeMembers(args: ControlArguments, flags: ChangeFlags & DryRunFlags, done: string): Promise<void> {
+  if (flags.dryRun) return runOperation('group.reconfigure', args, flags)
   await change('group.reconfigure', args, flags)
   outputFor(flags.json).tell(done, { ...args, done: true })
 }
@@ -142,13 +154,13 @@ async function change(op: string, args: ControlArguments, flags: ChangeFlags): P
 async function carryBackup(
   member: ReachedMember,
   op: string,
-  { file, force }: ControlArguments,
+  { dryRun, file, force }: ControlArguments,
   options: { readonly signal: AbortSignal; readonly timeout: number },
 ): Promise<unknown> {
   if (op === 'kv.restore') {
     const refuse = (message: string): Error => usageError(`${message} of --api: restore it on a member's machine`)
     const bytes = await readFileLimited(String(file), { maxBytes: MAX_UPLOAD_BYTES, refuse })
-    return ask(member, 'kv.import', { bytes: bytes.toString('base64') }, options)
+    return ask(member, 'kv.import', { bytes: bytes.toString('base64'), dryRun }, options)
   }
   async function* download(): AsyncIterable<Uint8Array> {
     const parts = new PassThrough()

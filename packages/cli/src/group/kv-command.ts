@@ -2,6 +2,7 @@ import { isRecord } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { cliError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag } from '../node/node-flags.js'
@@ -60,8 +61,10 @@ export function addKvCommand(program: Command): void {
   withPrefix(kv.command('del'))
     .description('Deletes a key.')
     .argument('<key>')
-    .action((key: string, flags: KeyFlags) =>
+    .dryRun()
+    .action((key: string, { dryRun, ...flags }: KeyFlags & DryRunFlags) =>
       withQuestions(flags, async (question, output) => {
+        if (dryRun) return printDryRun(await question('kv.delete', { ...selectionOf(key, flags), dryRun }), output)
         const deleted = numberIn(await question('kv.delete', selectionOf(key, flags)), 'deleted')
         output.tell(`${deleted} deleted`, { deleted })
       }),
@@ -190,9 +193,11 @@ function numberIn(answer: unknown, name: string): number {
 function addStoreCommands(kv: Command): void {
   addMemberFlags(kv.command('compact'))
     .description('Frees space by removing all old values. Watches and reads of earlier revisions then fail.')
-    .action((flags: MemberFlags) =>
+    .dryRun()
+    .action(({ dryRun, ...flags }: MemberFlags & DryRunFlags) =>
       withQuestions(flags, async (question, output) => {
         const before = statusIn(await question('kv.settings', {}))
+        if (dryRun) return printDryRun(await question('kv.compact', { revision: before.revision, dryRun }), output)
         const status = statusIn(await question('kv.compact', { revision: before.revision }))
         output.tell(`${usageText(status)}; ${formatBytes(Math.max(before.storeBytes - status.storeBytes, 0))} were freed`, status)
       }),

@@ -10,8 +10,9 @@ import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-
 import { noNode, reachNodes } from '../state-directory.js'
 import { bytesRecord, bytesText } from '../text-of-bytes.js'
 import { formatDuration, parseDuration } from '../units.js'
+import { hasSecurityFlags, notedSecurity } from './client-security.js'
 import { parseApiUrl } from './node-flags.js'
-import { statusOf } from './running-node.js'
+import { type NodeStatus, statusOf } from './running-node.js'
 
 interface CallFlags extends ClientFlags, Pick<FeedOptions, 'from'> {
   readonly object?: string
@@ -57,7 +58,7 @@ export function addClientCommands(program: Command): void {
         output.value(text)
         if (output.json) output.record({ workload, object, ...more, [name]: JSON.parse(text) })
       }
-      await using client = await connect(flags)
+      await using client = await connect(workload, flags)
       const target = { workload, object }
       if (!follow) return print(await client.programs.call(target, member, args, { signal, timeoutMs }).catch(withHint), 'result', {})
       const options = { signal, timeoutMs, ...withoutUndefined({ from }) }
@@ -65,7 +66,7 @@ export function addClientCommands(program: Command): void {
         for await (const { position, event } of client.programs.follow(target, member, options))
           print(event, 'value', { event: 'feed', position })
       } catch (error) {
-        if (!signal.aborted) throw error
+        if (!signal.aborted) withHint(error)
       }
     })
   addClientFlags(program.command('request'))
@@ -81,8 +82,8 @@ export function addClientCommands(program: Command): void {
     .action(async (workload: string, text: string | undefined, flags: RequestFlags, { output }: Command) => {
       using signal = listenForInterruption()
       const payload = readPayload(text, flags.hex)
-      await using client = await connect(flags)
-      const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout })
+      await using client = await connect(workload, flags)
+      const answer = await client.request(workload, payload, { signal, timeoutMs: flags.timeout }).catch(withHint)
       const bytes = Buffer.from(answer.payload)
       if (flags.raw) return void process.stdout.write(bytes)
       output.value(bytesText(bytes))
@@ -93,6 +94,10 @@ export function addClientCommands(program: Command): void {
 }
 
 function withHint(error: unknown): never {
+  if (isDwcpError(error, 'ERR_AMST_SECURITY_MISMATCH'))
+    throw new DwcpError(error.code, `${error.message} (a node with TLS needs --identity, or --tls-key, --tls-cert and --tls-ca)`, {
+      cause: error,
+    })
   if (!isDwcpError(error, 'ERR_PROGRAM_NO_MEMBER')) throw error
   throw new DwcpError(error.code, `${error.message} (a feed needs --follow)`, { cause: error })
 }
@@ -134,21 +139,23 @@ function addClientFlags(command: Command): Command {
     .json()
 }
 
-async function connect(flags: ClientFlags): Promise<WorkloadCaller> {
+async function connect(workload: string, flags: ClientFlags): Promise<WorkloadCaller> {
   if (flags.api !== undefined) return (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
-  const nodes = flags.nodes?.split(',') ?? (await ownAddresses(flags.dir ?? []))
+  const { nodes, security } =
+    flags.nodes === undefined ? await ownNodes(workload, flags.dir ?? []) : { nodes: flags.nodes.split(','), security: {} }
   for (const node of nodes) parseAddress(node, '--nodes')
   const { connectClient } = await import('@dwcp/core')
-  return connectClient({ nodes, ...(await readSecurity(flags)) })
+  return connectClient({ nodes, ...(await readSecurity(hasSecurityFlags(flags) ? flags : { ...security, ...flags })) })
 }
 
-async function ownAddresses(directories: readonly string[]): Promise<readonly string[]> {
-  const nodes = await reachNodes(directories)
-  if (nodes.length === 0) throw noNode('say where to ask, with --dir or --nodes host:port')
-  const addresses: string[] = []
-  for (const node of nodes) {
-    addresses.push(writeAddress((await statusOf(node)).address))
+/** The addresses of this user's nodes, and the security flags of the one that knows the workload, or else of the first. */
+async function ownNodes(workload: string, directories: readonly string[]): Promise<{ nodes: readonly string[]; security: SecurityFlags }> {
+  const found: (NodeStatus & { readonly directory: string })[] = []
+  for (const node of await reachNodes(directories)) {
+    found.push({ ...(await statusOf(node)), directory: node.directory })
     node.caller.close()
   }
-  return addresses
+  const chosen = found.find(({ workloads }) => workloads.some(({ id, state }) => id === workload && state !== 'ended')) ?? found[0]
+  if (chosen === undefined) throw noNode('say where to ask, with --dir or --nodes host:port')
+  return { nodes: found.map(({ address }) => writeAddress(address)), security: await notedSecurity(chosen.directory, chosen.pid) }
 }

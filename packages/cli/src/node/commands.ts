@@ -168,6 +168,7 @@ export async function startForeground(flags: NodeFlags, preferredPort: number, p
     fleet: withoutUndefined({ join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, rights, cluster }),
     mode: flags.mode,
     security,
+    securityFlags: flags,
     ...(await readGateways(flags, program && (program.id ?? defaultName(program.source)))),
     output,
     logLevel: flags.logLevel,

@@ -7,6 +7,8 @@ import { asUsageError } from '../errors.js'
 import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
+import { type SecurityFlags } from '../security-flags.js'
+import { noteSecurity } from './client-security.js'
 import { showDrain } from './drain-command.js'
 import { logChanges, watchGroup } from './log-changes.js'
 import { createNodeLog, type LogLevel, stamped } from './node-log.js'
@@ -20,6 +22,8 @@ interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
 }
 
 export interface ForegroundOptions extends ServiceOptions {
+  /** The flags that `security` was read from. */
+  readonly securityFlags?: SecurityFlags
   readonly id: string
   /** The address to listen on. By default the node chooses the host, and takes `preferredPort`, or any free port if that one is taken. */
   readonly listen?: Address
@@ -119,7 +123,7 @@ async function startListening(options: ForegroundOptions, hooks: Pick<NodeOption
       ...withoutUndefined({ flags, group, membership }),
       ...options.fleet,
       ...security,
-    }).catch(asUsageError)
+    }).then((node) => noteSecurity(directory, options.securityFlags ?? {}).then(() => node), asUsageError)
   if (listen !== undefined) return start(listen)
   try {
     return await start({ port: preferredPort })

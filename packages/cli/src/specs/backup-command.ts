@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline/promises'
 import type { BackupReport } from '@dwcp/control'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { cliError, usageError } from '../errors.js'
 import { parsePath } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
@@ -12,7 +13,7 @@ import { formatTable } from '../table.js'
 import { formatBytes, wholeNumber } from '../units.js'
 import { addControlFlags, withControl } from './reach-control.js'
 
-interface BackupFlags extends DirectoryFlags {
+interface BackupFlags extends DirectoryFlags, DryRunFlags {
   readonly to?: string
   readonly from?: string
   readonly at?: string
@@ -55,6 +56,7 @@ export function addBackupCommand(program: Command): void {
     .parsed('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber(1, 999_999))
     .option('--tenant <name>', "take only this tenant's data")
     .option('--jurisdiction <name>', 'where the place is, for rules of residence')
+    .dryRun()
     .action((flags: BackupFlags) =>
       report('backup.run', flags, (one) => `wrote ${one.id} to ${one.place}: ${contentOf(one)}, ${formatBytes(one.storedBytes)} added`),
     )
@@ -125,6 +127,7 @@ function report(
   text: (report: BackupReport) => string,
 ): Promise<void> {
   return callWithPlace(operation, flags, (answer, output) => {
+    if (flags.dryRun) return printDryRun(answer, output)
     const one = answerWith<BackupReport>(answer, 'id', 'workloads', 'leftOut')
     output.line(`${output.palette.green('✓')} ${text(one)}`)
     if (flags.workload === undefined) for (const what of one.leftOut) output.line(output.palette.yellow(`left out: ${what}`))

@@ -1,6 +1,7 @@
 import type { PeerCard, PeerStatus } from '@dwcp/federation'
 import type { Command } from '../command.js'
 import { answerWith, isUnknownOperation } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { usageError } from '../errors.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
@@ -30,8 +31,9 @@ export function addPeerCommand(program: Command): void {
     .description(
       'Lets a paused workload go on that was offered to a cluster which is lost for good. Delete the card of that cluster first. If it runs the workload after all, both do.',
     )
-    .action((workload: string, flags: DirectoryFlags) =>
-      ask(flags, 'peer.reclaim', (_answer, output) => printReclaimed(workload, output), { workload }),
+    .dryRun()
+    .action((workload: string, { dryRun, ...flags }: DirectoryFlags & DryRunFlags) =>
+      ask(flags, 'peer.reclaim', dryRun ? printDryRun : (_answer, output) => printReclaimed(workload, output), { workload, dryRun }),
     )
 }
 

@@ -2,6 +2,7 @@ import { LinkedAbort } from '@dwcp/base'
 import type { AuditRecord, ControlClient, SpecStatus } from '@dwcp/control'
 import { systemClock } from '@dwcp/interface'
 import type { Command } from '../command.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
@@ -40,9 +41,11 @@ export function addSpecCommands(program: Command): void {
     .description('Deletes a spec. The loop ends the workloads that it declares, and deletes their state.')
     .argument('<name>', 'the name of the spec')
     .option('--kind <kind>', 'the kind of the spec, such as node or backup', 'workload')
-    .action((name: string, flags: WaitFlags & { readonly kind: string }) =>
-      withControl(flags, async (control, output) => {
-        const { kind, wait = false } = flags
+    .dryRun()
+    .action((name: string, flags: WaitFlags & DryRunFlags & { readonly kind: string }) =>
+      withControl(flags, async (control, output, caller) => {
+        const { dryRun, kind, wait = false } = flags
+        if (dryRun) return printDryRun(await caller.call('spec.delete', { kind, name, dryRun }), output)
         let stays: string | undefined
         await control.delete(name, { kind, onStays: (what) => (stays = what) })
         if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)

@@ -4,6 +4,7 @@ import { isDwcpError, systemClock } from '@dwcp/interface'
 import { Argument } from 'commander'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { cliError, usageError } from '../errors.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
@@ -56,6 +57,7 @@ export function addStateCommand(program: Command): void {
   strong('get <map> <key>', 'Prints a value: a text as it is, and anything else as JSON.').action(get)
   strong('delete <map> <key>', 'Deletes a key, and waits until other nodes know that.')
     .alias('del')
+    .dryRun()
     .action((map: string, key: string, flags: StateFlags) => write({ map, key }, flags))
   strong('list [map]', 'Prints the keys and values of a map, or the names of all maps.').action(list)
   plain('watch <map>', 'Prints the changes of a map until it is interrupted.').action(async (map: string, flags: StateFlags) => {
@@ -72,7 +74,8 @@ export function addStateCommand(program: Command): void {
     })
 }
 
-async function write({ value, ...place }: ControlArguments, flags: StateFlags): Promise<void> {
+async function write({ value, ...place }: ControlArguments, flags: StateFlags & DryRunFlags): Promise<void> {
+  if (flags.dryRun) return printDryRun(await ask('state.write', { ...place, dryRun: true }, flags), outputFor(flags.json))
   const answer = answerWith<{ consistency: string; copies?: number }>(await ask('state.write', { ...place, value }, flags), 'consistency')
   const { copies } = answer
   const others = copies === 0 ? 'only' : `and ${copies} more`

@@ -19,7 +19,7 @@ import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
 import { startLoneNode } from './stored-keys.js'
-import { takeBackup } from './take.js'
+import { previewBackup, takeBackup } from './take.js'
 
 /** What a backup holds. */
 export interface BackupReport {
@@ -98,14 +98,11 @@ export class Backups {
         ...local,
         args: v.object({ to: Text, tenant: Tenant, jurisdiction: Text, passphraseFile: Text, keep: v.optional(Count), environment }),
         result: Report,
-        handle: async ({ to, ...order }, call) => {
-          if (to !== undefined) return this.#run(to, order, callerOf(call))
-          const spec = await this.#onlySpec(order.tenant, call.signal)
-          if (spec === undefined) throw backupError('no single spec says where the backup is to go: give --to')
-          if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
-            throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`)
-          return this.#run(spec.to, { ...spec, ...withoutUndefined(order), spec }, callerOf(call))
+        preview: async (args, { signal }) => {
+          const [to, order] = await this.#completed(args, signal)
+          return previewBackup(this.#parts, this.#place(to, order, signal), { ...order, signal, schedule: order.spec?.name })
         },
+        handle: async (args, call) => this.#run(...(await this.#completed(args, call.signal)), callerOf(call)),
       }),
 
       'backup.list': defineOperation({
@@ -209,6 +206,16 @@ export class Backups {
       await sleepUntilAborted(store.clock, TICK_MS, store.closing)
     }
     await this.#turns.idle()
+  }
+
+  /** The place and the order of a backup. Without a place, the only backup spec gives what the order lacks. */
+  async #completed({ to, ...order }: Order & { readonly to?: string | undefined }, signal: AbortSignal): Promise<[string, Order]> {
+    if (to !== undefined) return [to, order]
+    const spec = await this.#onlySpec(order.tenant, signal)
+    if (spec === undefined) throw backupError('no single spec says where the backup is to go: give --to')
+    if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
+      throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`)
+    return [spec.to, { ...spec, ...withoutUndefined(order), spec }]
   }
 
   #run(to: string, order: Order, caller: Caller): Promise<BackupReport> {

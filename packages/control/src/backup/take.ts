@@ -45,8 +45,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const foreign = earlier.find(({ id }) => tenantOf(id) !== tenant)
   if (foreign !== undefined)
     throw backupError(`${place.name} has the backups of ${tenantOf(foreign.id) ?? 'a whole cluster'}: choose another place`)
-  const specs = [...(schedule ? [`specs/backup/${schedule}`] : []), ...(tenant ? [`specs/tenant/${tenant}`] : [])]
-  const origin = await originFor(parts, specs, signal)
+  const origin = await originFor(parts, specsOf(options), signal)
   const isOwn = (one: Listed): boolean => one.origin?.series === origin.series
   const last = (place.repository === undefined ? earlier : await listedIn(place.directory)).findLast(isOwn)?.id
   const writer = node.backups.directory + node.id + origin.cluster
@@ -96,8 +95,28 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   return { manifest, foreign: earlier.length - own.length }
 }
 
+/** Says what `takeBackup` would write and delete. */
+export async function previewBackup(parts: Parts, place: Place, options: Omit<TakeOptions, 'onPart'>): Promise<readonly string[]> {
+  const { keep, signal } = options
+  await parts.store.sync(signal)
+  requireResidence(parts, place, options)
+  const written = `a backup would be written to ${place.name}`
+  if (keep === undefined) return [written]
+  const earlier = await place.list()
+  const series = earlier.length === 0 ? undefined : (await originFor(parts, specsOf(options), signal)).series
+  const own = earlier.filter(({ origin }) => origin?.series === series)
+  const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0))
+  return [written, ...unwanted.map(({ id }) => `the backup ${id} would be deleted, unless one that is kept builds on it`)]
+}
+
+/** The keys of the specs that tell one series of backups from another. */
+const specsOf = ({ schedule, tenant }: Pick<TakeOptions, 'schedule' | 'tenant'>): readonly string[] => [
+  ...(schedule ? [`specs/backup/${schedule}`] : []),
+  ...(tenant ? [`specs/tenant/${tenant}`] : []),
+]
+
 /** The data passes through this node's disk, so where that is counts too. */
-function requireResidence({ contents: { rules }, node }: Parts, place: Place, { jurisdiction, tenant }: TakeOptions): void {
+function requireResidence({ contents: { rules }, node }: Parts, place: Place, { jurisdiction, tenant }: Omit<TakeOptions, 'onPart'>): void {
   const why =
     whyNotBackedUpIn(rules, tenant, place.name, jurisdiction) ??
     whyNotBackedUpIn(rules, tenant, `${node.id}, which would write the backup,`, rules.node(node.id)?.jurisdiction)

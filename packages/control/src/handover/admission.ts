@@ -16,6 +16,8 @@ export interface Papers {
   readonly tenant?: string | undefined
   /** The same in all clusters. A workload gets it when it first leaves its home, unless that has an earlier version. */
   readonly identity?: string | undefined
+  /** The hosts and functions that it uses, which the target must allow. An earlier version neither sends nor reads them. */
+  readonly effects?: unknown
 }
 
 const MIB = 2 ** 20
@@ -64,18 +66,18 @@ export async function papersOf(
   const isEnough = memoryBytes <= demandOf(spec).memoryBytes
   const demand = isEnough ? spec.demand : { ...spec.demand, memory: `${Math.ceil(memoryBytes / MIB)}MiB` }
   const { guestOf, identity = guestOf === undefined ? randomUUID() : undefined } = handOvers.get(name) ?? {}
-  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), identity, program }
+  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), identity, effects: node.handOvers.effectsOf(name), program }
 }
 
 /** Checks what another cluster has sent as papers. @throws `ERR_CONTROL_SPEC` */
 export function checkPapers(papers: unknown): Papers {
-  const { identity, spec: given, tenant } = isRecord(papers) ? papers : {}
+  const { effects, identity, spec: given, tenant } = isRecord(papers) ? papers : {}
   const [spec] = checkSpecs([given])
   const isOne = spec?.kind === 'workload' && spec.count === undefined && (spec.shards ?? 1) === 1 && spec.durable !== false
   if (!isOne || typeof spec.program !== 'string') throw handOverRefusal('the spec is not that of one durable program')
   if (identity !== undefined && (typeof identity !== 'string' || identity.length > IDENTITY_LENGTH_MAX))
     throw handOverRefusal(`the identity is no text of up to ${IDENTITY_LENGTH_MAX} characters`)
-  return { spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined, identity }
+  return { spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined, identity, effects }
 }
 
 /** Why this node does not take a workload from a cluster, if the workload has a memory of this size. */
@@ -91,6 +93,8 @@ export function whyNotAdmitted({ contents, node }: Parts, cluster: string, paper
   const place = rules.node(node.id)?.jurisdiction
   if (jurisdictions?.includes(place ?? '') === false)
     return `it is in ${place ?? 'no declared jurisdiction'}, and ${name} must stay in ${jurisdictions.join(' or ')}`
+  const unfit = node.handOvers.whyEffectsFail(name, papers.effects ?? [])
+  if (unfit !== undefined) return unfit
   const guests = [...handOvers].flatMap(([other, { awayAt, guestOf, open }]) => {
     const host = open?.step === 'arriving' ? open.cluster : awayAt === undefined ? guestOf : undefined
     return host === cluster && other !== name && rules.tenantOf(other) === tenant ? (declared.get(other)?.demand ?? []) : []

@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
+import { SpecSchema } from '../specs/describe-specs.js'
 import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
 import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
@@ -10,7 +11,7 @@ import { putPart } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
 import { recordsFor, Status } from './read-status.js'
 import { waitForSpecs } from './wait-for-specs.js'
-import { deleteSpec, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
+import { deleteSpec, previewDeletion, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
 
 const Text = v.pipe(v.string(), v.minLength(1), v.maxLength(256))
 const Maybe = v.optional(v.string())
@@ -18,7 +19,6 @@ const Flag = v.optional(v.boolean())
 const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const Named = { kind: v.string(), name: v.string() }
 const State = { state: v.string(), why: v.string(), node: Maybe }
-const SpecSchema = v.pipe(v.looseObject({}), v.description('Spec'))
 
 /** The operations of the control plane. Those that write record themselves, in the transaction of their change. */
 export function controlOperations(parts: Parts, election: Election): Readonly<Record<string, AddedOperation>> {
@@ -65,6 +65,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       ...deploying,
       args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
       result: v.object({ stays: Maybe }),
+      preview: (args, call) => previewDeletion(parts, args, call),
       handle: (args, call) => deleteSpec(parts, args, call).then((stays) => ({ stays })),
     }),
 
@@ -76,7 +77,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
         specs: v.array(
           v.object({
             ...Named,
-            spec: v.pipe(v.object({}), v.description('Spec')),
+            spec: SpecSchema,
             ...State,
             workloads: v.optional(v.number()),
             running: v.optional(v.number()),

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { nearestWord } from '@dwcp/base'
+import { similarWord } from '@dwcp/base'
 import type { OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
@@ -99,7 +99,7 @@ export async function writeSpecs(
 }
 
 /** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. @returns what stays */
-export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<string | undefined> {
+export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall, isDry = false): Promise<string | undefined> {
   const { audit, contents, store } = parts
   const { signal, tenant } = call
   requireRole(kind, call)
@@ -115,12 +115,27 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
     if (inUse !== undefined) throw refusal([`the tenant ${name} still has ${inUse}: delete that first`])
+    if (isDry) return stays
     const key = specKey({ kind, name })
     const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
     const steps = [step, ...forgotten, ...leftoversOf({ kind, name }), NEW_VERSION]
     if (await audit.apply([entry], steps, { conditions: [unchanged], signal })) return stays
   }
+}
+
+/** Says what `deleteSpec` would do, and refuses what it would. */
+export async function previewDeletion(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<readonly string[]> {
+  const stays = await deleteSpec(parts, { kind, name }, call, true)
+  const spec = parts.contents.spec(kind, name)?.spec
+  const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
+    (one) => (parts.node.ownership.known(one) ?? { ended: '' }).ended === undefined,
+  )
+  return [
+    spec === undefined ? `the hand-over of ${name} would be forgotten` : `the ${kind} spec ${name} would be deleted`,
+    ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted`] : []),
+    ...(stays === undefined ? [] : [stays]),
+  ]
 }
 
 function forgetHandOver({ contents, node }: Parts, name: string): readonly TransactionStep[] {
@@ -136,11 +151,13 @@ export function unknownSpec({ contents, node }: Parts, kind: string | undefined,
   const parent = isOwnName(tenant, name) && contents.declared.get(name)?.spec.name
   const other = specs.find(({ spec }) => spec.name === name)?.spec.kind
   const grant = isOwnName(tenant, name) && node.ownership.known(name)
+  const meant = similarWord(name, names)
   const hints = [
     other && `a ${other} spec has that name (--kind ${other})`,
     parent && `it is one of the workloads of the spec ${parent}`,
     grant && grant.ended === undefined && `the workload of that name was started by hand, on ${grant.owner}`,
-    names.length > 0 && `did you mean "${nearestWord(name, names)}"?`,
+    meant !== undefined && `did you mean "${meant}"?`,
+    names.length > 0 && `there ${names.length > 1 ? 'are' : 'is'} ${some(names)}`,
   ]
   return controlError(
     'ERR_CONTROL_UNKNOWN',

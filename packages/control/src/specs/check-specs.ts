@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
-import { isRecord, nearestWord, readAddress } from '@dwcp/base'
+import { isRecord, readAddress, similarWord } from '@dwcp/base'
+import { readCores } from '@dwcp/interface'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
+import { storedBytes, storedDuration } from './stored-amounts.js'
 
 /** A mistake in a list of specs. Its `path` begins with the index of the spec. */
 export interface Mistake {
@@ -30,6 +32,30 @@ const integer = (min: number, max: number): v.GenericSchema<number> =>
   numberThat((one) => Number.isInteger(one) && one >= min && one <= max, `a whole number from ${min} to ${max}`)
 const oneOf = <const Word extends string>(...words: readonly Word[]): v.GenericSchema<Word> => v.picklist(words, must(words.join(' or ')))
 
+const durationThat = (isRight: (ms: number) => boolean, what: string): v.GenericSchema<string> =>
+  v.pipe(
+    textThat((text) => isRight(millisecondsIn(text)), what),
+    v.transform(storedDuration),
+  )
+const bytesThat = (isRight: (bytes: number) => boolean, what: string): v.GenericSchema<string> =>
+  v.pipe(
+    textThat((text) => isRight(bytesIn(text)), what),
+    v.transform(storedBytes),
+  )
+
+function coresFrom(min: number): v.GenericSchema<unknown, number> {
+  const message = must('a number of cores such as 2, 0.5 or 500m')
+  const coresOf = (given: number | string): number => (typeof given === 'number' ? given : (readCores(given) ?? Number.NaN))
+  const isRight = (given: number | string): boolean => coresOf(given) >= min && coresOf(given) <= 1e6
+  return v.pipe(v.union([v.number(), v.string()], message), v.check(isRight, message), v.transform(coresOf))
+}
+
+/** Ends a sentence about an unknown word, with a guess only if one is close. */
+function hintFor(word: string, known: readonly string[]): string {
+  const meant = similarWord(word, known)
+  return meant === undefined ? '.' : `: did you mean "${meant}"?`
+}
+
 /** Unlike `strictObject` of valibot, it refuses a list, and finds each unknown key. */
 function fields<const Entries extends v.ObjectEntries>(
   entries: Entries,
@@ -39,21 +65,22 @@ function fields<const Entries extends v.ObjectEntries>(
     v.custom<Record<string, unknown>>(isRecord, must(`a mapping with the keys ${keys.join(', ')}`)),
     v.rawTransform(({ addIssue, dataset: { value: input }, NEVER }) => {
       for (const key of Object.keys(input).filter((one) => !keys.includes(one))) {
-        const message = `is unknown: did you mean "${nearestWord(key, keys)}"? The keys are ${keys.join(', ')}`
+        const message = `is unknown${hintFor(key, keys)} The keys are ${keys.join(', ')}`
         addIssue({ message, path: [{ type: 'object', origin: 'key', input, key, value: input[key] }] })
       }
       const result = v.safeParse(v.object(entries, 'is missing'), input)
       for (const { message, path } of result.issues ?? []) addIssue({ message, path })
       return result.success ? result.output : NEVER
     }),
+    v.metadata({ entries }),
   )
 }
 
 const Name = textThat((text) => /^[A-Za-z0-9][\w./-]{0,127}$/.test(text), 'a text of up to 128 letters, digits and . _ - /')
 const Flag = v.optional(v.boolean(must('true or false')))
-const Duration = v.optional(textThat((text) => millisecondsIn(text) >= 0, 'a duration such as 30s or 10min'))
-const Cores = v.optional(numberThat((cores) => cores >= 0 && cores <= 1e6, 'a number of cores such as 0.5, without quotes'))
-const Bytes = v.optional(textThat((text) => bytesIn(text) >= 0, 'an amount such as 256MiB or 2GiB'))
+const Duration = v.optional(durationThat((ms) => ms >= 0, 'a duration such as 30s or 10min'))
+const Cores = v.optional(coresFrom(0))
+const Bytes = v.optional(bytesThat((bytes) => bytes >= 0, 'an amount such as 256MiB or 2GiB'))
 const Resources = v.optional(fields({ cpu: Cores, memory: Bytes }))
 const TenantName = textThat((text) => /^[A-Za-z0-9][\w.-]{0,62}$/.test(text), 'a text of up to 63 letters, digits and . _ -')
 const listOf = (item: v.GenericSchema<string>, example: string, min = 0): v.GenericSchema<string[] | undefined> =>
@@ -81,8 +108,8 @@ const PoolMachines = v.pipe(
   v.array(
     fields({
       type: Word,
-      cpu: numberThat((cores) => cores >= 0.001 && cores <= 1e6, 'a number of cores such as 2'),
-      memory: textThat((text) => bytesIn(text) > 0, 'an amount such as 8GiB'),
+      cpu: coresFrom(0.001),
+      memory: bytesThat((bytes) => bytes > 0, 'an amount such as 8GiB'),
       usdPerHour: Usd,
       spot: Flag,
     }),
@@ -134,7 +161,7 @@ const PeerSchema = fields({
 const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
 
 /** The schema of each kind of spec. */
-const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
+export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
   workload: fields({
     kind: v.literal('workload'),
     name: Name,
@@ -158,7 +185,7 @@ const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
     kind: v.literal('backup'),
     name: Name,
     to: textThat((text) => /^(\/|restic:(\/|\w+:))/.test(text), 'an absolute path, or restic: and a repository'),
-    every: textThat((text) => millisecondsIn(text) >= 1000, 'a duration of a second or more, such as 1h'),
+    every: durationThat((ms) => ms >= 1000, 'a duration of a second or more, such as 30m or 1h'),
     node: v.optional(Name),
     keep: v.optional(integer(1, 1e6)),
     passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
@@ -259,9 +286,9 @@ function wrongKind(value: unknown): Mistake {
   const kinds = Object.keys(KINDS)
   if (!isRecord(value)) return { path: [], message: 'a spec must be a mapping that begins like "kind: workload"' }
   const { kind } = value
-  const key = nearestWord('kind', Object.keys(value))
+  const key = similarWord('kind', Object.keys(value))
   if (typeof kind !== 'string') return { path: [key], message: `"kind" is missing: write kind: ${kinds.join(' or ')}` }
-  return { path: [key], message: `there is no kind "${kind.slice(0, 40)}": did you mean "${nearestWord(kind, kinds)}"?` }
+  return { path: [key], message: `there is no kind "${kind.slice(0, 40)}"${hintFor(kind, kinds)} The kinds are ${kinds.join(', ')}` }
 }
 
 const mistakeAt = (key: string, message: string): readonly Mistake[] => [{ path: [key], message }]

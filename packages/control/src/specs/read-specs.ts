@@ -69,7 +69,7 @@ async function parse(
   const startOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined)
   const values: unknown[] = []
   const nodes: unknown[] = []
-  for (const document of parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: 'error' })) {
+  for (const document of parseAllDocuments(text, { lineCounter, merge: true, stringKeys: true, prettyErrors: false, logLevel: 'error' })) {
     // One mistake of syntax causes further ones, which would only mislead.
     const [error] = [...document.errors, ...document.warnings]
     if (error !== undefined) throw refusal([`${at(error.pos[0])}: ${error.message}${HINTS[error.code] ?? ''}`])

@@ -1,3 +1,5 @@
+import { readBytes, readDuration } from '@dwcp/interface'
+
 /** Cores and memory, such as `{ cpu: 0.5, memory: '256MiB' }`. */
 export interface SpecResources {
   readonly cpu?: number | undefined
@@ -186,16 +188,7 @@ export function namesOf({ name, count, shards = 1 }: Pick<WorkloadSpec, 'name' |
   )
 }
 
-const BYTES = { B: 1, kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }
-const MILLISECONDS = { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 }
-
 /** NaN unless the text is an amount with its unit. */
-export const bytesIn = (text: string): number => amountIn(text, BYTES)
+export const bytesIn = (text: string): number => (/\d\s*$/.test(text) ? Number.NaN : Math.round(readBytes(text) ?? Number.NaN))
 /** NaN unless the text is a duration with its unit. */
-export const millisecondsIn = (text: string): number => amountIn(text, MILLISECONDS)
-
-function amountIn(text: string, units: Readonly<Record<string, number>>): number {
-  const [, number, unit = ''] = /^(\d{1,12}(?:\.\d{1,9})?) ?([A-Za-z]+)$/.exec(text) ?? []
-  const amount = Math.round(Number(number) * Number(units[unit]))
-  return Number.isSafeInteger(amount) ? amount : Number.NaN
-}
+export const millisecondsIn = (text: string): number => Math.round(readDuration(text) ?? Number.NaN)

@@ -1,4 +1,4 @@
-import { isRecord, nearestWord, parseJsonText } from '@dwcp/base'
+import { isRecord, parseJsonText, similarWord } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 
@@ -64,8 +64,9 @@ export function parseFlags(text: string, source: string): Flags {
   if (Array.isArray(value)) throw new DwcpError('ERR_CORE_FLAGS', `${source} holds a list; flags are one object`)
   const unknown = Object.keys(isRecord(value) ? value : {}).find((key) => !Object.hasOwn(FLAG_DEFAULTS, key))
   if (unknown !== undefined) {
-    const nearest = nearestWord(unknown, Object.keys(FLAG_DEFAULTS))
-    throw new DwcpError('ERR_CORE_FLAGS', `${source}: there is no flag "${unknown}"; did you mean "${nearest}"?`)
+    const nearest = similarWord(unknown, Object.keys(FLAG_DEFAULTS))
+    const hint = nearest === undefined ? `the flags are ${Object.keys(FLAG_DEFAULTS).join(', ')}` : `did you mean "${nearest}"?`
+    throw new DwcpError('ERR_CORE_FLAGS', `${source}: there is no flag "${unknown}"; ${hint}`)
   }
   const result = v.safeParse(FlagsSchema, value)
   if (result.success) return { ...FLAG_DEFAULTS, ...result.output }

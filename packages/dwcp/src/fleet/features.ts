@@ -25,6 +25,8 @@ const FEATURES = [
   'disks',
   // It takes `revert`, and the state from before an upgrade that follows a workload.
   'revert',
+  // It says before a move whether it allows the hosts and functions that a class uses.
+  'effect-checks',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -32,6 +32,7 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['find', 3_000],
   ['program', 3_000],
   ['expect', 5_000],
+  ['effects', 5_000],
   ['flags', 3_000],
   ['trace', 3_000],
   ['security', 5_000],

@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { type DiskRecord, DiskRecordSchema } from '../disks/disk-records.js'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import type { ReportedProblem } from '../node/health-types.js'
+import type { EffectUse } from '../programs/effect-uses.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
 import { AddressSchema } from '../workloads/request-messages.js'
@@ -77,6 +78,8 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'checkpoint'; readonly ticket: string }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
+    /** Asks whether the node would carry out the effects that a class uses. */
+    | { readonly kind: 'effects'; readonly uses: readonly EffectUse[] }
     /** Asks whether there is room. If a migration of the workload follows, it gets these needs. */
     | { readonly kind: 'expect'; readonly needs: Needs }
     /** Has `module` and `seed`, or else `fields` and `image`. A node that announces no kinds refuses a request without a module. */

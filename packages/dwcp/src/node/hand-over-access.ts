@@ -1,17 +1,22 @@
 import { disposable } from '@dwcp/base'
 import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
+import * as v from 'valibot'
 import { PROGRAM_KIND } from '../kinds/programs.js'
+import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
 import { nameTaken } from '../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX } from '../workloads/handed-over.js'
 import type { ArrivalOptions, Departure, HandOverAccess } from './hand-over-types.js'
 import type { FleetParts } from './node-fleet.js'
-import type { Runtime } from './runtime.js'
+import { type NodeContext, type Runtime } from './runtime.js'
 
-export function handOverAccess(runtime: Runtime, fleet: FleetParts): HandOverAccess {
+export function handOverAccess(context: NodeContext, runtime: Runtime, fleet: FleetParts): HandOverAccess {
   return {
     holdKey: (workload) => HOLD_PREFIX + workload,
     obeysHolds: (member) => fleet.view.metadata(member) && fleet.view.supports(member, 'holds'),
+    effectsOf: (workload) => runtime.table.programs.usesOf(workload),
+    whyEffectsFail: (workload, uses) =>
+      v.is(EffectUsesSchema, uses) ? whyEffectsFail(context, workload, uses) : 'the list of its effects is malformed',
     carryWith(carry, overflow) {
       fleet.scheduler.federation = { carry, overflow }
       return disposable(() => void (fleet.scheduler.federation = undefined))

@@ -1,6 +1,7 @@
 import type { DwcpError, NodeId, WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
+import type { EffectUse } from '../programs/effect-uses.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { CheckpointReport } from './backup-types.js'
 
@@ -37,6 +38,10 @@ export interface HandOverAccess {
   holdKey(workload: WorkloadId): string
   /** Whether a member obeys holds. Undefined if nothing is known of it. */
   obeysHolds(member: NodeId): boolean | undefined
+  /** The hosts and functions for which a class of this node waits, or which it has used in the last ten minutes. */
+  effectsOf(workload: WorkloadId): readonly EffectUse[]
+  /** Says why this node would refuse one of the effects that another has named with `effectsOf`. Undefined if it allows all. */
+  whyEffectsFail(workload: WorkloadId, uses: unknown): string | undefined
   /** Has `carry` called for each order to move a workload of this node to `cluster:NAME`, and `overflow` where `auto` finds no node. */
   carryWith(carry: CarryToCluster, overflow: Overflow): Disposable
   /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_WORKLOAD_STATE` */

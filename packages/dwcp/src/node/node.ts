@@ -114,7 +114,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     rules: context.rules,
     obey: (rules) => context.rules.obey(rules),
     reportProblems: (find) => context.warnings.add(find),
-    handOvers: handOverAccess(parts.runtime, parts.fleet),
+    handOvers: handOverAccess(context, parts.runtime, parts.fleet),
     get group() {
       return requireGroup().group
     },

@@ -8,7 +8,7 @@ import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import type { FleetDisks } from '../disks/fleet-disks.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
-import { Epoch, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
+import { Epoch, type FleetRequest, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
 import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, type Launches, specOf } from '../fleet/launches.js'
@@ -325,7 +325,7 @@ export class Scheduler {
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
     const { calls, launches, network, view } = this.#parts
     const { workload, needs } = launch
-    await this.#expect(node, workload, needs, signal)
+    await this.#ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
       calls.call(node, request, signal).catch((error: unknown) => {
         if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
@@ -348,10 +348,10 @@ export class Scheduler {
     this.#inDoubt.delete(workload)
   }
 
-  /** Asks a node for room. Nothing has been sent to it yet, so its silence counts as a refusal. */
-  async #expect(node: NodeId, workload: WorkloadId, needs: Needs, signal: AbortSignal | undefined): Promise<void> {
-    await this.#parts.calls.call(node, { kind: 'expect', workload, needs }, signal).catch((error: unknown) => {
-      throw isDwcpError(error, 'ERR_CORE_NO_ANSWER') ? noRoom(workload, { [node]: 'it does not answer' }) : error
+  /** Asks a node whether it can take a workload. Nothing has been sent to it yet, so its silence counts as a refusal. */
+  async #ask(node: NodeId, question: FleetRequest & { readonly workload: WorkloadId }, signal: AbortSignal | undefined): Promise<void> {
+    await this.#parts.calls.call(node, question, signal).catch((error: unknown) => {
+      throw isDwcpError(error, 'ERR_CORE_NO_ANSWER') ? noRoom(question.workload, { [node]: 'it does not answer' }) : error
     })
   }
 
@@ -368,6 +368,9 @@ export class Scheduler {
   async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
     const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
     await this.#requireTarget(workload.id, target)
+    const uses = this.#parts.table.programs.usesOf(workload.id)
+    if (uses.length > 0 && target !== this.#self && view.supports(target, 'effect-checks'))
+      await this.#ask(target, { kind: 'effects', workload: workload.id, uses }, options.signal)
     const needs = room.needsOf(workload.id)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
@@ -381,7 +384,8 @@ export class Scheduler {
         const why = whyUnable(view.metadata(target)?.kinds, needs)
         if (why !== undefined) throw noRoom(workload.id, { [target]: why })
       }
-      if (view.isMember(target) || greetings.fleets.get(target) === fleet) await this.#expect(target, workload.id, needs, options.signal)
+      if (view.isMember(target) || greetings.fleets.get(target) === fleet)
+        await this.#ask(target, { kind: 'expect', workload: workload.id, needs }, options.signal)
     }
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {

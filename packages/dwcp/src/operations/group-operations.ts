@@ -45,6 +45,18 @@ export const GROUP_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ add: Names, learn: Names, remove: Names, force: Flag, ...Signing.entries }),
     result: Order,
+    async preview({ add, learn, remove, force }, context) {
+      const { node, signal } = context
+      const { incoming, learners } = node.group.status().members
+      if (remove.length > 0 && !force) checkDeparture('remove', remove, await unlessAborted(signal, node.ownership.grants()), context)
+      const voters = new Set([...incoming, ...add].filter((name) => !remove.includes(name) && !learn.includes(name)))
+      return [
+        ...add.map((name) => `${name} would become a voter`),
+        ...learn.map((name) => `${name} would become a learner`),
+        ...remove.map((name) => ([...incoming, ...learners].includes(name) ? `${name} would be removed` : `${name} is no member`)),
+        `the voters would be ${[...voters].join(', ') || 'none, which the group refuses'}`,
+      ]
+    },
     async handle({ add, learn, remove, force, ...signing }, context) {
       const { node, signal } = context
       const { protocol, role } = node.group.status()
@@ -79,18 +91,38 @@ export const GROUP_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ node: Text, force: Flag }),
     result: NoResult,
-    async handle({ node: name, force }, context) {
+    async preview({ node: name, force }, context) {
+      await checkBurial(name, force, context)
       const { node, signal } = context
-      if (node.links().some(({ peer, up }) => up && peer === name))
-        throw new DwcpError(
-          'ERR_CORE_NODE_RUNNING',
-          `${name} is linked to ${node.id}, so it is not dead: end its process, and wait until the link is down`,
-        )
-      if (!force && name !== node.id) checkDeparture('bury', [name], await unlessAborted(signal, node.ownership.grants()), context)
-      await node.ownership.declareNodeDead(name, { signal })
+      if (name === node.id) throw new RangeError(`"${name}" is this node, which is not dead`)
+      const live = (await unlessAborted(signal, node.ownership.grants())).filter(({ ended }) => ended === undefined)
+      const effects = live.flatMap(({ active, keepers, owner, workload }) => {
+        if (keepers === undefined)
+          return owner === name ? `${workload} would end${active ? '' : ', unless its former owner takes it back'}` : []
+        if (!keepers.includes(name)) return []
+        return keepers.length === 1
+          ? `${workload} would end, and its only copy would be given up`
+          : `${workload} would lose its copy on ${name}`
+      })
+      return [`${name} would be declared dead`, ...effects]
+    },
+    async handle({ node: name, force }, context) {
+      await checkBurial(name, force, context)
+      await context.node.ownership.declareNodeDead(name, { signal: context.signal })
       return null
     },
   }),
+}
+
+/** @throws `ERR_CORE_NODE_RUNNING`, and without `force` `ERR_CORE_DATA_AT_RISK` */
+async function checkBurial(name: string, force: boolean | undefined, context: OperationContext): Promise<void> {
+  const { node, signal } = context
+  if (node.links().some(({ peer, up }) => up && peer === name))
+    throw new DwcpError(
+      'ERR_CORE_NODE_RUNNING',
+      `${name} is linked to ${node.id}, so it is not dead: end its process, and wait until the link is down`,
+    )
+  if (!force && name !== node.id) checkDeparture('bury', [name], await unlessAborted(signal, node.ownership.grants()), context)
 }
 
 /** An operator's key stays in the caller's process, which asks for the same change again with the order's signature. */

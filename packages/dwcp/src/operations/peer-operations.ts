@@ -3,6 +3,8 @@ import * as v from 'valibot'
 import { OrdersSchema } from '../flags/flag-orders.js'
 import { EchoSchema } from '../fleet/flag-exchange.js'
 import { Epoch, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
+import { noRoom } from '../fleet/room.js'
+import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
 import { Name } from '../workloads/message-parser.js'
 import { type OperationContext, type Operations, operation } from './operation.js'
 import { PEER_SECURITY } from './security-operations.js'
@@ -37,6 +39,17 @@ export const PEER_OPERATIONS: Operations = {
     args: v.object({ workload: Name, needs: NeedsSchema }),
     result: v.void(),
     handle: async ({ workload, needs }, context) => context.context.room.expect(workload, peerOf(context), needs),
+  }),
+
+  effects: operation({
+    summary: 'Fails unless this node would carry out these effects for the workload.',
+    right: 'view',
+    args: v.object({ workload: Name, uses: EffectUsesSchema }),
+    result: v.void(),
+    async handle({ workload, uses }, { context, node }) {
+      const why = whyEffectsFail(context, workload, uses)
+      if (why !== undefined) throw noRoom(workload, { [node.id]: why })
+    },
   }),
 
   trace: operation({

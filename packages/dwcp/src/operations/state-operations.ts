@@ -15,6 +15,11 @@ export const STATE_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ map: Text, key: v.string(), value: Value, strong: Flag }),
     result: v.object({ consistency: Consistency, copies: v.optional(Count) }),
+    async preview({ map, key, value }, { node: { state } }) {
+      const isThere = state.maps().includes(map) && state.map(map).get(key) !== undefined
+      if (value === undefined) return [isThere ? `the key ${key} of ${map} would be deleted` : `this node knows no key ${key} of ${map}`]
+      return [`the key ${key} of ${map} would be ${isThere ? 'overwritten' : 'added'}`]
+    },
     async handle({ map: name, key, value, strong }, { node: { state }, signal }) {
       const map = state.map(name)
       if (strong || map.consistency === 'strong') {

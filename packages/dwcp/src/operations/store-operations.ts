@@ -74,16 +74,14 @@ export const STORE_OPERATIONS: Operations = {
     tenants: 'confined',
     args: Keys,
     result: v.object({ deleted: Count }),
+    async preview(keys, context) {
+      const kv = await storeOf(context)
+      let count = 0
+      for (const span of spansToDelete(keys, context)) count += await countKeys(kv, span, context.signal)
+      return [`${count} key${count === 1 ? '' : 's'} would be deleted`]
+    },
     async handle(keys, context) {
-      const { prefix, selection } = selectionOf(keys, context)
-      if (prefix.startsWith(CONTROL) || (keys.prefix?.startsWith(OWN.from) && CONTROL.startsWith(prefix)))
-        requireLocal(context, `the keys under ${CONTROL} cannot be deleted`)
-      const end = prefix && prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
-      const around = [
-        { from: prefix, to: OWN.from },
-        { from: OWN.to, ...(end && { to: end }) },
-      ]
-      const steps = (keys.prefix !== undefined && isHidden(OWN.from, prefix) ? around : [selection]).map((span) => ({ delete: span }))
+      const steps = spansToDelete(keys, context).map((span) => ({ delete: span }))
       const { results } = await (await storeOf(context)).txn(steps, { signal: context.signal })
       return { deleted: results.reduce((sum, { changed }) => sum + changed, 0) }
     },
@@ -126,6 +124,13 @@ export const STORE_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ revision: Count }),
     result: StoreStatus,
+    async preview({ revision }, context) {
+      const { keptRevision = 0, revision: newest } = await statusOf(await storeOf(context))
+      if (revision > newest) throw new RangeError(`the store has no revision ${revision} yet: its newest is ${newest}`)
+      return [
+        revision > keptRevision ? `the revisions ${keptRevision} to ${revision - 1} would be forgotten` : 'nothing would be forgotten',
+      ]
+    },
     async handle({ revision }, context) {
       const kv = await storeOf(context)
       await kv.compact(revision, { signal: context.signal })
@@ -174,11 +179,9 @@ export const STORE_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ bytes: Base64 }),
     result: NoResult,
+    preview: ({ bytes }, context) => previewRestore([uploadedBackup(bytes, context)], context),
     async handle({ bytes }, context) {
-      const backup = Buffer.from(bytes, 'base64')
-      // A backup of the store has each key in one piece.
-      if (WITH_PATHS.some((prefix) => backup.includes(prefix)))
-        requireLocal(context, 'this store says where backups go, so it cannot be restored')
+      const backup = uploadedBackup(bytes, context)
       await (await storeOf(context)).restore([backup], { signal: context.signal })
       return null
     },
@@ -189,11 +192,60 @@ export const STORE_OPERATIONS: Operations = {
     right: 'administer',
     args: v.object({ file: Text }),
     result: NoResult,
+    preview: ({ file }, context) => previewRestore(readLazily(file), context),
     async handle({ file }, context) {
       await (await storeOf(context)).restore(createReadStream(file), { signal: context.signal })
       return null
     },
   }),
+}
+
+/** The keys that `kv.delete` names, without those that are hidden. */
+function spansToDelete(keys: v.InferOutput<typeof Keys>, context: OperationContext): readonly Selection[] {
+  if (keys.key !== undefined && keys.prefix !== undefined) throw operationError('give "key" or "prefix", not both')
+  const { prefix, selection } = selectionOf(keys, context)
+  if (prefix.startsWith(CONTROL) || (keys.prefix?.startsWith(OWN.from) && CONTROL.startsWith(prefix)))
+    requireLocal(context, `the keys under ${CONTROL} cannot be deleted`)
+  if (keys.prefix === undefined || !isHidden(OWN.from, prefix)) return [selection]
+  const end = prefix && prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+  return [
+    { from: prefix, to: OWN.from },
+    { from: OWN.to, ...(end && { to: end }) },
+  ]
+}
+
+async function countKeys(kv: Kv, span: Selection, signal: AbortSignal): Promise<number> {
+  const prefix = typeof span === 'object' && 'prefix' in span ? span.prefix : ''
+  let page = await kv.range(span, { signal })
+  // Ends with the last page, or with the first key after the prefix.
+  for (let count = 0; ; ) {
+    const { length } = page.entries.filter(({ key }) => key.startsWith(prefix))
+    count += length
+    if (!page.isMore || length < page.entries.length) return count
+    const rest = { ...(typeof span === 'object' && 'from' in span && span), from: `${page.entries.at(-1)?.key}\0` }
+    page = await kv.range(rest, { signal, revision: page.revision })
+  }
+}
+
+function uploadedBackup(bytes: string, context: OperationContext): Uint8Array {
+  const backup = Buffer.from(bytes, 'base64')
+  // A backup of the store has each key in one piece.
+  if (WITH_PATHS.some((prefix) => backup.includes(prefix)))
+    requireLocal(context, 'this store says where backups go, so it cannot be restored')
+  return backup
+}
+
+async function* readLazily(file: string): AsyncIterable<Uint8Array> {
+  yield* createReadStream(file)
+}
+
+async function previewRestore(backup: Parameters<Kv['restore']>[0], context: OperationContext): Promise<readonly string[]> {
+  const { signal } = context
+  const kv = await storeOf(context)
+  await kv.restore(backup, { signal, dryRun: true })
+  return [
+    `the backup is whole, and would replace all ${await countKeys(kv, { prefix: '' }, signal)} keys of the store, with its specs and tokens`,
+  ]
 }
 
 function requireLocal({ role }: OperationContext, refusal: string): void {

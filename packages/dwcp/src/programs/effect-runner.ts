@@ -16,6 +16,7 @@ import { RETRY_MS } from '../limits.js'
 import { callAsTenant, type Rulebook } from '../rulebook.js'
 import type { OwnedProgram } from '../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'
+import { type EffectUse, whyEffectsFail } from './effect-uses.js'
 import { fetchFor } from './outgoing-fetch.js'
 import type { EffectOptions } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
@@ -122,6 +123,9 @@ export class EffectRunner {
       const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
       return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity }))
     }
+    const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
+    // What this node refuses too is no reason to stay here.
+    using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined
     const { effectTimeoutMs, maxOpenEffects } = options
     if (this.#openCount < (maxOpenEffects ?? MAX_OPEN_EFFECTS)) this.#openCount++
     else await new Promise<void>((resolve) => this.#waiting.add(resolve))
@@ -162,6 +166,8 @@ export class EffectRunner {
     await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
   }
 }
+
+const originOf = (url: string): string => (URL.canParse(url) ? new URL(url).origin : '')
 
 /** The workload is part of it, since a copy that was restored under another name has the same incarnation, and counts on by itself. */
 const nameFor = (workload: WorkloadId, secret: string): string =>

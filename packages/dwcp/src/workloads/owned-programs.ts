@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
+import { EFFECT_USES_MAX, type EffectUse } from '../programs/effect-uses.js'
 
 /** A class, for as long as this node runs it. */
 export interface OwnedProgram {
@@ -14,11 +15,15 @@ export interface OwnedProgram {
    * @throws `signal.reason`, or `ERR_WORKLOAD_TRAPPED` if the program has failed at this request.
    */
   request(payload: Uint8Array): Promise<Uint8Array>
+  /** Notes that the class has an effect open, until the result is disposed. */
+  noteUse(use: EffectUse): Disposable
 }
 
 type WithModule = Pick<HostedWorkload, 'module'>
 
 const RETRY_MS = 50
+/** A class that has used a host or a function this recently is taken to need it. */
+const USE_MS = 600_000
 const NO_TRAITS: ModuleTraits = { hasLaterImports: false, source: undefined }
 const knownTraits = new WeakMap<Uint8Array, ModuleTraits>()
 
@@ -52,6 +57,11 @@ export class OwnedPrograms {
     return disposable(() => void this.#listeners.delete(listener))
   }
 
+  /** The hosts and functions for which a class waits, or which it has used lately. */
+  usesOf(id: WorkloadId): readonly EffectUse[] {
+    return this.#programs.get(id)?.uses() ?? []
+  }
+
   /** Call this when a workload begins to run here, is upgraded or is gone. */
   update(id: WorkloadId, workload: HostedWorkload | undefined): void {
     const former = this.#programs.get(id)
@@ -75,6 +85,8 @@ class NodeCaller implements OwnedProgram {
   /** No client can guess it, and so get the answers. */
   readonly #name = `!node-${randomBytes(12).toString('base64url')}`
   readonly #freeLanes: number[] = []
+  /** The latest comes last. */
+  readonly #uses = new Map<string, { readonly use: EffectUse; openCount: number; endedMs: number }>()
   #lanes = 0
   #sequence = 0
 
@@ -83,6 +95,25 @@ class NodeCaller implements OwnedProgram {
     this.signal = this.#ending.signal
     this.workload = workload
     this.#clock = clock
+  }
+
+  noteUse(use: EffectUse): Disposable {
+    const key = `${use.kind} ${use.name}`
+    const noted = this.#uses.get(key) ?? { use, openCount: 0, endedMs: 0 }
+    noted.openCount++
+    this.#uses.delete(key)
+    this.#uses.set(key, noted)
+    const [oldest = key] = this.#uses.keys()
+    if (this.#uses.size > EFFECT_USES_MAX) this.#uses.delete(oldest)
+    return disposable(() => {
+      noted.openCount--
+      noted.endedMs = this.#clock.monotonicMs()
+    })
+  }
+
+  uses(): readonly EffectUse[] {
+    const sinceMs = this.#clock.monotonicMs() - USE_MS
+    return [...this.#uses.values()].flatMap(({ endedMs, openCount, use }) => (openCount > 0 || endedMs > sinceMs ? use : []))
   }
 
   end(): void {

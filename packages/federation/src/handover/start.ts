@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import type { Border } from '../border.js'
 import { federationError } from '../errors.js'
 import type { Parts } from '../parts.js'
-import { CHANNEL } from './messages.js'
+import { type Attempt, CHANNEL } from './messages.js'
 import { Source } from './source.js'
 import { Target } from './target.js'
 
@@ -14,6 +14,14 @@ import { Target } from './target.js'
 export function startHandOvers(parts: Parts, border: Border | undefined): () => Promise<void> {
   const { control, node } = parts
   const [source, target] = [new Source(parts, border), new Target(parts)]
+  /** The open offer of a workload to a cluster whose card was deleted. */
+  const lostOffer = (workload: string): Attempt => {
+    const attempt = control.handOvers.offered().get(workload)
+    if (attempt === undefined) throw federationError('ERR_FEDERATION_NOT_OFFERED', `${workload} waits for no other cluster`)
+    if (control.borders.card(attempt.cluster) !== undefined)
+      throw federationError('ERR_FEDERATION_NOT_OFFERED', `${attempt.cluster} may still answer: delete its card if it is lost for good`)
+    return attempt
+  }
   const added = [
     node.handOvers.carryWith(
       (workload, cluster, options) => source.carry(workload, cluster, options),
@@ -27,14 +35,11 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
         role: 'admin',
         args: v.object({ workload: v.string() }),
         result: v.object({ cluster: v.string() }),
+        preview: async ({ workload }) => [
+          `${workload} would go on here, and would run twice if ${lostOffer(workload).cluster} has taken it`,
+        ],
         async handle({ workload }) {
-          const attempt = control.handOvers.offered().get(workload)
-          if (attempt === undefined) throw federationError('ERR_FEDERATION_NOT_OFFERED', `${workload} waits for no other cluster`)
-          if (control.borders.card(attempt.cluster) !== undefined)
-            throw federationError(
-              'ERR_FEDERATION_NOT_OFFERED',
-              `${attempt.cluster} may still answer: delete its card if it is lost for good`,
-            )
+          const attempt = lostOffer(workload)
           await control.handOvers.conclude(workload, attempt, false)
           return { cluster: attempt.cluster }
         },

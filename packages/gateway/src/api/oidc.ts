@@ -1,6 +1,6 @@
-import { isRecord, messageOf } from '@dwcp/base'
+import { isRecord, messageOf, sleep } from '@dwcp/base'
 import { ROLES, type Role } from '@dwcp/core'
-import type { Clock } from '@dwcp/interface'
+import { type Clock, systemClock } from '@dwcp/interface'
 import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { gatewayError } from '../errors.js'
 import { isLoopback } from '../http/own-site.js'
@@ -18,24 +18,33 @@ export interface OidcOptions {
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519']
 const TIMEOUT_MS = 5000
+/** An unknown key makes the node read the provider's keys again, but forged tokens must not make it do so more often than this. */
+const COOLDOWN_MS = 1000
 
 /** Gives the check of a provider's tokens. The provider is first asked when a token comes. @throws RangeError */
 export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOptions, clock: Clock): (token: string) => Promise<ApiCaller> {
   const page = secureUrl(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`)
   if (audience === '') throw new RangeError('the audience of OIDC tokens must not be empty')
-  let keys: Promise<JWTVerifyGetKey> | undefined
-  const discover = async (): Promise<JWTVerifyGetKey> => {
+  let keys: Promise<ReturnType<typeof createRemoteJWKSet>> | undefined
+  const discover = async (): Promise<ReturnType<typeof createRemoteJWKSet>> => {
     const response = await fetch(page, { redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS) })
     const found: unknown = await response.json()
     if (!isRecord(found) || found['issuer'] !== issuer) throw new Error(`${page.href} does not describe this issuer`)
-    return createRemoteJWKSet(secureUrl(String(found['jwks_uri'])), { timeoutDuration: TIMEOUT_MS })
+    return createRemoteJWKSet(secureUrl(String(found['jwks_uri'])), { timeoutDuration: TIMEOUT_MS, cooldownDuration: COOLDOWN_MS })
   }
   const keyOf: JWTVerifyGetKey = async (...token) => {
     keys ??= discover().catch((error: unknown) => {
       clock.after(1000, () => void (keys = undefined))
       throw error
     })
-    return (await keys)(...token)
+    const keyIn = await keys
+    const mayBeStale = keyIn.coolingDown
+    return keyIn(...token).catch(async (error: unknown) => {
+      if (!(mayBeStale && error instanceof errors.JWKSNoMatchingKey)) throw error
+      // The provider may have rotated its keys since they were read.
+      await sleep(systemClock, COOLDOWN_MS + 10)
+      return keyIn(...token)
+    })
   }
   return async (token) => {
     const checks = { issuer, audience, algorithms: ALGORITHMS, requiredClaims: ['exp', 'sub'], clockTolerance: 5 }

@@ -1,3 +1,4 @@
+import { isRecord } from '@dwcp/base'
 import type { OperationDescription } from '@dwcp/core'
 import { toJsonSchema } from '@valibot/to-json-schema'
 import type { GenericSchema } from 'valibot'
@@ -91,8 +92,16 @@ function route(operationId: string, summary: string, role: string, content: obje
 
 const isSchema = (schema: object): schema is GenericSchema => '~run' in schema
 
+/** A schema that checks less than its handler may bring its own description, as `jsonSchema` in its metadata. */
+function overrideAction({ valibotAction: action }: { readonly valibotAction: object }): object | undefined {
+  const described = 'metadata' in action && isRecord(action.metadata) ? action.metadata['jsonSchema'] : undefined
+  return isRecord(described) ? described : undefined
+}
+
 /** A check that JSON Schema cannot express is left out. The node still makes it. */
 function schemaOf(schema: object): object {
-  const { $schema: _, ...converted } = isSchema(schema) ? toJsonSchema(schema, { target: 'draft-2020-12', errorMode: 'ignore' }) : {}
+  const { $schema: _, ...converted } = isSchema(schema)
+    ? toJsonSchema(schema, { target: 'draft-2020-12', errorMode: 'ignore', overrideAction })
+    : {}
   return converted
 }

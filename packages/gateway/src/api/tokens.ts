@@ -82,6 +82,11 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
       ...administer,
       args: v.object({ name: Name }),
       result: v.null(),
+      async preview({ name }, { signal }) {
+        const entry = await (await storeOf(node, signal)).get(PREFIX + name, { signal })
+        if (entry === undefined) throw gatewayError('ERR_GATEWAY_NOT_FOUND', `there is no token "${name}"`)
+        return [`the token ${name} would be revoked`]
+      },
       async handle({ name }, { signal }) {
         const deleted = await (await storeOf(node, signal)).delete(PREFIX + name, { signal })
         if (deleted === 0) throw gatewayError('ERR_GATEWAY_NOT_FOUND', `there is no token "${name}"`)

@@ -61,31 +61,31 @@ export interface ApiOperations {
   /** Describes the group as this member sees it, with all fields of `GroupStatus`. */
   'group.status': { args: Record<string, unknown>; result: { id: string; leader?: string; term: number; members: Record<string, unknown>; contact: string; hasMajority: boolean; answering: ReadonlyArray<string>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost. */
-  'group.reconfigure': { args: { add?: ReadonlyArray<string>; learn?: ReadonlyArray<string>; remove?: ReadonlyArray<string>; force?: boolean; toSign?: boolean; signature?: string }; result: { order?: string } }
+  'group.reconfigure': { args: { add?: ReadonlyArray<string>; learn?: ReadonlyArray<string>; remove?: ReadonlyArray<string>; force?: boolean; toSign?: boolean; signature?: string; dryRun?: boolean }; result: { order?: string } }
   /** Changes the protocol. It is signed like `group.reconfigure`. */
   'group.switch': { args: { protocol: "raft" | "pbft"; toSign?: boolean; signature?: string }; result: { order?: string; warning?: string } }
   /** Declares a node dead. `force` gives up the only copies that it has, and its machines. */
-  'group.bury': { args: { node: string; force?: boolean }; result: null }
+  'group.bury': { args: { node: string; force?: boolean; dryRun?: boolean }; result: null }
   /** Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one. */
   'kv.range': { args: { key?: string; prefix?: string; after?: string; revision?: number }; result: { revision: number; isMore: boolean; entries: ReadonlyArray<Record<string, unknown>> } }
   /** Writes a key. */
   'kv.put': { args: { key: string; value?: string }; result: { revision: number } }
   /** Deletes a `key`, or the keys with a `prefix`. */
-  'kv.delete': { args: { key?: string; prefix?: string }; result: { deleted: number } }
+  'kv.delete': { args: { key?: string; prefix?: string; dryRun?: boolean }; result: { deleted: number } }
   /** Waits for the next changes of a `key` or `prefix` from a revision on. Without `from` it returns the present revision. */
   'kv.changes': { args: { key?: string; prefix?: string; from?: number }; result: { revision: number; changes: ReadonlyArray<Record<string, unknown>> } }
   /** Changes the given limits of the store, and says how full it is. */
   'kv.settings': { args: { storeBytesMax?: number; revisionsKept?: number }; result: { revision: number; keptRevision?: number; storeBytes?: number; storeBytesMax?: number; revisionsKept?: number } }
   /** Forgets the history before a revision. */
-  'kv.compact': { args: { revision: number }; result: { revision: number; keptRevision?: number; storeBytes?: number; storeBytesMax?: number; revisionsKept?: number } }
+  'kv.compact': { args: { revision: number; dryRun?: boolean }; result: { revision: number; keptRevision?: number; storeBytes?: number; storeBytesMax?: number; revisionsKept?: number } }
   /** Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held. */
   'kv.lock': { args: { name: string; ttlMs?: number }; result: null }
   /** Sends a backup of the store as events `{ bytes }` in base64. */
   'kv.export': { args: Record<string, unknown>; result: null }
   /** Replaces the store by a backup. */
-  'kv.import': { args: { bytes: string }; result: null }
+  'kv.import': { args: { bytes: string; dryRun?: boolean }; result: null }
   /** Writes a key of a map, or deletes it if there is no `value`. */
-  'state.write': { args: { map: string; key: string; value?: unknown; strong?: boolean }; result: { consistency: "eventual" | "strong"; copies?: number } }
+  'state.write': { args: { map: string; key: string; value?: unknown; strong?: boolean; dryRun?: boolean }; result: { consistency: "eventual" | "strong"; copies?: number } }
   /** Reads a key of a map. Bytes in a value become `{ hex }`. */
   'state.get': { args: { map: string; key: string; strong?: boolean }; result: { key: string; value?: unknown } }
   /** Lists the maps, with all fields of `StateStatus`. */
@@ -105,7 +105,7 @@ export interface ApiOperations {
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
   'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
   /** Deletes a spec. The loop ends its workloads, and deletes their state. */
-  'spec.delete': { args: { kind?: string; name: string }; result: { stays?: string } }
+  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string } }
   /** Lists the specs, and says how each does. */
   'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
@@ -129,13 +129,13 @@ export interface ApiOperations {
   /** Lists the tokens, without their secrets. */
   'token.list': { args: Record<string, unknown>; result: { tokens: ReadonlyArray<{ name: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; createdAt: string; createdBy?: string; expiresAt?: string }> } }
   /** Makes a token invalid on all nodes of the group. */
-  'token.revoke': { args: { name: string }; result: null }
+  'token.revoke': { args: { name: string; dryRun?: boolean }; result: null }
   /** Gives the card of this cluster, which another cluster applies as a spec. */
   'peer.card': { args: Record<string, unknown>; result: { kind: "peer"; name: string; authority: string; nodes: Record<string, string> } }
   /** Lists the peers, each with its link, its room, its prices and what it admits of this cluster. */
   'peer.list': { args: Record<string, unknown>; result: { peers: ReadonlyArray<{ name: string; isLinked: boolean; why: string; ageMs?: number; offer?: { revision: number; room: ReadonlyArray<{ cpuMilli: number; memoryBytes: number; jurisdiction?: string }>; prices?: { usdPerCoreHour?: number; usdPerGibHour?: number }; admits: ReadonlyArray<{ tenant?: string; quota: { workloads?: number; cpu?: number; memory?: string } }>; exported: number }; workloads?: ReadonlyArray<{ name: string; isRunning: boolean }> }> } }
   /** Lets a workload go on that was offered to a cluster which is lost for good. If that cluster runs it after all, both do. */
-  'peer.reclaim': { args: { workload: string }; result: { cluster: string } }
+  'peer.reclaim': { args: { workload: string; dryRun?: boolean }; result: { cluster: string } }
   /** Estimates what the rented machines cost now and have cost so far, by pool and tenant. */
   'cost': { args: Record<string, unknown>; result: { estimated: true; pools: ReadonlyArray<{ name: string; since: string; usdPerHour: number; usd: number; tenants: ReadonlyArray<{ tenant: string; usdPerHour: number; usd: number }> }>; machines: ReadonlyArray<{ name: string; pool: string; type: string; state: string; usdPerHour: number }> } }
 }
@@ -145,3 +145,12 @@ export interface ApiOperations {
 export type PreviewedOperation =
   | 'end'
   | 'delete-disks'
+  | 'group.reconfigure'
+  | 'group.bury'
+  | 'kv.delete'
+  | 'kv.compact'
+  | 'kv.import'
+  | 'state.write'
+  | 'spec.delete'
+  | 'token.revoke'
+  | 'peer.reclaim'

@@ -23,10 +23,12 @@ export function addOrderCommands(program: Command): void {
     )
     .argument('<workload>')
     .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
+    .option('--dry-run', 'try the new program on a copy of the state, run no effect, and print the report')
     .json()
-    .action((workload: string, source: string, flags: DirectoryFlags) =>
-      callOwner('upgrade', { workload, source }, flags, `${workload} runs ${source} now`),
-    )
+    .action((workload: string, source: string, flags: DirectoryFlags & DryRunFlags) => {
+      const tried = `${workload} could run ${source}; this was a dry run, and nothing was changed`
+      return callOwner('upgrade', { workload, source }, flags, flags.dryRun ? tried : `${workload} runs ${source} now`)
+    })
   addDirectoryFlag(program.command('end'))
     .summary('end a workload at once')
     .description(
@@ -54,12 +56,12 @@ export function addOrderCommands(program: Command): void {
 async function callOwner(
   operation: string,
   { workload, source }: { readonly workload: string; readonly source?: string },
-  { dir, json }: DirectoryFlags,
+  { dir, dryRun, json }: DirectoryFlags & DryRunFlags,
   success: string,
 ): Promise<void> {
   using taker = await findOrderTaker(operation, workload, dir)
   const { caller, directory } = taker
-  const args = { workload, ...(source !== undefined && (await programArguments(source, directory))) }
+  const args = { workload, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
   const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport }>(await caller.call(operation, args), 'id', 'state')
   outputFor(json).tell([success, ...upgradeLines(status.upgrade)], { ...status, directory })
 }

@@ -12,10 +12,12 @@ export const NoArguments: v.GenericSchema<unknown, object> = v.object({})
 export const NoResult: v.GenericSchema<null> = v.null()
 /** An object whose fields the reference of the SDK describes. */
 export const Described = (type: string): v.GenericSchema<unknown, object> => v.pipe(v.object({}), v.description(type))
-export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object({
+const STATUS = {
   id: Text,
   state: Text,
   epoch: Count,
   owner: v.optional(Text),
   durable: v.optional(Described('DurableStatus')),
-})
+}
+export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object(STATUS)
+export const UpgradedStatus: typeof Status = v.object({ ...STATUS, upgrade: v.optional(Described('UpgradeReport')) })

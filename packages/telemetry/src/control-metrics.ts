@@ -13,7 +13,7 @@ export const CONTROL_METRICS: readonly Metric[] = [
     alerts: [
       {
         name: 'DwcpNotAsDeclared',
-        query: 'max by (job, state) (dwcp_declared_workloads{state!~"running|finished|handed over"}) > 0',
+        query: 'max by (job, state) (dwcp_declared_workloads{state!~"running|finished|stopped|handed over"}) > 0',
         for: '10m',
         severity: 'warning',
         summary: '{{ $value }} declared workloads are in the state {{ $labels.state }}.',

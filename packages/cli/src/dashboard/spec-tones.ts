@@ -3,7 +3,7 @@ export type Tone = 'gone' | 'suspect' | 'alive'
 
 const BY_URGENCY: readonly Tone[] = ['gone', 'suspect', 'alive']
 const BROKEN = ['failed', 'halted', 'gone', 'unlinked']
-const WELL = ['running', 'finished', 'handed over', 'declared', 'written', 'linked', 'alive', 'drained']
+const WELL = ['running', 'finished', 'stopped', 'handed over', 'declared', 'written', 'linked', 'alive', 'drained']
 
 /** The colour of a spec's state. What waits or is under way is amber, and so is a state of a later version. */
 export const toneOf = (state: string): Tone => (BROKEN.includes(state) ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect')

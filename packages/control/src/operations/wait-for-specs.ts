@@ -22,7 +22,8 @@ const POLL_MS = 25
 /** The states in which a spec needs nothing more, and those from which only its user can help it. */
 const SETTLED = [
   'running',
-  'finished', 'stopped',
+  'finished',
+  'stopped',
   'handed over',
   'written',
   'linked',

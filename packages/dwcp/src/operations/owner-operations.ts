@@ -102,7 +102,9 @@ export const OWNER_OPERATIONS: Operations = {
       const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
       const others = shards > 1 && !isLaterShard(workload) ? `, with all ${shards} shards of its program` : ''
       const hasDisks = fleet.disks.local.records().some(({ id, isOff }) => id === workload && !isOff)
-      return [`${workload} would end on ${node.id}${others}, and its ${hasDisks ? 'memory would be lost; its disks would stay' : 'state would be deleted'}`]
+      return [
+        `${workload} would end on ${node.id}${others}, and its ${hasDisks ? 'memory would be lost; its disks would stay' : 'state would be deleted'}`,
+      ]
     },
     async handle({ workload, reason }, { fleet, node }) {
       await node.end(workload, reason)

@@ -18,11 +18,14 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
   await rules.refresh(id, context.signal)
   const { machine: declared, ...needs } = rules.machineOf(id) ?? {}
   const start = (definition: string, options: RunOptions): Promise<StartedWorkload> =>
-    node.run({ machine: definition, ...withoutUndefined({ useDisks }) }, {
-      ...needs,
-      ...options,
-      ...withoutUndefined({ id, onBehalfOf: principal }),
-    })
+    node.run(
+      { machine: definition, ...withoutUndefined({ useDisks }) },
+      {
+        ...needs,
+        ...options,
+        ...withoutUndefined({ id, onBehalfOf: principal }),
+      },
+    )
   if (!isConfined) {
     const former = fleet.disks.known().find((one) => one.id === id && one.standing === 'own')?.fields['machine']
     return start(given.id === undefined ? (declared ?? former ?? machine) : machine, given)

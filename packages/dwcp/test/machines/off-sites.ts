@@ -8,7 +8,13 @@ import { openSite, type Site } from './tiny-machines.ts'
 export const DISK = { size: '8MiB' }
 
 /** Starts a and b. */
-export async function twoSites({ isGroup = false, definition = {} }: { isGroup?: boolean; definition?: object } = {}): Promise<readonly [Site, Site]> {
+export async function twoSites({
+  isGroup = false,
+  definition = {},
+}: {
+  isGroup?: boolean
+  definition?: object
+} = {}): Promise<readonly [Site, Site]> {
   const node: Partial<NodeOptions> = { mode: 'datacenter', ...(isGroup && { group: { members: ['a', 'b'] } }) }
   const a = await openSite('a', { definition: { disks: [DISK], ...definition }, node })
   const contact = isGroup ? { peers: { a: a.node.address } } : { join: [a.node.address] }

@@ -115,7 +115,9 @@ test('disks are deleted only by their own order, which spares a running machine 
     ],
     kept: [],
   }
-  const effects = [/^an old copy of vm on a .* deleted$/, /^the newest disks of vm on b .* deleted$/].map((one) => expect.stringMatching(one))
+  const effects = [/^an old copy of vm on a .* deleted$/, /^the newest disks of vm on b .* deleted$/].map((one) =>
+    expect.stringMatching(one),
+  )
   expect(await remove({ dryRun: true })).toEqual({ isDryRun: true, effects })
   expect([byteOf(a), byteOf(b)]).toEqual([1, 1])
   expect(await remove()).toMatchObject(both)

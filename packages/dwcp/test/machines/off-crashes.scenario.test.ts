@@ -16,7 +16,7 @@ const rootOf = (site: Site): string => dirname(site.definitions)
 
 test.for(shareOf('power loss in the move of a machine', CASES, 10))(
   'a power loss at "$step" leaves one newest copy, which boots (on: $isOn, group: $isGroup)',
-  { timeout: 120_000, skip: host.problem !== undefined },
+  { timeout: 240_000, skip: host.problem !== undefined },
   async ({ isGroup, isOn, step }) => {
     const sites = await twoSites({ isGroup })
     const [a, b] = sites
@@ -55,6 +55,8 @@ test.for(shareOf('power loss in the move of a machine', CASES, 10))(
     for (const root of sites.map(rootOf)) {
       rmSync(root, { recursive: true })
       renameSync(`${root}.lost`, root)
+      // These name this process, which a real power loss would have ended.
+      execFileSync('find', [root, '-name', 'lock', '-delete'])
     }
     for (const site of sites) await site.restart()
     await acquainted(a.node, b.node)

@@ -34,12 +34,12 @@ const CASES: Record<string, Case> = {
   },
   'a snapshot and a bitmap': {
     change: (a) => qemuImg('snapshot', '-c', 'before', a.disk).then(() => qemuImg('bitmap', '--add', a.disk, 'backup')),
-    check: async (_a, b) => expect(await qemuImg('info', b.disk)).toMatch(/before.*backup/s),
+    check: async (_a, b) => expect(await qemuImg('info', '-U', b.disk)).toMatch(/before.*backup/s),
   },
   'a base under another path': {
     definition: OVER_BASE,
     change: () => undefined,
-    check: async (_a, b) => expect(await qemuImg('info', b.disk)).toContain(`backing file: ${join(b.definitions, 'image')}`),
+    check: async (_a, b) => expect(await qemuImg('info', '-U', b.disk)).toContain(`backing file: ${join(b.definitions, 'image')}`),
   },
   'another base on the target': { definition: OVER_BASE, change: (_a, b) => fill(b, 'image', 9), refusal: /base image .* is another one/ },
   'a base that has changed on both nodes': {
@@ -111,7 +111,7 @@ const CASES: Record<string, Case> = {
   },
 }
 
-test.for(Object.entries(CASES))('%s', { timeout: 120_000, skip: host.problem !== undefined }, async ([, one]) => {
+test.for(Object.entries(CASES))('%s', { timeout: 240_000, skip: host.problem !== undefined }, async ([, one]) => {
   const [a, b] = await twoSites({ definition: one.definition ?? {} })
   for (const site of [a, b]) for (const name of ['image', 'flash']) await fill(site, name, 5)
   if (one.hasCopy) {

@@ -2,6 +2,7 @@ import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
+import { joinReports } from '../programs/upgrade-reports.js'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
@@ -161,9 +162,9 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
-      await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
-      if (!isLaterShard(workload)) await shards.upgradeLater(workload, count, bytes)
-      return table.status(workload)
+      const first = await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
+      const upgrade = joinReports([first, ...(isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes))])
+      return { ...table.status(workload), ...(upgrade && { upgrade }) }
     },
     async drain(options = {}) {
       checkDrainOptions(options)

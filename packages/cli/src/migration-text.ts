@@ -50,7 +50,7 @@ export function migrationLines(
 }
 
 /** What a machine stood still for before its pause. There is no line if it was not throttled. */
-function throttleLines({ throttled }: Pick<MigrationReport, 'throttled'>): readonly string[] {
+export function throttleLines({ throttled }: Pick<MigrationReport, 'throttled'>): readonly string[] {
   if (!throttled?.stops) return []
   const times = throttled.stops === 1 ? 'once' : `${throttled.stops.toLocaleString('en')} times`
   return [`before that it was stopped ${times} to slow it down, for ${formatDuration(throttled.totalMs)} in all`]

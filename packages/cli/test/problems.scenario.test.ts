@@ -113,7 +113,8 @@ const CASES: Readonly<Record<string, Case>> = {
     message: 'cart has answered at least half',
     lines: ['dwcp_requests_total{outcome="threw"} 10', 'dwcp_requests_total{outcome="answered"} 2'],
     async fail({ home, node }) {
-      const source = 'export default class { add() { return this.itemz.length } size() {} fetch() { return new Response("", { status: 503 }) } }'
+      const source =
+        'export default class { add() { return this.itemz.length } size() {} fetch() { return new Response("", { status: 503 }) } }'
       writeFileSync(join(home, 'cart.js'), source)
       await node.run(await buildProgram(join(home, 'cart.js')), { id: 'cart' })
       const call = (method: string): Promise<unknown> => node.programs.call({ workload: 'cart' }, method, []).catch(() => undefined)

@@ -78,7 +78,10 @@ test('a dry run says what an upgrade would do, and changes nothing', LONG, async
   for (const object of objects) await node.program<Shop>('shop', object).sell('tea')
   const { stdout } = await on('a', 'upgrade', 'shop', fileOf('second'), '--dry-run', '--json')
   expect(JSON.parse(stdout)).toMatchObject({ isDryRun: true, upgrade: { objects: 5, kept: ['sold'], added: ['price'] } })
-  expect(await on('a', 'upgrade', 'shop', fileOf('broken'), '--dry-run')).toMatchObject({ status: 1, stderr: expect.stringContaining('greet') })
+  expect(await on('a', 'upgrade', 'shop', fileOf('broken'), '--dry-run')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('greet'),
+  })
   for (const object of objects) expect(await node.program<Shop>('shop', object).fields()).toEqual(['sold', 'stock', 'greet'])
   await node.program<Shop>('shop').sell('tea')
   expect(keys).toHaveLength(objects.length + 1)
@@ -98,7 +101,10 @@ test('a revert brings back the former heap of each shard, and repeats no key, po
     await node.upgrade('shop', modules.second)
     sales.push(await shop().sell('lost'), await shop().sell('lost too'))
     newcomers.push((await shop(`new ${round}`).sell('lost')).next)
-    expect(await on('a', 'revert', 'shop')).toMatchObject({ status: 2, stderr: expect.stringMatching(/lose all that was written since.*--yes/s) })
+    expect(await on('a', 'revert', 'shop')).toMatchObject({
+      status: 2,
+      stderr: expect.stringMatching(/lose all that was written since.*--yes/s),
+    })
     expect(await shop().greeting()).toBe('new')
     expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
     for (const object of objects) expect(await shop(object).fields()).toEqual(['sold', 'stock', 'greet'])

@@ -3,6 +3,7 @@ import type { Command } from '../command.js'
 import { answerWith, hasFields } from '../control/call.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
+import { throttleLines } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
@@ -55,6 +56,7 @@ export async function showDrain(
         ? `is off, and its disks are on ${move.to}`
         : `runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`
       output.line(`${green('✓')} ${++printed}/${total} ${move.workload} ${where}`)
+      output.lines(throttleLines(move), '  ')
       output.record(stamped('info', { event: 'moved', ...move }))
     }
   }

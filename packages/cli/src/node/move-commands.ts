@@ -7,7 +7,7 @@ import { isApi } from '../control/control-socket.js'
 import { cliError, usageError } from '../errors.js'
 import { isFleetView, reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
-import { migrationLines, roundLines } from '../migration-text.js'
+import { migrationLines, roundLines, throttleLines } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
@@ -158,5 +158,6 @@ function printRemote(report: FleetMigrationReport, output: Output): void {
   output.line(
     `  it came from ${from} in ${formatDuration(totalMs)}${report.isOff ? '' : `, and stood still for ${formatDuration(pausedMs)}`}`,
   )
+  output.lines(throttleLines(report), '  ')
   output.tell(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`, { event: 'migrated', ...report })
 }

@@ -146,7 +146,9 @@ export class HandOvers {
     this.#requireAdmitted(attempt, papers)
     if (open !== undefined) throw handOverRefusal(`another hand-over of ${spec.name} is not settled yet`)
     if (isNamesake(handOvers.get(spec.name) ?? NO_RECORD, attempt.cluster, papers.identity))
-      throw handOverRefusal(`the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}; dwcp delete there frees it`)
+      throw handOverRefusal(
+        `the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}; dwcp delete there frees it`,
+      )
     const isBack = awayAt !== undefined && !former?.isDeleted
     // One of several workloads of a spec comes back under that spec.
     if (isBack && former?.spec.count !== undefined) return []

@@ -265,7 +265,10 @@ export class DurableWorkloads implements AsyncDisposable {
       const state = this.formerState(id)
       await rules.haltUpgrades(id, `${id} was reverted to its state from before this program`)
       await this.formerStates.revert(this.loaded.require(id), state)
-      logger.warn({ workload: id, to: new Date(state.savedMs).toISOString() }, 'the workload was reverted to its state from before an upgrade')
+      logger.warn(
+        { workload: id, to: new Date(state.savedMs).toISOString() },
+        'the workload was reverted to its state from before an upgrade',
+      )
     })
     table.changed(id)
   }

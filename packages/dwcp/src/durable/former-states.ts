@@ -99,7 +99,8 @@ export class FormerStates implements Disposable {
   /** The state from before the upgrade that gave the workload its present program. */
   #find(workload: DurableWorkload): (FormerState & { readonly path: string }) | undefined {
     const fitting = this.#statesOf(workload.id).filter(
-      ([, { life, program, untilMs }]) => life === workload.position?.life && program === workload.program && this.#parts.clock.nowMs() < untilMs,
+      ([, { life, program, untilMs }]) =>
+        life === workload.position?.life && program === workload.program && this.#parts.clock.nowMs() < untilMs,
     )
     return fitting.map(([path, state]) => ({ ...state, path })).sort((one, other) => other.index - one.index)[0]
   }

@@ -234,6 +234,7 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   epoch: Epoch,
   totalMs: Amount,
   pausedMs: Amount,
+  throttled: v.exactOptional(v.object({ stops: Amount, totalMs: Amount })),
   rawBytes: Amount,
   wireBytes: Amount,
   isOff: v.exactOptional(v.boolean()),

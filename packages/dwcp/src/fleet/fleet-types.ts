@@ -105,7 +105,7 @@ export interface NodeMigrationReport extends MigrationReport {
 /** The result of a migration that any node of the fleet has carried out. */
 export type FleetMigrationReport = Pick<
   NodeMigrationReport,
-  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'rawBytes' | 'wireBytes' | 'placement' | 'isOff'
+  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'throttled' | 'rawBytes' | 'wireBytes' | 'placement' | 'isOff'
 >
 
 /** The options of a migration that any node of the fleet carries out. */

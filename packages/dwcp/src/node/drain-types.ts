@@ -20,7 +20,13 @@ export interface DrainOptions {
 /** The result of a drain. Nothing needs the node any more if `stayed` and `copies` are empty. */
 export interface DrainReport {
   /** The workloads that have moved. Those with `isOff` were off, and still are. */
-  readonly moved: readonly { readonly workload: WorkloadId; readonly to: NodeId; readonly pausedMs: number; readonly isOff?: boolean }[]
+  readonly moved: readonly {
+    readonly workload: WorkloadId
+    readonly to: NodeId
+    readonly pausedMs: number
+    readonly throttled?: { readonly stops: number; readonly totalMs: number }
+    readonly isOff?: boolean
+  }[]
   /** The workloads that could not move. Durable ones stay on this disk when the node closes, as do machines; the others end then. */
   readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
   /** The workloads of other nodes that still count on a copy on this disk. */

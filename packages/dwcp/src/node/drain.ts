@@ -100,12 +100,12 @@ export class Drain {
     for (;;) {
       try {
         // A longer pause is better than staying on a node that is about to stop.
-        const { to, pausedMs, isOff } = await scheduler.moveAway(
+        const { to, pausedMs, throttled, isOff } = await scheduler.moveAway(
           workload,
           { exceedDowntime: true, signal, onProgress },
           { failed, staysTrusted },
         )
-        return { workload, to, pausedMs, ...(isOff && { isOff }) }
+        return { workload, to, pausedMs, ...(throttled && { throttled }), ...(isOff && { isOff }) }
       } catch (error) {
         const to = this.#moving.get(workload)?.to
         if (signal.aborted || to === undefined || failed.has(to) || !this.#isMovable(workload) || isDwcpError(error, 'ERR_CORE_NO_ROOM'))

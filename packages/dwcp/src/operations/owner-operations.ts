@@ -6,11 +6,12 @@ import { isLaterShard } from '../programs/shards.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
 import { DEPLOY, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Base64, Count, Flag, NoResult, Status, Text } from './schemas.js'
+import { Amount, Base64, Count, Flag, NoResult, Status, Text, UpgradedStatus } from './schemas.js'
+import { tryUpgrade } from './upgrade-operations.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
 const Subject = { workload: Text, epoch: v.optional(Count) }
-const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64) })
+const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64), dryRun: Flag })
 
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
@@ -63,10 +64,13 @@ export const OWNER_OPERATIONS: Operations = {
   }),
 
   upgrade: operation({
-    summary: 'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`.',
+    summary:
+      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state.',
     ...DEPLOY,
     args: Upgrade,
-    result: Status,
+    newArguments: ['dryRun'],
+    isChange: ({ dryRun }) => !dryRun,
+    result: UpgradedStatus,
     forwarding: {
       async request(args, context) {
         return {
@@ -77,7 +81,9 @@ export const OWNER_OPERATIONS: Operations = {
       },
     },
     async handle(args, context) {
-      const status = await context.node.upgrade(args.workload, (await loadProgram(args, context)).module)
+      const { module } = await loadProgram(args, context)
+      if (args.dryRun) return { ...(await tryUpgrade(args.workload, module, context)), isDryRun: true }
+      const status = await context.node.upgrade(args.workload, module)
       context.fleet.publisher.publish()
       return status
     },

@@ -20,4 +20,8 @@ const STATUS = {
   durable: v.optional(Described('DurableStatus')),
 }
 export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object(STATUS)
-export const UpgradedStatus: typeof Status = v.object({ ...STATUS, upgrade: v.optional(Described('UpgradeReport')) })
+export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; readonly isDryRun?: boolean | undefined }> = v.object({
+  ...STATUS,
+  upgrade: v.optional(Described('UpgradeReport')),
+  isDryRun: Flag,
+})

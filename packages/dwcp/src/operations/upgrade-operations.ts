@@ -78,7 +78,8 @@ async function shardsToRevert(
   return found
 }
 
-const countOf = (workload: WorkloadId, { node }: OperationContext): number => node.workloads().find(({ id }) => id === workload)?.shards ?? 1
+const countOf = (workload: WorkloadId, { node }: OperationContext): number =>
+  node.workloads().find(({ id }) => id === workload)?.shards ?? 1
 
 const laterShards = (workload: WorkloadId, count: number): readonly WorkloadId[] =>
   Array.from({ length: isLaterShard(workload) ? 0 : count - 1 }, (_, at) => shardName(workload, at + 1))

@@ -26,9 +26,9 @@ import type { LocalDisk } from './local-disk.js'
 import { Shipping } from './log-shipping.js'
 import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
+import { predecessorOf } from './revert.js'
 import { Revivals } from './revivals.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
-import { predecessorOf } from './revert.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from './upgrade.js'
 
 interface KeptWorkloadOptions {

@@ -80,7 +80,10 @@ export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<U
   }
 }
 
-async function carry(former: Instance, next: Instance): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
+async function carry(
+  former: Instance,
+  next: Instance,
+): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
   former.limit = next.limit = 'upgradeTimeoutMs'
   const left = await former.thread.call('leave', undefined)
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', left)) ?? {}

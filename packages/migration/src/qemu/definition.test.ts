@@ -32,6 +32,7 @@ test.each(['utf8', 'utf16le'] as const)('reads a file that Windows has saved as 
 
 test.each([
   [{ memroy: '1G' }, 'db.json: there is no key "memroy"; did you mean "memory"?'],
+  [{ memory: '128Mi', remarks: 'x' }, 'there is no key "remarks"; the keys are memory, '],
   [{ Memory: '1G' }, 'did you mean "memory"?'],
   [{ memory: '1G', disks: [{ size: '1G', bse: 'x' }] }, 'there is no key "disks[0].bse"; did you mean "base"?'],
   [{}, '"memory" is missing'],

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { codeOf, messageOf, nearestWord, parseJsonText, readFileLimited } from '@dwcp/base'
+import { codeOf, messageOf, parseJsonText, readFileLimited, similarWord } from '@dwcp/base'
 import { decodeText } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from './errors.js'
@@ -34,7 +34,7 @@ export const MAX_TOTAL_BYTES: number = 15 * 1024 ** 4
 /** QEMU rounds the memory up to this. */
 const MEMORY_STEP_BYTES = 8192
 const NAME = /^\w[\w.-]{0,63}$/
-const SIZE = /^\s*(\d+(?:\.\d+)?)\s*([kmgt])(?:i?b)?\s*$/i
+const SIZE = /^\s*(\d+(?:\.\d+)?)\s*([kmgt])i?b?\s*$/i
 /** Options of QEMU that the driver sets itself or cannot work with, and what to use instead. */
 const RESERVED: Readonly<Record<string, string>> = {
   m: 'use the key "memory"',
@@ -147,7 +147,8 @@ function explain(issues: readonly [v.BaseIssue<unknown>, ...v.BaseIssue<unknown>
   const path = v.getDotPath(issue)?.replaceAll(/\.(\d+)/g, '[$1]')
   if (unknown !== undefined) {
     const known = Object.keys(unknown.path?.length === 1 ? KEYS : unknown.path?.[0].key === 'disks' ? DISK_KEYS : CLOUD_INIT_KEYS)
-    return `there is no key ${JSON.stringify(path)}; did you mean "${nearestWord(String(unknown.input), known)}"?`
+    const meant = similarWord(String(unknown.input), known)
+    return `there is no key ${JSON.stringify(path)}; ${meant === undefined ? `the keys are ${known.join(', ')}` : `did you mean "${meant}"?`}`
   }
   if (path === undefined) return `the file ${issue.message}`
   return `"${path}" ${issue.path?.at(-1)?.origin === 'key' ? 'is missing' : issue.message}`
@@ -157,7 +158,8 @@ async function whyMissing(folder: string, name: string): Promise<string> {
   const files = await readdir(folder).catch(() => undefined)
   const names = files?.filter((file) => file.endsWith('.json')).map((file) => file.slice(0, -'.json'.length))
   if (names === undefined) return `there is no definition ${name}, since the folder ${folder} does not exist`
-  return `there is no definition ${name}.json in ${folder}${names.length > 0 ? `; did you mean "${nearestWord(name, names)}"?` : ''}`
+  const meant = similarWord(name, names)
+  return `there is no definition ${name}.json in ${folder}${meant === undefined ? '' : `; did you mean "${meant}"?`}`
 }
 
 function refusal(message: string, cause?: unknown): Error {

@@ -76,7 +76,8 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     await files.create()
     // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.
     if (isNew) await files.writeMark({ disks: 'copy' })
-    await Promise.all([files.writeRecord(record), createDisks(files, record.definition, false)])
+    await files.writeRecord(record)
+    await createDisks(files, record.definition, false)
     qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
     await writeLineage(files, {

@@ -55,8 +55,9 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
 /** Checks again when all is sent, since a monitor can change a machine while it moves. */
 export async function requireStillMovable(qmp: Qmp, definition: MachineDefinition, described: readonly Drive[]): Promise<void> {
   const drives = await readDrives(qmp, definition)
-  const nodesOf = (all: readonly Drive[]): string => all.map(({ name, node }) => `${name} ${node}`).join('\n')
-  const changes = nodesOf(drives) === nodesOf(described) ? [] : ['a drive or its medium was changed during the move (try again)']
+  const nodesOf = (all: readonly Drive[]): string =>
+    all.map(({ image, name, node }) => `${name} ${node} ${image['virtual-size']}`).join('\n')
+  const changes = nodesOf(drives) === nodesOf(described) ? [] : ['a drive, its size or its medium was changed during the move (try again)']
   refuseFor(definition, [...changes, ...(await additions(qmp, definition, drives))])
 }
 

@@ -52,10 +52,7 @@ export function writeLineage(files: MachineFiles, lineage: Lineage): Promise<voi
 }
 
 /** The generation after `former`, or the first one of a new identity. */
-export function nextGeneration(
-  former: Generation | undefined,
-  replaces: readonly string[] = [],
-): Generation {
+export function nextGeneration(former: Generation | undefined, replaces: readonly string[] = []): Generation {
   if (former === undefined || replaces.length > 0)
     return { identity: randomUUID(), generation: 1, replaces: replaces.slice(0, MAX_REPLACED) }
   return { identity: former.identity, generation: former.generation + 1, replaces: former.replaces }

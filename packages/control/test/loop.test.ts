@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { encodeEnding } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { readSpecs, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, FINISH, GROW, TRAP } from './counter.ts'
@@ -77,7 +78,8 @@ test('a missing spec ends nothing, a finished program stays finished, and one th
   await eventually(async () => expect(await decisions(a, 'job')).toEqual(['local apply', 'loop start', 'loop start']))
   await control.wait([job])
   await ask(a, 'job', FINISH)
-  await node.end('job', 'finished')
+  // The node itself records this end only after a minute.
+  await node.ownership.end(node.ownership.known('job') ?? expect.unreachable(), encodeEnding('finished', 'finished'))
   await eventually(async () => expect(await stateOf(a, 'job')).toMatch(/^finished/))
 
   const broken = cart({ name: 'broken', program: counter(1).subarray(0, 30) })

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path'
-import { createInterface } from 'node:readline/promises'
 import type { BackupReport } from '@dwcp/control'
 import type { Command } from '../command.js'
+import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
-import { cliError, usageError } from '../errors.js'
+import { usageError } from '../errors.js'
 import { parsePath } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
@@ -80,32 +80,26 @@ async function restore(flags: BackupFlags): Promise<void> {
   if (as !== undefined && workload === undefined) throw usageError('--as needs --workload')
   if (identity === undefined && passphraseFile !== undefined) throw usageError('--passphrase-file needs --identity')
   if (identity === undefined) {
-    await confirm(flags)
+    await confirmRestore(flags)
     const done = (one: BackupReport): string =>
       `restored ${workload === undefined ? contentOf(one) : one.workloads.join(', ')}, as of ${one.time}`
     return report('backup.restore', { ...flags, isConfirmed: true }, done)
   }
   if (from === undefined || passphraseFile === undefined || workload !== undefined)
     throw usageError('--identity needs --from and --passphrase-file, and excludes --workload')
-  await confirm(flags)
+  await confirmRestore(flags)
   using signal = listenForInterruption()
   const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, signal })
   const output = outputFor(flags.json)
   output.tell(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`, restored)
 }
 
-async function confirm({ workload, yes }: BackupFlags): Promise<void> {
+async function confirmRestore({ workload, yes }: BackupFlags): Promise<void> {
   const question =
     workload === undefined
       ? 'Is the old cluster down for good? If it is not, its workloads will run twice.'
       : 'The restored workload runs its timers and open effects again. Restore it?'
-  if (yes) return
-  if (!process.stdin.isTTY) throw usageError(`${question} Confirm it with --yes`)
-  const terminal = createInterface({ input: process.stdin, output: process.stderr, terminal: false })
-  const closed = new Promise<string>((done) => terminal.once('close', () => done('')))
-  const answer = await Promise.race([terminal.question(`${question} Type yes: `), closed])
-  terminal.close()
-  if (answer.trim().toLowerCase() !== 'yes') throw cliError('ERR_CLI_INTERRUPTED', 'nothing was restored')
+  if (!yes) await confirm(question, 'nothing was restored')
 }
 
 export function callWithPlace(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {

@@ -127,6 +127,12 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'kv.put': ({ name }) => [{ key: name, value: '' }],
   'kv.delete': ({ name, tenant }) => [{ key: name }, { prefix: tenant }, { prefix: '' }],
   'kv.changes': ({ name }) => [{ key: name }, { prefix: '', from: 1 }],
+  'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
+  'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
+  'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
+  ...Object.fromEntries(
+    ['stop', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [order, ({ name }: Aim) => [{ workload: name }]]),
+  ),
 }
 
 test('no operation, in any role, lets a tenant learn or change anything of another', LONG, async () => {

@@ -81,6 +81,7 @@ test('no command writes past the output', () => {
   expect(writers.sort()).toEqual([
     'delta/delta.ts',
     'group/kv-command.ts',
+    'machines/console.ts',
     'node/client-commands.ts',
     'output.ts',
     'telemetry-command.ts',

@@ -272,11 +272,11 @@ export {
 export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
 export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
-export type { OffWorkload } from './disks/disk-records.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
+export type { OffWorkload } from './fleet/disk-records.js'
 export type { Feature } from './fleet/features.js'
 export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
 export type {
@@ -303,7 +303,6 @@ export type { MembershipTransport } from './membership/membership-transport.js'
 export type { BackupAccess, CheckpointReport } from './node/backup-types.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './node/hand-over-types.js'
-export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, ReportedProblem } from './node/health-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export {
@@ -323,7 +322,6 @@ export {
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export { allowedHosts } from './programs/allowed-hosts.js'
-export type { EffectUse } from './programs/effect-uses.js'
 export type {
   EffectContext,
   EffectOptions,
@@ -383,7 +381,9 @@ export {
 } from './v1.js'
 export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
+export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, ReportedProblem } from './workloads/health-types.js'
 export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
+export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export { shardedModule } from './workloads/shard-count.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -1,13 +1,13 @@
 import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type DiskRecord, DiskRecordSchema } from '../disks/disk-records.js'
 import type { FlagOrder } from '../flags/flag-orders.js'
-import type { ReportedProblem } from '../node/health-types.js'
-import type { EffectUse } from '../programs/effect-uses.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import type { ReportedProblem } from '../workloads/health-types.js'
 import { type MessageParser, messageParser, Name } from '../workloads/message-parser.js'
+import type { EffectUse } from '../workloads/owned-programs.js'
 import { AddressSchema } from '../workloads/request-messages.js'
+import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
 import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources } from './fleet-types.js'
 
 // Unknown fields are ignored in all of these, so that later versions can add some.

@@ -1,9 +1,9 @@
 import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
-import type { OffWorkload } from '../disks/disk-records.js'
 import type { UpgradedWorkload } from '../programs/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { OffWorkload } from './disk-records.js'
 import type { Feature } from './features.js'
 
 /** What a node offers to workloads, or what a workload reserves. */

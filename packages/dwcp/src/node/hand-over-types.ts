@@ -1,8 +1,8 @@
 import type { DwcpError, NodeId, WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
-import type { EffectUse } from '../programs/effect-uses.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import type { EffectUse } from '../workloads/owned-programs.js'
 import type { CheckpointReport } from './backup-types.js'
 
 /** A durable workload of this node that is on its way to another cluster. */

@@ -2,7 +2,7 @@ import { checkFunction, credentialWarnings, disposable, messageOf } from '@dwcp/
 import type { Clock, Logger } from '@dwcp/interface'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { Network } from '../links/network.js'
-import type { FindProblems } from './health-types.js'
+import type { FindProblems } from '../workloads/health-types.js'
 import type { NodeOptions } from './node-options.js'
 
 export interface NodeWarnings extends Disposable {

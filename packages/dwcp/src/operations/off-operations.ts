@@ -1,7 +1,7 @@
 import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type NodeDisks, NodeDisksSchema } from '../disks/disk-records.js'
+import { type NodeDisks, NodeDisksSchema } from '../fleet/disk-records.js'
 import { callAsTenant } from '../rulebook.js'
 import { Name } from '../workloads/message-parser.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'

@@ -1,18 +1,9 @@
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Rulebook } from '../rulebook.js'
+import { EFFECT_USES_MAX, type EffectUse } from '../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'
 import type { EffectOptions } from './program-types.js'
-
-/** A kind of effect that a class needs its node to allow. */
-export interface EffectUse {
-  readonly kind: 'fetch' | 'function'
-  /** The origin of the URL, or the name of the function. */
-  readonly name: string
-}
-
-/** Of a class that uses more hosts and functions than this, only the latest are checked before a move. */
-export const EFFECT_USES_MAX = 64
 
 export const EffectUsesSchema: v.GenericSchema<readonly EffectUse[]> = v.pipe(
   v.array(v.object({ kind: v.picklist(['fetch', 'function']), name: v.pipe(v.string(), v.maxLength(512)) })),

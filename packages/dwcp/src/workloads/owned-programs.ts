@@ -2,7 +2,16 @@ import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
-import { EFFECT_USES_MAX, type EffectUse } from '../programs/effect-uses.js'
+
+/** A kind of effect that a class needs its node to allow. */
+export interface EffectUse {
+  readonly kind: 'fetch' | 'function'
+  /** The origin of the URL, or the name of the function. */
+  readonly name: string
+}
+
+/** Of a class that uses more hosts and functions than this, only the latest are checked before a move. */
+export const EFFECT_USES_MAX = 64
 
 /** A class, for as long as this node runs it. */
 export interface OwnedProgram {

@@ -1,6 +1,6 @@
 import { type Clock, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { decodeResult } from '@dwcp/program/wire'
-import type { ReportedProblem } from '../node/health-types.js'
+import type { ReportedProblem } from './health-types.js'
 import { traitsOf } from './owned-programs.js'
 
 type WithModule = Pick<HostedWorkload, 'module'>

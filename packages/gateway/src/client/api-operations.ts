@@ -19,13 +19,15 @@ export interface ApiOperations {
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
   /** Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. */
-  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; rawBytes: number; wireBytes: number; isOff?: boolean; placement?: { node: string; reason: string; refused: Record<string, string> } } }
+  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; throttled?: { stops: number; totalMs: number }; rawBytes: number; wireBytes: number; isOff?: boolean; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. */
-  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. */
+  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string; dryRun?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus; upgrade?: core.UpgradeReport; isDryRun?: boolean } }
   /** Ends a workload at once. The state of a program is deleted, and the disks of a machine stay. */
   'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
+  /** Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost. */
+  'revert': { args: { workload: string; epoch?: number; dryRun?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
   /** Lets a virtual machine go on that is paused or asleep. */
@@ -144,6 +146,7 @@ export interface ApiOperations {
 // biome-ignore format: it is generated
 export type PreviewedOperation =
   | 'end'
+  | 'revert'
   | 'delete-disks'
   | 'group.reconfigure'
   | 'group.bury'

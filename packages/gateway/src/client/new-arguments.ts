@@ -4,7 +4,9 @@
 // biome-ignore format: it is generated
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run-machine': ['useDisks'],
+  'upgrade': ['dryRun'],
   'end': ['dryRun'],
+  'revert': ['dryRun'],
   'delete-disks': ['dryRun'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile } from '@dwcp/base'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
+import { digestOfFile, stampOf } from '../file-content.js'
 import type { MachineFiles } from '../machine-files.js'
-import { digestOfFile, stampOf } from './file-content.js'
 
 /** The base of one disk as it is now. */
 export interface Base {

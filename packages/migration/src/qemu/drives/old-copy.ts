@@ -4,9 +4,9 @@ import { messageOf } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
+import { isSameStamp, stampOf } from '../file-content.js'
 import { runTool } from '../host.js'
 import type { DiskMark, MachineFiles } from '../machine-files.js'
-import { isSameStamp, stampOf } from './file-content.js'
 
 /** Disks that an arrival may overwrite. */
 export interface OldCopy {

@@ -4,9 +4,9 @@ import { basename, dirname, join, resolve } from 'node:path'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
+import { digestOfFile } from '../file-content.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
-import { digestOfFile } from './file-content.js'
 import { filesOfImage, type Image, ImageSchema } from './image-files.js'
 
 /** A drive that has a medium. */

@@ -1,6 +1,6 @@
 // A console's history travels in two opaque chunks of a move: what there is at its beginning, and what was added until the guest stopped.
 import type { StateChunk } from '@dwcp/interface'
-import { ConsoleHistory, HISTORY_BYTES } from './console-history.js'
+import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
 
 /** The extension by which a target says that it takes these chunks. */
 export const CONSOLE_EXTENSION = 'console'

@@ -1,10 +1,10 @@
 import { MAX_TOTAL_BYTES, type MachineDefinition } from '../definition.js'
 import { type DiskStatus, knownStates, readDisks, removeBitmaps } from '../disk-bitmaps.js'
 import { machineError, sizeText } from '../errors.js'
+import { withSizes } from '../kept-settings.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { Qmp } from '../qmp.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
-import { withSizes } from './kept-settings.js'
 
 /** Makes a disk larger, which tells the guest at once. The image is the only record of its size. @returns the size in whole pages */
 export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: number, wantedBytes: number): Promise<number> {

@@ -4,8 +4,8 @@ import { LinkedAbort } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
-import { startGuest } from '../guest-pause.js'
 import type { Qmp } from '../qmp.js'
+import { startGuest } from './guest-pause.js'
 
 /** A guest cannot go on from these states. */
 const NEEDS_RESET = ['internal-error', 'guest-panicked', 'shutdown']

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, SerialQueue } from '@dwcp/base'
+import { CONSOLE_LOG, ConsoleHistory, type ConsoleOutput, HISTORY_BYTES } from '../console-history.js'
 import { hasOwnSerial, type MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { CONSOLE_LOG, ConsoleHistory, type ConsoleOutput, HISTORY_BYTES } from './console-history.js'
 
 /** QEMU's name for the first `-serial`. */
 const CHARDEV = 'serial0'

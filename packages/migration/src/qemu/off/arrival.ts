@@ -1,7 +1,7 @@
 import type { Digest, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import { arrivingLineage, readLineage, writeLineage } from '../lineage.js'
 import type { MachineSite } from '../machine-site.js'
-import { MachineTarget } from '../machine-target.js'
-import { arrivingLineage, readLineage, writeLineage } from './lineage.js'
+import { MachineTarget } from '../running/machine-target.js'
 import { OFF_FORMAT_VERSION } from './off-machine.js'
 import { OffTarget } from './off-target.js'
 

@@ -3,9 +3,9 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
 import { machineError } from '../errors.js'
+import { type Lineage, readLineage, writeLineage } from '../lineage.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
-import { type Lineage, readLineage, writeLineage } from './lineage.js'
 import { OffMachine } from './off-machine.js'
 
 const STANDING = { copy: 'copy', leaving: 'unsettled', arrived: 'unsettled' } as const

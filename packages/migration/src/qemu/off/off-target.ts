@@ -1,24 +1,25 @@
 import { randomUUID } from 'node:crypto'
-import { type FileHandle, mkdir, open, readFile, rename, rm, statfs } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { type FileHandle, mkdir, open, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
 import { type Digest, DwcpError, type HostedWorkload, type HostingTarget, type StateChunk, type WorkloadManifest } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
+import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
 import type { MachineDefinition } from '../definition.js'
-import { requireSameBases } from '../disk-images.js'
+import { requireSameBases } from '../drives/disk-images.js'
 import { inspectOldCopy } from '../drives/old-copy.js'
 import { differs, machineError } from '../errors.js'
-import { ConsoleHistory, HISTORY_BYTES } from '../guest/console-history.js'
 import { consoleReceiver } from '../guest/console-transfer.js'
-import { asSent } from '../guest/kept-settings.js'
+import { asSent } from '../kept-settings.js'
+import { type Lineage, writeLineage } from '../lineage.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
-import { requireSameDefinition, requireSameMedia } from '../requirements.js'
+import { requireSameDefinition, requireSameMedia } from '../running/requirements.js'
 import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { adoptDisk, findDrives, VARIABLES } from './carried-files.js'
-import { type Lineage, writeLineage } from './lineage.js'
 import { OffMachine, pagesOf } from './off-machine.js'
 
 interface Part {
@@ -209,10 +210,10 @@ export class OffTarget implements HostingTarget {
 
 /** Writes the variables of UEFI into the file that the definition names, as QEMU does. It keeps its owner, its mode and its links. */
 async function overwrite(path: string, staged: string): Promise<void> {
-  const [bytes, file] = [await readFile(staged), await open(path, 'r+')]
+  const [{ size }, file] = [await stat(staged), await open(path, 'r+')]
   try {
-    await file.writeFile(bytes)
-    await file.truncate(bytes.length)
+    await writeFile(file, createReadStream(staged))
+    await file.truncate(size)
     await file.sync()
   } finally {
     await file.close()

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile } from '@dwcp/base'
 import { DwcpError, type WorkloadDisks, type WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
-import { machineError } from '../errors.js'
-import type { MachineFiles } from '../machine-files.js'
+import { machineError } from './errors.js'
+import type { MachineFiles } from './machine-files.js'
 
 /** The identity and the generation of a machine's disks, and the name of the definition that it last had. */
 export interface Lineage extends Pick<WorkloadDisks, 'id' | 'identity' | 'generation' | 'replaces' | 'note'> {

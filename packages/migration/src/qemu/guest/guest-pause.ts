@@ -2,12 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { systemClock, type Workload } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { MachineDefinition } from './definition.js'
-import { MIGRATION_OVER } from './drives/movable.js'
-import { readDrives } from './drives/open-drives.js'
-import { StopLog } from './drives/stop-log.js'
-import type { MachineFiles } from './machine-files.js'
-import type { Qmp } from './qmp.js'
+import type { MachineDefinition } from '../definition.js'
+import { MIGRATION_OVER } from '../drives/movable.js'
+import { readDrives } from '../drives/open-drives.js'
+import { StopLog } from '../drives/stop-log.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { Qmp } from '../qmp.js'
 
 /** A throttled guest is paused for a share of each such period. */
 const THROTTLE_PERIOD_MS = 50

@@ -4,10 +4,10 @@ import { SerialQueue } from '@dwcp/base'
 import { type DiskStore, DwcpError, encodeEnding, type HostedWorkload, type WorkloadDisks, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
+import { type DiskRecord, DiskRecordSchema } from '../fleet/disk-records.js'
 import { type Needs, NeedsSchema } from '../fleet/fleet-messages.js'
 import { NO_NEEDS, withKind } from '../fleet/room.js'
-import type { NodeContext, Runtime } from '../node/runtime.js'
-import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
+import type { NodeContext, Runtime } from './runtime.js'
 
 /** What a node keeps with the disks of a workload. */
 interface Note {

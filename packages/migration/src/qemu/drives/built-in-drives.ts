@@ -1,7 +1,7 @@
 // The drives that a definition asks for by a key. Each is made once, and is a disk of the machine from then on, so it moves as the others do.
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
@@ -33,7 +33,7 @@ export async function fillBuiltInDrive(role: DriveRole, image: string, definitio
 /** Code and variables are one flash chip, so a machine keeps the firmware that its variables belong to, and a target needs none. */
 async function prepareFirmware(folder: string, { file }: MachineDefinition): Promise<object> {
   for (const paths of OVMF.filter((pair) => pair.every((path) => existsSync(path)))) {
-    const flash = Buffer.concat(await Promise.all(paths.map((path) => readFile(path))))
+    const flash = Buffer.concat(await Promise.all(paths.map((path) => readFileLimited(path, { maxBytes: BUILT_IN_BYTES.firmware }))))
     if (flash.length !== BUILT_IN_BYTES.firmware) continue
     const filename = join(folder, 'flash')
     await writeFile(filename, flash)

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
-import type { MachineDefinition } from './definition.js'
-import { DiskExport } from './disk-export.js'
-import type { GuestPause } from './guest-pause.js'
-import type { QemuProcess } from './qemu-process.js'
-import { GOODBYE } from './stream/stream-format.js'
-import { StreamReader } from './stream/stream-reader.js'
+import type { MachineDefinition } from '../definition.js'
+import { DiskExport } from '../disk-export.js'
+import type { GuestPause } from '../guest/guest-pause.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { GOODBYE } from '../stream/stream-format.js'
+import { StreamReader } from '../stream/stream-reader.js'
 
 export interface ExportParts {
   readonly qemu: QemuProcess

@@ -1,9 +1,9 @@
 // What must be the same on both nodes. The source puts it into the manifest, and the target compares it with its own before any state is sent.
 import * as v from 'valibot'
-import type { MachineDefinition } from './definition.js'
-import { digestOfBase } from './disk-images.js'
-import { differs, machineError, sizeText } from './errors.js'
-import type { Qmp } from './qmp.js'
+import type { MachineDefinition } from '../definition.js'
+import { digestOfBase } from '../drives/disk-images.js'
+import { differs, machineError, sizeText } from '../errors.js'
+import type { Qmp } from '../qmp.js'
 
 type Requirements = Readonly<Record<string, string>>
 

@@ -1,9 +1,9 @@
 // What a machine that exists keeps, although its definition would give a new one something else: its processor, and disks that have grown.
 import { open } from 'node:fs/promises'
 import { codeOf } from '@dwcp/base'
-import { bytesOf, DEFAULT_CPU, MAX_TOTAL_BYTES, type MachineDefinition } from '../definition.js'
-import type { MachineFiles } from '../machine-files.js'
-import { PAGE_BYTES } from '../stream/stream-format.js'
+import { bytesOf, DEFAULT_CPU, MAX_TOTAL_BYTES, type MachineDefinition } from './definition.js'
+import type { MachineFiles } from './machine-files.js'
+import { PAGE_BYTES } from './stream/stream-format.js'
 
 /** The processor that 3.0.0 gave to a definition without one. */
 const FORMER_DEFAULT_CPU = 'qemu64'

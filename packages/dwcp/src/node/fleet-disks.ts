@@ -1,14 +1,14 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type BootOrder, DwcpError, type HostedWorkload, type HostingDriver, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { type NodeDisks, NodeDisksSchema, newestOf, type OffWorkload, offWorkloads } from '../fleet/disk-records.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, specOf } from '../fleet/launches.js'
 import { NEWS_WAIT_MS } from '../limits.js'
-import type { NodeContext, Runtime } from '../node/runtime.js'
 import { nameTaken } from '../workloads/free-name.js'
-import { type NodeDisks, NodeDisksSchema, newestOf, type OffWorkload, offWorkloads } from './disk-records.js'
 import { type LocalDisks, noteText } from './local-disks.js'
+import type { NodeContext, Runtime } from './runtime.js'
 
 interface FleetDiskParts extends NodeContext, Runtime {
   readonly local: LocalDisks

@@ -50,7 +50,8 @@ describe('an encoder that knows its link', () => {
     const { choice } = encoder.stats()
     expect(choice?.bytesPerSecond).toBe(bytesPerSecond)
     const methods = Object.values(choice?.methods ?? {})
-    expect(methods.reduce((sum, { batches }) => sum + batches, 0)).toBe(memories.length)
+    // On a gigabit LAN, pages with former content become deltas without a choice.
+    expect(methods.reduce((sum, { batches }) => sum + batches, 0)).toBe(bytesPerSecond === 125e6 ? 1 : memories.length)
     for (const { bytes, pageBytes, bytesExpected } of methods) {
       expect(bytes).toBeLessThanOrEqual(pageBytes)
       expect(bytesExpected).toBeGreaterThan(0)

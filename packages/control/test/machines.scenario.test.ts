@@ -1,5 +1,5 @@
 // Declared machines, on real QEMUs that run only their firmware.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
 import { expect, onTestFinished, test } from 'vitest'
@@ -43,7 +43,7 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   // The other node has more room now.
   writeFileSync(join(machines, 'idle.json'), JSON.stringify({ memory: '16392KiB', accelerator: 'tcg', args: ['-nodefaults'] }))
   await home.node.run({ machine: 'idle' }, { demand: { cpuMilli: 2000 } })
-  onTestFinished(() => home.node.end('idle'))
+  onTestFinished(() => home.node.end('idle').catch(() => undefined))
   const first = pidOn(home.node.id)
   kill(home.node.id)
   await eventually(() => expect([0, first]).not.toContain(pidOn(home.node.id)))
@@ -59,5 +59,29 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await reaches(/^stopped/)
   expect(all.map(({ node }) => pidOn(node.id))).toEqual([0, 0])
   expect(await asTenant('acme', 'run-machine', { machine: NAME, on: home.node.id })).toMatchObject({ owner: other.node.id })
+  await reaches(/^running/)
+
+  // The loop makes no blank disk for one that is gone.
+  const [disk, kept] = [fileOf(other.node.id, 'disk-0.qcow2'), join(machines, 'kept')]
+  renameSync(disk, kept)
+  await other.node.end(NAME)
+  await reaches(/^waiting.*has lost/)
+  expect(existsSync(disk)).toBe(false)
+  await asTenant('acme', 'stop', { workload: NAME, timeoutMs: 0 })
+  await reaches(/^stopped/)
+  renameSync(kept, disk)
+
+  // A node is drained only when the disks have left it.
+  await home.node.end('idle')
+  await asTenant('acme', 'delete-disks', { workload: NAME, on: home.node.id })
+  await a.control.apply([{ kind: 'node', name: other.node.id, drain: true }])
+  await eventually(async () => expect(await stateOf(a, other.node.id)).toMatch(/^drained/))
+  expect(existsSync(fileOf(home.node.id, 'disk-0.qcow2'))).toBe(true)
+  await eventually(() => expect(a.node.fleet.off()).toMatchObject([{ id: NAME, node: home.node.id, isStopped: true }]))
+
+  // A stop goes with the spec and the disks.
+  await a.control.delete(NAME, { wait: true })
+  await eventually(() => a.node.operations.call('delete-disks', { workload: NAME }))
+  await eventually(() => a.control.apply([{ kind: 'workload', name: NAME, machine: 'db' }]))
   await reaches(/^running/)
 })

@@ -21,6 +21,10 @@ export interface WorkloadDisks {
   readonly note?: string
   /** The room that the files take, which is 0 for a workload that has none. */
   readonly sizeBytes: number
+  /** Set if a file of its own disks is gone. It starts again only when that is back, or with `isBlank`. */
+  readonly isIncomplete?: boolean
+  /** What its operator has to mend, as the rest of a sentence that begins with the workload's name. */
+  readonly problem?: string
 }
 
 /** What a node adds to the spec of a workload whose driver has a {@link DiskStore}, as the field `boot`. */
@@ -30,13 +34,15 @@ export interface BootOrder {
   readonly replaces: readonly string[]
   /** Whether the disks are used even if they are a copy, or may be. */
   readonly isForced: boolean
+  /** Whether blank disks take the place of those whose files are gone. */
+  readonly isBlank?: boolean
 }
 
 /** The disks of a kind whose workloads exist while they are off. `Off` is the driver's workload for one that is off. */
 export interface DiskStore<Off> {
   list(): Promise<readonly WorkloadDisks[]>
   find(id: WorkloadId): Promise<WorkloadDisks | undefined>
-  /** Replaces the note. It is on the disk when this resolves. */
+  /** Replaces the note, and forgets a start that has failed. It is on the disk when this resolves. */
   writeNote(id: WorkloadId, note: string): Promise<void>
   /** Makes a workload that has `isOff` and never runs, so that its disks can be migrated. */
   open(id: WorkloadId): Promise<Off>

@@ -49,13 +49,21 @@ export function addFleetCommand(program: Command): void {
     })
 }
 
-function fleetLines({ name, self, nodes, workloads, off = [], group, down = [], problems = [] }: FleetView): readonly string[] {
+function fleetLines(view: FleetView): readonly string[] {
+  const { name, self, nodes, workloads, off = [], unrelatedDisks = [], group, down = [], problems = [] } = view
   // One that moves while it is off is among the workloads.
   const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
   const rows = [
     ...down.map(({ id, node }) => [id, node, '—', '—', 'down']),
     ...workloads.map(workloadRow),
     ...resting.map((one) => [one.id, one.node, '—', '—', `off; ${offText(one)}`]),
+    ...unrelatedDisks.map(({ id, node, sizeBytes }) => [
+      id,
+      node,
+      '—',
+      '—',
+      `${formatBytes(sizeBytes)} of unrelated disks, which no start uses`,
+    ]),
   ]
   return [
     `fleet ${name}, as ${self} sees it: ${nodes.filter(({ state }) => state === 'alive').length} of ${nodes.length} alive`,

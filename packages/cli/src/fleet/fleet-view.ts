@@ -7,5 +7,7 @@ export interface FleetView extends Partial<Health> {
   readonly nodes: readonly FleetMember[]
   readonly workloads: readonly FleetWorkload[]
   readonly off?: readonly OffWorkload[]
+  /** The disks under a machine's name that are no copy of its newest. */
+  readonly unrelatedDisks?: readonly Pick<OffWorkload, 'id' | 'node' | 'sizeBytes'>[]
   readonly links: readonly FleetLinkStatus[]
 }

@@ -7,7 +7,7 @@ import { listenForInterruption } from '../interruption.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
 import { printNotice } from '../output.js'
 import type { ReachedNode } from '../state-directory.js'
-import { reachMachine } from './reach-machine.js'
+import { explainOldNode, reachMachine } from './reach-machine.js'
 
 interface ConsoleFlags extends DirectoryFlags {
   readonly history?: boolean
@@ -116,7 +116,9 @@ class ConsoleLine implements Disposable {
         if (this.#nodes.get(operation)?.caller.input?.destroyed) this.#hangUp(operation)
         const node = this.#nodes.get(operation) ?? (await reachMachine(operation, this.machine, this.#directories))
         this.#nodes.set(operation, node)
-        const answer = await node.caller.call(operation, { workload: this.machine, ...args }, { signal })
+        const answer = await node.caller
+          .call(operation, { workload: this.machine, ...args }, { signal })
+          .catch(explainOldNode('console', node))
         this.#wasReached = true
         return answer
       } catch (error) {

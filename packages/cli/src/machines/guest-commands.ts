@@ -4,7 +4,7 @@ import { answerWith } from '../control/call.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../units.js'
-import { reachMachine } from './reach-machine.js'
+import { explainOldNode, reachMachine } from './reach-machine.js'
 
 interface Outcome {
   readonly condition: string
@@ -77,7 +77,8 @@ async function give(
 ): Promise<Outcome & { readonly workload: string }> {
   using signal = listenForInterruption()
   using node = await reachMachine(operation, args.workload, directories)
-  return { workload: args.workload, ...answerWith<Outcome>(await node.caller.call(operation, args, { signal }), 'condition') }
+  const answer = await node.caller.call(operation, args, { signal }).catch(explainOldNode(operation, node))
+  return { workload: args.workload, ...answerWith<Outcome>(answer, 'condition') }
 }
 
 const conditionText = (machine: string, { condition }: Outcome): string =>

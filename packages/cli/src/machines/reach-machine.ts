@@ -1,4 +1,8 @@
-import { findOrderTaker } from '../node/running-node.js'
+import { isDwcpError } from '@dwcp/interface'
+import { isUnknownOperation } from '../control/call.js'
+import { cliError } from '../errors.js'
+import { reachFleet } from '../fleet/reach-fleet.js'
+import { findOnlyNode, findOrderTaker } from '../node/running-node.js'
 import { closeAll, type ReachedNode, reachNodes } from '../state-directory.js'
 
 /** Finds a node that can give an order to a machine. If there is only one, it is asked nothing else, since a tenant may not do that. */
@@ -7,4 +11,22 @@ export async function reachMachine(operation: string, machine: string, directori
   if (nodes[0] !== undefined && nodes.length === 1) return nodes[0]
   closeAll(nodes)
   return findOrderTaker(operation, machine, directories)
+}
+
+/** Finds a node that can start a machine. Among several, any will do for one that is off, since its start goes where its disks are. */
+export function reachForStart(machine: string, directories: readonly string[]): Promise<ReachedNode> {
+  return findOnlyNode(directories, 'on which one to start it').catch(async (error: unknown) => {
+    const member = isDwcpError(error, 'ERR_CLI_USAGE') ? await reachFleet(directories).catch(() => undefined) : undefined
+    if (member?.view.off?.some(({ id }) => id === machine)) return member
+    member?.caller.close()
+    throw error
+  })
+}
+
+/** Returns a handler of errors that says so if a node is too old for a command. Such a node only lists all operations that it has. */
+export function explainOldNode(command: string, { directory }: Pick<ReachedNode, 'directory'>): (error: unknown) => never {
+  return (error) => {
+    if (!isUnknownOperation(error)) throw error
+    throw cliError('ERR_CLI_CONTROL', `the node of ${directory} runs a version that is too old for "${command}": upgrade it`, error)
+  }
 }

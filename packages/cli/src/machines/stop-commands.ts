@@ -10,7 +10,7 @@ import { findOnlyNode } from '../node/running-node.js'
 import { failCheck } from '../problems.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, parseDuration } from '../units.js'
-import { reachMachine } from './reach-machine.js'
+import { explainOldNode, reachMachine } from './reach-machine.js'
 
 interface DeleteFlags extends DirectoryFlags {
   readonly on?: string
@@ -21,6 +21,7 @@ interface DeleteFlags extends DirectoryFlags {
 interface Disks {
   readonly node: string
   readonly isNewest: boolean
+  readonly isUnrelated: boolean
   readonly sizeBytes: number
 }
 
@@ -50,10 +51,13 @@ export function addStopCommands(program: Command): void {
       using taker = await reachMachine('stop', workload, dir)
       using display = await createProgressDisplay(output)
       display.begin(`stopping ${workload}`)
-      const answer = await taker.caller.call('stop', { workload, timeoutMs: timeout }, { signal }).catch((error: unknown) => {
-        if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
-        throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to shut down, and may still do so`, error)
-      })
+      const answer = await taker.caller
+        .call('stop', { workload, timeoutMs: timeout }, { signal })
+        .catch(explainOldNode('stop', taker))
+        .catch((error: unknown) => {
+          if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
+          throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to shut down, and may still do so`, error)
+        })
       const { node, outcome } = answerWith<{ readonly node: string; readonly outcome: string }>(answer, 'node', 'outcome')
       display.end()
       output.tell(`${workload} ${OUTCOMES[outcome] ?? 'is off'}; its disks stay on ${node}`, { workload, node, outcome })
@@ -70,7 +74,8 @@ export function addStopCommands(program: Command): void {
     .json()
     .action(async (workload: string, { dir, on, dryRun = false, yes }: DeleteFlags, { output }: Command) => {
       using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))
-      const call = (more = {}): Promise<unknown> => taker.caller.call('delete-disks', { workload, on, ...more })
+      const call = (more = {}): Promise<unknown> =>
+        taker.caller.call('delete-disks', { workload, on, ...more }).catch(explainOldNode('delete-disks', taker))
       if (dryRun || !yes) {
         const preview = answerWith<{ readonly effects: readonly string[] }>(await call({ dryRun: true }), 'effects')
         output.lines(preview.effects)
@@ -84,6 +89,6 @@ export function addStopCommands(program: Command): void {
     })
 }
 
-function disksText(workload: string, { isNewest, node, sizeBytes }: Disks): string {
-  return `${isNewest ? 'the newest disks' : 'an old copy'} of ${workload} on ${node} (${formatBytes(sizeBytes)})`
+function disksText(workload: string, { isNewest, isUnrelated, node, sizeBytes }: Disks): string {
+  return `${isNewest ? 'the newest disks' : isUnrelated ? 'unrelated disks' : 'an old copy'} of ${workload} on ${node} (${formatBytes(sizeBytes)})`
 }

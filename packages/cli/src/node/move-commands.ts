@@ -147,7 +147,10 @@ async function watchRemote(
   await node.caller.call('fleet-watch', {}, { signal, onEvent })
 }
 
-const whereText = ({ isOff }: Pick<FleetMigrationReport, 'isOff'>): string => (isOff ? 'is off, and its disks are on' : 'runs on')
+function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' | 'isOff'>): string {
+  if (isOff) return 'is off, and its disks are on'
+  return condition === undefined ? 'runs on' : condition === 'paused' ? 'is paused on' : `stands still (${condition}) on`
+}
 
 function printRemote(report: FleetMigrationReport, output: Output): void {
   const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report

@@ -7,7 +7,9 @@ import { isApi } from '../control/control-socket.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
+import { reachForStart } from '../machines/reach-machine.js'
 import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
+import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import { addDirectoryFlag, addDurableFlags, addShardsFlag, type DirectoryFlags, type DurableFlags, readDurable } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
@@ -30,7 +32,7 @@ export function addStartCommands(program: Command): void {
       '--machine <name>',
       'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
     )
-    .option('--blank-disks', 'give a machine new disks although the fleet knows others under its name')
+    .option('--blank-disks', 'give a machine new disks although the fleet knows others under its name, or in place of missing files')
     .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest')
     .conflicts('blankDisks')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
@@ -50,7 +52,9 @@ export function addStartCommands(program: Command): void {
       if (shards && machine !== undefined) throw usageError('--shards is for classes')
       const useDisks = flags.blankDisks ? 'blank' : flags.forceDisks ? 'force' : undefined
       if (useDisks && machine === undefined) throw usageError(`--${useDisks}-disks is for machines`)
-      using taker = await (on === undefined ? findOnlyNode(dir, 'on which one to start it') : reachFleet(dir))
+      const findNode = (): Promise<ReachedNode> =>
+        machine === undefined || useDisks !== undefined ? findOnlyNode(dir, 'on which one to start it') : reachForStart(id ?? machine, dir)
+      using taker = await (on === undefined ? findNode() : reachFleet(dir))
       const { caller, directory } = taker
       // A node of a former version would ignore the demand, and reports no problems.
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
@@ -62,7 +66,7 @@ export function addStartCommands(program: Command): void {
       if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
       else
         output.line(
-          `${status.id} runs on ${on === undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
+          `${status.id} runs on ${on === undefined && machine === undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
       if (status.placement) output.line(`  ${status.placement.reason}`)

@@ -11,6 +11,8 @@ const CHANGE_RATIO = 1.15
 /** Less CPU time than this is the noise of an idle program. */
 const IDLE_CPU_MILLI = 20
 const DRAIN_MS = 60_000
+/** A move of a machine that is off starts a QEMU on both nodes, so one that has failed is not repeated at each tick. */
+const RETRY_MS = 30_000
 const RESOURCES = ['cpuMilli', 'memoryBytes'] as const
 
 interface Sample extends NodeResources {
@@ -23,6 +25,8 @@ export class Member {
   readonly #parts: Parts
   #samples = new Map<string, Sample>()
   #isDrained = false
+  /** When the machines whose move has failed are tried again. */
+  readonly #retryMs = new Map<string, number>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -45,7 +49,13 @@ export class Member {
         node.fleet.setDraining(isDrained)
       }
     }
-    await Promise.all([obey(), every(() => this.#measure()), every(() => this.#drainCopies()), every(() => this.#replaceVoter())])
+    await Promise.all([
+      obey(),
+      every(() => this.#measure()),
+      every(() => this.#drainCopies()),
+      every(() => this.#drainDisks()),
+      every(() => this.#replaceVoter()),
+    ])
   }
 
   async #measure(): Promise<void> {
@@ -81,6 +91,26 @@ export class Member {
   async #drainCopies(): Promise<void> {
     const { node, store } = this.#parts
     if (this.#isDrained) await node.drain({ only: 'copies', timeoutMs: DRAIN_MS, signal: store.closing })
+  }
+
+  /** Moves the declared machines that are off. They have no owner, so the plan does not move them. */
+  async #drainDisks(): Promise<void> {
+    const { audit, contents, node, store } = this.#parts
+    for (const [name, atMs] of this.#retryMs) if (atMs <= store.clock.monotonicMs()) this.#retryMs.delete(name)
+    for (const { id, node: there } of node.fleet.off()) {
+      if (!this.#isDrained || there !== node.id || !contents.declared.has(id) || this.#retryMs.has(id)) continue
+      const entry = {
+        who: 'loop',
+        what: 'move',
+        subject: id,
+        why: `it is off, and its disks must leave ${node.id}, since its spec drains it`,
+      }
+      await audit.commit([entry], [])
+      await node.migrate(id, 'auto', { signal: store.closing }).catch((error: unknown) => {
+        this.#retryMs.set(id, store.clock.monotonicMs() + RETRY_MS)
+        throw error
+      })
+    }
   }
 
   /** The voter becomes a learner. It keeps its workloads and copies, which it may come back with. */

@@ -8,6 +8,7 @@ import { type BackupSpec, namesOf, type Spec, type TenantSpec } from '../specs/s
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
+import { some } from '../store/leftovers.js'
 import { isOwnName } from '../tenants/rules.js'
 import { unknownSpec } from './write-specs.js'
 
@@ -152,7 +153,13 @@ export class Status {
     const owned = grants.filter(({ owner }) => owner === name)
     const declared = owned.filter(({ workload }) => contents.declared.has(workload)).length
     const copies = grants.length - owned.length
-    const why = `declared workloads: ${declared}, other workloads: ${owned.length - declared}, copies: ${copies}`
-    return { state: !isDrained ? state : declared + copies === 0 ? 'drained' : 'draining', why }
+    // A declared machine counts also while its files are gone, since they may be put back.
+    const off = node.fleet.off().filter(({ id, sizeBytes }) => sizeBytes > 0 || contents.declared.has(id))
+    const machines = [...node.fleet.workloads().filter((one) => one.outlivesNode), ...off]
+    const here = [...new Set(machines.flatMap((one) => (one.node === name ? [one.id] : [])))]
+    const advice = isDrained && here.some((id) => !contents.declared.has(id)) ? ' (dwcp migrate moves those that no spec names)' : ''
+    const disks = here.length > 0 ? `, machines: ${some(here)}${advice}` : ''
+    const why = `declared workloads: ${declared}, other workloads: ${owned.length - declared}, copies: ${copies}${disks}`
+    return { state: !isDrained ? state : declared + copies + here.length === 0 ? 'drained' : 'draining', why }
   }
 }

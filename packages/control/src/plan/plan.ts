@@ -168,7 +168,8 @@ class Planner {
     // What ended before the loop's last start says nothing about that start.
     const end = epoch > (memo.epoch ?? epoch) && ended !== undefined ? decodeEnding(ended) : undefined
     const off = workload.spec.machine === undefined ? [] : (this.#observed.off?.filter(({ id }) => id === name) ?? [])
-    if (off.some(({ isStopped }) => isStopped) || (ended !== undefined && decodeEnding(ended).cause === 'stopped'))
+    // The log tells of a stop before gossip does. Once the disks are deleted, a stop from before this spec no longer counts.
+    if (off.some(({ isStopped }) => isStopped) || (off.length > 0 ? decodeEnding(ended ?? '') : end)?.cause === 'stopped')
       return this.#tell(name, 'stopped', `it was stopped, and stays off until "dwcp start --machine ${name}"`)
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)

@@ -37,6 +37,8 @@ const ENTRIES = {
   standing: v.fallback(v.picklist(['own', 'unsettled', 'copy']), 'unsettled'),
   fields: v.record(Name, v.string()),
   sizeBytes: Count,
+  isIncomplete: v.exactOptional(v.boolean()),
+  problem: v.exactOptional(v.string()),
   isOff: v.boolean(),
   isStopped: v.boolean(),
 }
@@ -56,12 +58,22 @@ export function newestOf(all: readonly NodeDisks[], isUntrusted: (node: NodeId) 
   return trusted.length > 0 ? trusted : among(all)
 }
 
-/** Lists the workloads that are off, each with its newest disks. */
-export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkload[] {
+/** Picks the newest disks of each name, sorted by name. */
+export function newestOfEach(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly NodeDisks[] {
   const byName = new Map<WorkloadId, NodeDisks[]>()
   for (const one of all) byName.set(one.id, [...(byName.get(one.id) ?? []), one])
-  return [...byName.keys()]
-    .sort()
-    .flatMap((id) => newestOf(byName.get(id) ?? [], isUntrusted))
-    .flatMap(({ id, isOff, isStopped, kind, node, sizeBytes }) => (isOff ? [{ id, node, kind, isStopped, sizeBytes }] : []))
+  return [...byName.keys()].sort().flatMap((id) => newestOf(byName.get(id) ?? [], isUntrusted))
+}
+
+/** Whether disks are neither among the `newest` of their name nor an earlier state of those, as when an operator has given them up. */
+export function isUnrelated({ id, identity, standing }: NodeDisks, newest: readonly NodeDisks[]): boolean {
+  const others = newest.filter((one) => one.id === id)
+  return others.length > 0 ? others.every((one) => one.identity !== identity) : standing === 'own'
+}
+
+/** Lists the workloads that are off, each with its newest disks. */
+export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkload[] {
+  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isStopped, kind, node, sizeBytes }) =>
+    isOff ? [{ id, node, kind, isStopped, sizeBytes }] : [],
+  )
 }

@@ -238,5 +238,6 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   rawBytes: Amount,
   wireBytes: Amount,
   isOff: v.exactOptional(v.boolean()),
+  condition: v.exactOptional(v.string()),
   placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),
 })

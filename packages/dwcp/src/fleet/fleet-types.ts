@@ -100,12 +100,25 @@ export interface NodeMigrationReport extends MigrationReport {
   readonly placement?: PlacementChoice
   /** Set if the workload was off. Only its disks have moved, and it is still off. */
   readonly isOff?: boolean
+  /** How the workload stands still, such as `paused`. It has arrived in that condition. */
+  readonly condition?: string
 }
 
 /** The result of a migration that any node of the fleet has carried out. */
 export type FleetMigrationReport = Pick<
   NodeMigrationReport,
-  'workload' | 'from' | 'to' | 'epoch' | 'totalMs' | 'pausedMs' | 'throttled' | 'rawBytes' | 'wireBytes' | 'placement' | 'isOff'
+  | 'workload'
+  | 'from'
+  | 'to'
+  | 'epoch'
+  | 'totalMs'
+  | 'pausedMs'
+  | 'throttled'
+  | 'rawBytes'
+  | 'wireBytes'
+  | 'placement'
+  | 'isOff'
+  | 'condition'
 >
 
 /** The options of a migration that any node of the fleet carries out. */

@@ -1,7 +1,7 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type BootOrder, DwcpError, type HostedWorkload, type HostingDriver, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type NodeDisks, NodeDisksSchema, newestOf, type OffWorkload, offWorkloads } from '../fleet/disk-records.js'
+import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkload, offWorkloads } from '../fleet/disk-records.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, specOf } from '../fleet/launches.js'
@@ -47,6 +47,11 @@ export class FleetDisks {
   /** What this node has, and what the others have published, whether they are gone or not. */
   known(): readonly NodeDisks[] {
     return [...this.local.records().map((record) => ({ ...record, node: this.#self })), ...this.#parts.view.disks()]
+  }
+
+  /** The newest disks of each name, whether their workload is on or off. */
+  newest(): readonly NodeDisks[] {
+    return newestOfEach(this.known(), this.#isUntrusted)
   }
 
   off(): readonly OffWorkload[] {
@@ -102,9 +107,13 @@ export class FleetDisks {
    * @throws `ERR_CORE_DISKS`
    */
   async homeOf(launch: Launch, named: NodeId | undefined): Promise<NodeId | undefined> {
-    if (launch.hasDisks === undefined || useDisksOf(launch) !== undefined) return undefined
+    if (launch.hasDisks === undefined) return undefined
+    const use = useDisksOf(launch)
+    if (use === 'force' || (use === 'blank' && named !== undefined)) return undefined
     const { workload } = launch
     const survey = await this.survey(workload)
+    // A blank disk for one that is missing belongs beside the others.
+    if (use === 'blank') return survey.newest.find(({ isIncomplete, node }) => isIncomplete && survey.answered.has(node))?.node
     // The name of a workload that is on is refused by the node that gets the start.
     if (survey.newest.some(({ isOff, node }) => !isOff && survey.answered.has(node))) return undefined
     const home = this.#homeIn(survey, launch, named ?? this.#self)
@@ -143,7 +152,13 @@ export class FleetDisks {
     const { disks } = driver
     if (disks !== undefined && launch.isOff) return () => disks.open(launch.workload)
     const spec = { ...specOf(launch), ...(disks && { boot: await this.#bootOrder(launch) }) }
-    return () => driver.run(spec)
+    if (disks === undefined) return () => driver.run(spec)
+    return () =>
+      driver.run(spec).catch(async (error: unknown) => {
+        // The driver may have a problem to report now. The error of the start matters more than one of this read.
+        await this.local.read(launch.workload).catch(() => undefined)
+        throw error
+      })
   }
 
   async #bootOrder(launch: Launch): Promise<BootOrder> {
@@ -158,15 +173,17 @@ export class FleetDisks {
     const home = use === undefined ? this.#homeIn(survey, launch, this.#self) : undefined
     if (home !== undefined && home !== this.#self) throw elsewhere(workload, home, this.#self)
     const hasOwn = all.some(({ node, sizeBytes }) => node === this.#self && sizeBytes > 0)
-    if (use === 'blank' && hasOwn)
+    const isIncomplete = newest.some((one) => one.node === this.#self && one.isIncomplete)
+    if (use === 'blank' && hasOwn && !isIncomplete)
       throw refusal(
         workload,
         `${this.#self} has disks of ${workload}: delete them first (dwcp delete-disks ${workload} --on ${this.#self})`,
       )
     if (use === 'force' && !hasOwn) throw refusal(workload, `${this.#self} has no disks of ${workload} that could be forced`)
     const isNewest = newest.length === 1 && newest[0]?.node === this.#self
-    const replaces = use === undefined || isNewest ? [] : [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
-    return { note: noteText({ needs, isStopped: false }), replaces, isForced: use === 'force' }
+    const replaces =
+      use === undefined || (isNewest && use === 'force') ? [] : [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
+    return { note: noteText({ needs, isStopped: false }), replaces, isForced: use === 'force', isBlank: use === 'blank' }
   }
 
   /**

@@ -1,7 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
 import { SerialQueue } from '@dwcp/base'
-import { type DiskStore, DwcpError, encodeEnding, type HostedWorkload, type WorkloadDisks, type WorkloadId } from '@dwcp/interface'
+import {
+  type DiskStore,
+  DwcpError,
+  decodeEnding,
+  type EndCause,
+  encodeEnding,
+  type HostedWorkload,
+  type WorkloadDisks,
+  type WorkloadId,
+} from '@dwcp/interface'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
 import { type DiskRecord, DiskRecordSchema } from '../fleet/disk-records.js'
@@ -24,6 +33,12 @@ const NoteSchema = v.pipe(v.string(), v.parseJson(), v.object({ needs: NeedsSche
 const Published = v.object({ disks: DiskRecordSchema })
 /** How long a workload that has arrived while it was off stays owned, unless its source says sooner that it knows the outcome. */
 const LINGER_MS = 15_000
+/** How often the disks are read again, since nothing tells when a file disappears. */
+const LOOK_MS = 2000
+/** How much of a problem is published. */
+const PROBLEM_LENGTH_MAX = 512
+/** The ends that nobody has asked for, neither an operator nor the workload. */
+const FAULTS: readonly EndCause[] = ['failed', 'lost', 'not-started']
 
 /** The text that a driver keeps for a workload with these needs. */
 export const noteText = (note: Note): string => JSON.stringify(note)
@@ -45,6 +60,7 @@ export class LocalDisks implements Disposable {
   readonly #lingering = new Map<WorkloadId, Disposable>()
   /** What an earlier process has published for a kind whose driver this one lacks. Those disks are still here. */
   readonly #unread: readonly DiskRecord[]
+  #nextLook: Disposable | undefined
 
   constructor(parts: NodeContext & Runtime, published: OwnedMap<unknown>) {
     this.#parts = parts
@@ -124,7 +140,24 @@ export class LocalDisks implements Disposable {
 
   [Symbol.dispose](): void {
     for (const timer of this.#lingering.values()) timer[Symbol.dispose]()
+    this.#nextLook?.[Symbol.dispose]()
     this.changes.close()
+  }
+
+  async #look(): Promise<void> {
+    const { closing, migrator } = this.#parts
+    for (const workload of [...this.#entries.keys()]) {
+      const isMoving = migrator.phase(workload) !== undefined || migrator.arrival(workload) !== undefined
+      // An order that needs these disks is told why they cannot be read.
+      if (!isMoving && !closing.aborted) await this.read(workload).catch(() => undefined)
+    }
+    this.#nextLook = undefined
+    this.#lookLater()
+  }
+
+  #lookLater(): void {
+    const { clock, closing } = this.#parts
+    if (this.#entries.size > 0 && !closing.aborted) this.#nextLook ??= clock.after(LOOK_MS, () => void this.#look())
   }
 
   #follow(workload: WorkloadId): void {
@@ -153,12 +186,21 @@ export class LocalDisks implements Disposable {
 
   #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
     const { room, table } = this.#parts
-    const { note: _text, ...known } = disks
+    const { note: _text, problem: told, ...known } = disks
     const note = this.#noteOf(kind, disks)
     // A workload without disks is bound to no node, so it is remembered only to stay off.
-    if (disks.sizeBytes === 0 && !note.isStopped) return undefined
+    if (disks.sizeBytes === 0 && !note.isStopped && !disks.isIncomplete) return undefined
     const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined
-    return { record: { ...known, kind, isOff: here === undefined || here.isOff === true, isStopped: note.isStopped }, note }
+    const isOff = here === undefined || here.isOff === true
+    const problem = (told ?? (isOff && !note.isStopped ? this.#faultOf(disks.id) : undefined))?.slice(0, PROBLEM_LENGTH_MAX)
+    return { record: { ...known, kind, isOff, isStopped: note.isStopped, ...(problem !== undefined && { problem }) }, note }
+  }
+
+  #faultOf(workload: WorkloadId): string | undefined {
+    const { options, ownership } = this.#parts
+    const { ended, owner } = ownership.known(workload) ?? {}
+    if (ended === undefined || owner !== options.id || !FAULTS.includes(decodeEnding(ended).cause)) return undefined
+    return `is off, although nobody has shut it down (${ended}): start it, or stop it to leave it off`
   }
 
   #set(workload: WorkloadId, entry: Entry | undefined): void {
@@ -167,6 +209,10 @@ export class LocalDisks implements Disposable {
     const next = entry && former && !entry.record.isOff ? { ...entry, record: { ...entry.record, sizeBytes: former.sizeBytes } } : entry
     if (next === undefined) this.#entries.delete(workload)
     else this.#entries.set(workload, next)
+    this.#lookLater()
+    const { problem, standing } = next?.record ?? {}
+    if (problem !== undefined && problem !== former?.problem && standing === 'own')
+      this.#parts.logger.warn({ workload }, `${workload} ${problem}`)
     if (!isDeepStrictEqual(former, next?.record)) this.changes.send(workload)
   }
 }

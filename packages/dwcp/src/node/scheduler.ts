@@ -175,9 +175,12 @@ export class Scheduler {
     move: (here: HostedWorkload, options: MigrateOptions) => Promise<NodeMigrationReport>,
   ): Promise<NodeMigrationReport> {
     const { signal } = options
-    return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#runHere(launch, true, signal), signal }, (isOff) =>
-      move(this.localWorkload(workload), isOff ? { ...options, exceedDowntime: true } : options),
-    )
+    return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#runHere(launch, true, signal), signal }, async (isOff) => {
+      const here = this.localWorkload(workload)
+      if (isOff) return move(here, { ...options, exceedDowntime: true })
+      const condition = here.condition?.name
+      return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
+    })
   }
 
   async #moveAway(
@@ -391,15 +394,22 @@ export class Scheduler {
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
       if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))
         await calls.call(target, { kind: 'trace', workload: workload.id, trace }, options.signal).catch(() => undefined)
-      return migrator.migrate(workload, target, {
-        ...options,
-        onProgress: (now) => {
-          if (phases.at(-1)?.phase !== now.phase) phases.push({ phase: now.phase, startMs: performance.now() })
-          progress.set(workload, now)
-          publisher.publishSoon()
-          options.onProgress?.(now)
-        },
-      })
+      return migrator
+        .migrate(workload, target, {
+          ...options,
+          onProgress: (now) => {
+            if (phases.at(-1)?.phase !== now.phase) phases.push({ phase: now.phase, startMs: performance.now() })
+            progress.set(workload, now)
+            publisher.publishSoon()
+            options.onProgress?.(now)
+          },
+        })
+        .catch((error: unknown) => {
+          // The driver of machines speaks of files and of "the target", and does not know the name of its node.
+          if (needs.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
+          const { code, details, message, retryable } = error
+          throw new DwcpError(code, `the target ${target} refuses ${workload.id}: ${message}`, { details, retryable, cause: error })
+        })
     })
   }
 

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import * as v from 'valibot'
+import { isUnrelated } from '../fleet/disk-records.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
 import { type OperationParts, type Operations, operation, VIEW } from './operation.js'
-import { Described, NoArguments, NoResult, Text } from './schemas.js'
+import { Count, Described, NoArguments, NoResult, Text } from './schemas.js'
 
 /** Changes often come in bursts, for which one view is sent. */
 const COLLECT_MS = 50
@@ -16,6 +17,7 @@ const View = v.object({
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('FleetWorkload')),
   off: v.array(Described('OffWorkload')),
+  unrelatedDisks: v.array(v.object({ id: Text, node: Text, sizeBytes: Count })),
   links: v.array(Described('FleetLinkStatus')),
   ...HEALTH_FIELDS,
 })
@@ -59,12 +61,16 @@ export const FLEET_OPERATIONS: Operations = {
 async function viewOf(parts: OperationParts) {
   const { fleet, id } = parts.node
   const { group, down, problems } = await healthOf(parts, 'fleet')
+  const { disks } = parts.fleet
+  const newest = disks.newest()
+  const unrelated = disks.known().filter((one) => one.sizeBytes > 0 && isUnrelated(one, newest))
   return {
     name: fleet.name,
     self: id,
     nodes: fleet.nodes(),
     workloads: fleet.workloads(),
     off: fleet.off(),
+    unrelatedDisks: unrelated.map((one) => ({ id: one.id, node: one.node, sizeBytes: one.sizeBytes })),
     links: fleet.links(),
     group,
     down,

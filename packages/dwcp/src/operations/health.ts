@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { credentialsOf, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { NodeDisks } from '../fleet/disk-records.js'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
@@ -40,6 +41,10 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
+    ...fleet.disks
+      .newest()
+      .filter((one) => inScope(one.node))
+      .flatMap(diskProblems),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node))),
   ]
   return { ...withoutUndefined({ group }), down, problems }
@@ -119,6 +124,10 @@ function nodeProblem({ id, state }: FleetMember): Problem {
 
 function downProblem({ id, node }: DownWorkload): Problem {
   return { kind: 'workload', node, workload: id, message: `${id} is down: it was on ${node}, which is gone` }
+}
+
+function diskProblems({ id, node, problem }: NodeDisks): readonly Problem[] {
+  return problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }]
 }
 
 function workloadProblems({ id, node, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {

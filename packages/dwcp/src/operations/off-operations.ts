@@ -1,7 +1,7 @@
 import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type NodeDisks, NodeDisksSchema } from '../fleet/disk-records.js'
+import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../fleet/disk-records.js'
 import { callAsTenant } from '../rulebook.js'
 import { Name } from '../workloads/message-parser.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
@@ -10,6 +10,7 @@ import { Amount, Count, Text } from './schemas.js'
 interface Chosen {
   readonly disks: NodeDisks
   readonly isNewest: boolean
+  readonly isUnrelated: boolean
   readonly isSilent: boolean
 }
 
@@ -21,7 +22,7 @@ const PRESS_AGAIN_MS = 5_000
 const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
 const Stopped = v.object({ node: Text, outcome: v.picklist(['shut down', 'plug pulled', 'was off']) })
 const Heard = v.object({ isHeard: v.literal(true) })
-const DISKS = { node: Text, isNewest: v.boolean(), sizeBytes: Count }
+const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), sizeBytes: Count }
 
 /** The operation that turns a workload off, which its owner carries out. */
 export const STOP_OPERATIONS: Operations = {
@@ -59,8 +60,10 @@ export const DISK_OPERATIONS: Operations = {
     args: v.object({ workload: Text, on: v.optional(Text) }),
     result: v.object({ deleted: v.array(v.object(DISKS)), kept: v.array(v.object({ ...DISKS, reason: Text })) }),
     async preview({ workload, on }, context) {
-      return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent }) => {
-        const what = `${isNewest ? 'the newest disks' : 'an old copy'} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB)`
+      return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent, ...one }) => {
+        const which = isNewest ? 'the newest disks' : one.isUnrelated ? 'unrelated disks' : 'an old copy'
+        const warning = one.isUnrelated ? ', which may hold data that the newest lack' : ''
+        const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
         return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
       })
     },
@@ -149,7 +152,12 @@ function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role
     const { all, answered, newest } = await fleet.disks.survey(workload)
     const chosen = all
       .filter(({ node }) => node === (on ?? node))
-      .map((disks) => ({ disks, isNewest: newest.includes(disks), isSilent: !answered.has(disks.node) }))
+      .map((disks) => ({
+        disks,
+        isNewest: newest.includes(disks),
+        isUnrelated: isUnrelated(disks, newest),
+        isSilent: !answered.has(disks.node),
+      }))
     const options = { details: { workload } }
     if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, options)
     for (const { disks, isNewest, isSilent } of chosen) {
@@ -170,10 +178,10 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
     const request = { kind: 'delete-disks', workload, identity, generation, ...withoutUndefined({ onBehalfOf: principal }) } as const
     await fleet.calls.call(node, request, signal)
   }
-  const outcomes: { node: NodeId; isNewest: boolean; sizeBytes: number; reason: string | undefined }[] = []
-  for (const { disks, isNewest, isSilent } of await chooseDisks(workload, on, context)) {
+  const outcomes: { node: NodeId; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string | undefined }[] = []
+  for (const { disks, isSilent, ...which } of await chooseDisks(workload, on, context)) {
     const reason = isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
-    outcomes.push({ node: disks.node, isNewest, sizeBytes: disks.sizeBytes, reason })
+    outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, reason })
   }
   return {
     deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),

@@ -61,14 +61,18 @@ describe.runIf(host.problem === undefined)('a guest sees the same bytes on each 
     await a.run()
     for (const [name, drive] of [['cd', 'ide1-cd0'] as const, ['under', 'virtio0'] as const, ['data', 'virtio-backend'] as const]) {
       await put(b, name, filled(name.length).fill(9, 5000, 5001))
-      await expectRefused(a, b, new RegExp(`other bytes from a read-only drive here: only the source has [^,;]* the drive \\S*${drive};`))
+      await expectRefused(
+        a,
+        b,
+        new RegExp(`other bytes from a read-only drive on the target: only the source has [^,;]* the drive \\S*${drive};`),
+      )
       await put(b, name, filled(name.length))
     }
     // The guest goes on reading the file that its QEMU has opened.
     for (const site of [a, b]) await replace(site, 'cd', filled(7))
     await expectRefused(a, b, /in the drive ide1-cd0/)
     await a.monitor('eject', { device: 'ide1-cd0' })
-    await expectRefused(a, b, /here: only this node has .* in the drive ide1-cd0/)
+    await expectRefused(a, b, /target: only the target has .* in the drive ide1-cd0/)
     await symlink('cd', join(a.definitions, 'link'))
     await a.monitor('blockdev-change-medium', { device: 'ide1-cd0', filename: 'link', format: 'raw' })
     await rm(join(a.definitions, 'link'))
@@ -251,9 +255,9 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
 
     // A refusal leaves the copy, whether the move would have built on it or replaced it.
     await a.define({ disks: [DISK], args: ['-device', 'virtio-rng-pci'] })
-    await expectRefused(b, a, /only this node has 1 × device virtio-rng-pci/)
+    await expectRefused(b, a, /only the target has 1 × device virtio-rng-pci/)
     await chmod(a.disk, 0o600)
-    await expectRefused(b, a, /only this node has 1 × device virtio-rng-pci/)
+    await expectRefused(b, a, /only the target has 1 × device virtio-rng-pci/)
     await a.define({ disks: [DISK] })
 
     const cases: [RegExp, () => Promise<unknown>][] = [
@@ -281,11 +285,15 @@ describe.runIf(host.problem === undefined)('a move is refused before its first b
     const [a, b] = await pair({})
     await a.run()
     await b.define({ args: ['-global', 'x86_64-cpu.vendor=CentaurHauls'] })
-    await expectRefused(a, b, /another processor here: CentaurHauls with 40 address bits, and \w+ with 40 address bits on the source/)
+    await expectRefused(
+      a,
+      b,
+      /another processor on the target: CentaurHauls with 40 address bits, and \w+ with 40 address bits on the source/,
+    )
     // An earlier QEMU emulates only 40 bits.
     if (Number.parseInt(host.version ?? '0', 10) < 10) return
     await b.define({ args: ['-global', 'x86_64-cpu.phys-bits=46'] })
-    await expectRefused(a, b, /another processor here: \w+ with 46 address bits/)
+    await expectRefused(a, b, /another processor on the target: \w+ with 46 address bits/)
   })
 
   test.runIf(Number.parseInt(host.version ?? '0', 10) >= 8)('if a device would send its state before the memory', async () => {

@@ -33,7 +33,7 @@ interface State {
 }
 
 const STATES: Record<string, State> = {
-  running: { enter: async () => undefined, args: ['-no-reboot'] },
+  running: { enter: async () => undefined },
   paused: { enter: (site) => site.monitor('stop') },
   prelaunch: { enter: (site) => site.monitor('stop').then(() => site.monitor('system_reset')) },
   suspended: { enter: (site) => enableAcpi(site).then(() => human(site, `o /h ${PM1.control} 0x2400`)) },
@@ -80,7 +80,8 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     await enterAgain()
     expect(await order(a, 'power-button')).toMatchObject({ isHeard: needsReset !== true })
     await enterAgain()
-    await order(a, 'console.type', { data: 'eA==' })
+    const typed = await order(a, 'console.type', { data: 'eA==' }).then(() => 'taken', String)
+    expect(typed).toContain(name === 'running' ? 'taken' : `stands still (${name}), so nothing was typed`)
     await order(a, 'console.read')
     expect(await order(a, 'reboot', { timeoutMs: 50 })).toMatchObject({ isClean: name === 'shutdown' })
     await enterAgain()
@@ -116,6 +117,13 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     await expect.poll(() => a.pid(), { timeout: 20_000 }).toBe(0)
   })
 
+  test('whose arguments turn a reset into a shutdown is not rebooted', async () => {
+    const a = await openSite('a', { definition: { args: ['-no-reboot'] } })
+    await a.run()
+    for (const timeoutMs of [0, 50]) await expect(order(a, 'reboot', { timeoutMs })).rejects.toThrow('turn a reset into a shutdown')
+    await a.expectRunning()
+  })
+
   test('takes orders from another node, stays paused through a move, and takes none during it', async () => {
     const a = await openSite('a')
     const b = await openSite('b', { node: { join: [a.node.address] } })
@@ -129,7 +137,7 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
         return digest
       },
     })
-    await a.node.migrate('vm', 'b', { downtimeMs: 10_000 })
+    expect(await b.node.fleet.migrate('vm', 'b', { downtimeMs: 10_000 })).toMatchObject({ condition: 'paused' })
     await expect.poll(() => a.node.fleet.workloads(), { timeout: 20_000 }).toMatchObject([{ node: 'b', condition: { name: 'paused' } }])
     expect(await order(a, 'resume')).toEqual({ condition: 'running' })
     await b.expectRunning()

@@ -82,12 +82,12 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await writeFile(join(b.definitions, 'large'), Buffer.alloc(128 << 10))
     await a.monitor('device_add', { driver: 'virtio-rng-pci', id: 'late' })
     const cases: [Parameters<Site['define']>[0], RegExp][] = [
-      [{ memory: '32776KiB' }, /"memory" is 32776 KiB here, and 16392 KiB there/],
-      [{ cpu: 'Nehalem' }, /"cpu" is Nehalem here, and qemu64,\S+ there/],
-      [{ type: 'q35' }, /the machine type is pc-q35-\S+ here, and pc-i440fx-\S+ there/],
-      [{ disks: [{ size: '1MiB' }] }, /"disks" is 1 MiB here, and none there/],
+      [{ memory: '32776KiB' }, /"memory" is 32776 KiB on the target, and 16392 KiB on the source/],
+      [{ cpu: 'Nehalem' }, /"cpu" is Nehalem on the target, and qemu64,\S+ on the source/],
+      [{ type: 'q35' }, /the machine type is pc-q35-\S+ on the target, and pc-i440fx-\S+ on the source/],
+      [{ disks: [{ size: '1MiB' }] }, /"disks" is 1 MiB on the target, and none on the source/],
       [{}, /only the source has 1 × device virtio-rng-pci/],
-      [{ args: ['-bios', 'large'] }, /only this node has memory or ROM pc.bios of 128 KiB/],
+      [{ args: ['-bios', 'large'] }, /only the target has memory or ROM pc.bios of 128 KiB/],
       [{ args: ['-device', 'no-such-thing'] }, /QEMU has ended: .*no-such-thing/],
     ]
     const phases = new Set<string>()
@@ -235,7 +235,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     expect(await qemuImg('compare', '-U', data(a), data(b))).toContain('identical')
   })
 
-  test('keeps its disks when another machine has taken its name, and when it fails to start without the first one', async () => {
+  test('keeps its disks when another machine has taken its name, and when it fails to start, with or without the first one', async () => {
     const disks = [{ size: '1MiB' }, { size: '1MiB' }]
     const a = await openSite('a', { definition: { disks } })
     await a.run()
@@ -246,9 +246,10 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     expect(existsSync(join(a.directory, 'mark.json'))).toBe(false)
 
     await a.restart()
-    await rm(a.disk)
     await a.define({ disks, args: ['-device', 'no-such-thing'] })
     await expect(a.run()).rejects.toThrow(/no-such-thing/)
+    await rm(a.disk)
+    await expect(a.run()).rejects.toThrow(/has lost .*disk-0.qcow2/)
     expect(existsSync(join(a.directory, 'disk-1.qcow2'))).toBe(true)
   })
 
@@ -260,8 +261,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.run()
     await expect(a.node.migrate('vm', b.node.address)).rejects.toThrow(/writes to own.qcow2, which is not among its "disks"/)
     await a.node.end('vm')
-    await a.define({ disks: [{ size: '2MiB' }] })
-    await expect(a.run()).rejects.toThrow(/has 1 MiB and no base, and .* says 2 MiB/)
+    await a.define({ disks: [{ size: '2MiB', base: 'own.qcow2' }] })
+    await expect(a.run()).rejects.toThrow(/has 1 MiB and no base, and .* says 2 MiB over/)
     expect(await a.pid()).toBe(0)
   })
 })

@@ -1,13 +1,19 @@
 import { existsSync } from 'node:fs'
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { acquainted, eventually } from '../fleet/nodes.ts'
 import { byteOf, DISK, expectOff, runAndWrite, start, stop, twoSites } from './off-sites.ts'
-import { host, openSite, qemuImg } from './tiny-machines.ts'
+import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
 const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
 const refusal = (pattern: RegExp) => ({ code: 'ERR_CORE_DISKS', message: expect.stringMatching(pattern) })
+const expectProblems = (site: Site, ...patterns: readonly RegExp[]) =>
+  eventually(async () =>
+    expect(await site.node.operations.call('fleet')).toMatchObject({
+      problems: patterns.map((one) => ({ kind: 'workload', workload: 'vm', message: expect.stringMatching(one) })),
+    }),
+  )
 
 describe.each([false, true])('with a group: %s', (isGroup) => {
   test('a machine that is off is listed, started, moved and drained where its newest disks are', PATIENT, async () => {
@@ -61,8 +67,79 @@ test('the fleet remembers the disks through a restart of all nodes, and refuses 
   await b.restart()
   await acquainted(a.node, b.node)
   expect(await start(b)).toMatchObject({ owner: 'a' })
-  await expect(a.node.migrate('vm', 'b')).rejects.toThrow('has disks of its own')
+  await expect(a.node.migrate('vm', 'b')).rejects.toThrow(/^the target b refuses vm: .*has disks of its own.*delete-disks vm --on/)
   expect(byteOf(b)).toBe(2)
+  expect(await a.node.operations.call('fleet')).toMatchObject({ unrelatedDisks: [{ id: 'vm', node: 'b' }] })
+  expect(await a.node.operations.call('delete-disks', { workload: 'vm', on: 'b', dryRun: true })).toMatchObject({
+    effects: [expect.stringMatching(/^unrelated disks of vm on b .*may hold data/)],
+  })
+})
+
+test.for([
+  ['its only disk', { disks: [DISK] }, 'disk-0.qcow2', 0],
+  ['one of two disks', { disks: [DISK, DISK] }, 'disk-1.qcow2', 1],
+  ['the seed of cloud-init', { cloudInit: {} }, 'cloud-init.qcow2', 1],
+] as const)('a machine that has lost %s gets a blank one only on order', PATIENT, async ([, definition, name, firstByte]) => {
+  const [a, b] = await twoSites({ definition })
+  const [file, kept] = [join(b.directory, name), join(b.definitions, 'kept')]
+  await runAndWrite(a, 1)
+  await stop(a)
+  await a.node.migrate('vm', 'b')
+  await rename(file, kept)
+  await expectProblems(a, new RegExp(`vm on b has lost .*${name}`))
+  const lost = new RegExp(`${name}.*--blank-disks`)
+  for (const site of [a, b]) await expect(start(site)).rejects.toThrow(lost)
+  await expect(b.node.migrate('vm', 'a')).rejects.toThrow(lost)
+  expect(existsSync(file)).toBe(false)
+  await rename(kept, file)
+  await expectProblems(a)
+
+  await rm(file)
+  expect(await start(a, { useDisks: 'blank' })).toMatchObject({ owner: 'b' })
+  expect([existsSync(file), byteOf(b)]).toEqual([true, firstByte])
+  await expectProblems(a)
+  await expect(b.node.migrate('vm', 'a')).rejects.toThrow('may be the last')
+  expect(byteOf(a)).toBe(1)
+})
+
+test(
+  'a start makes the disks that were added and grows those that were raised, also after a failed start and a move',
+  PATIENT,
+  async () => {
+    const [a, b] = await twoSites()
+    await runAndWrite(a, 1)
+    await stop(a)
+    await a.define({ disks: [DISK, { ...DISK, from: 'missing' }] })
+    await expect(start(a)).rejects.toThrow('which is missing')
+    for (const site of [a, b]) await site.define({ disks: [{ size: '16MiB' }, DISK] })
+    await a.node.migrate('vm', 'b')
+    await start(b)
+    expect([existsSync(join(b.directory, 'disk-1.qcow2')), byteOf(b)]).toEqual([true, 1])
+    expect(await qemuImg('info', '-U', b.disk)).toContain('virtual size: 16 MiB')
+  },
+)
+
+test('a machine that is off against its will is a problem until it is started or stopped', PATIENT, async () => {
+  const [a, b] = await twoSites({ definition: { disks: [{ ...DISK, base: 'base' }] } })
+  const fillBase = (byte: number) => writeFile(join(a.definitions, 'base'), Buffer.alloc(65536, byte))
+  await fillBase(1)
+  await start(a)
+  process.kill(await a.pid(), 'SIGKILL')
+  await expectProblems(b, /vm on a is off, although nobody has shut it down/)
+  await fillBase(2)
+  await expect(start(a)).rejects.toThrow('has changed')
+  await expectProblems(b, /has failed to start: the base image/)
+  await fillBase(1)
+  await start(a)
+  await expectProblems(b)
+  await a.node.end('vm')
+  expect(await a.node.operations.call('status')).toMatchObject({ problems: [] })
+  await truncate(a.disk, 100)
+  await expect(start(a)).rejects.toThrow('disk-0.qcow2')
+  await a.restart()
+  await expectProblems(a, /has failed to start: .*disk-0.qcow2/)
+  await stop(a)
+  await expectProblems(a)
 })
 
 test('blank disks under a known name need a flag, also where only a copy is left', PATIENT, async () => {

@@ -19,7 +19,7 @@ export interface ApiOperations {
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
   /** Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. */
-  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; throttled?: { stops: number; totalMs: number }; rawBytes: number; wireBytes: number; isOff?: boolean; placement?: { node: string; reason: string; refused: Record<string, string> } } }
+  'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; throttled?: { stops: number; totalMs: number }; rawBytes: number; wireBytes: number; isOff?: boolean; condition?: string; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. */
@@ -45,9 +45,9 @@ export interface ApiOperations {
   /** Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started. */
   'stop': { args: { workload: string; timeoutMs?: number }; result: { node: string; outcome: "shut down" | "plug pulled" | "was off" } }
   /** Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node. */
-  'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; sizeBytes: number; reason: string }> } }
+  'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string }> } }
   /** Describes the fleet as this node sees it, and what is wrong with it. */
-  'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; off: ReadonlyArray<core.OffWorkload>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
+  'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; off: ReadonlyArray<core.OffWorkload>; unrelatedDisks: ReadonlyArray<{ id: string; node: string; sizeBytes: number }>; links: ReadonlyArray<core.FleetLinkStatus>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
   'fleet-watch': { args: Record<string, unknown>; result: null }
   /** Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`. */

@@ -16,7 +16,7 @@ export function machineError(code: MachineErrorCode, message: string, cause?: un
 
 /** The error for a definition that says another thing here than on the source. `what` ends in its verb or a colon. */
 export function differs(file: string, what: string, here: string | undefined, there: string | undefined): DwcpError<MachineErrorCode> {
-  return machineError('ERR_MACHINE_DIFFERS', `${file} differs from the source's: ${what} ${here} here, and ${there} there`)
+  return machineError('ERR_MACHINE_DIFFERS', `${file} differs from the source's: ${what} ${here} on the target, and ${there} on the source`)
 }
 
 /** Writes a size exactly, in the largest unit that it is a multiple of. */

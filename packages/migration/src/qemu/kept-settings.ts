@@ -42,7 +42,7 @@ function withCpu(definition: MachineDefinition, former: string | undefined): Mac
 }
 
 /** It is 0 for a disk that has yet to be made. QEMU refuses a file that is no qcow2 image. */
-async function sizeOfDisk(path: string): Promise<number> {
+export async function sizeOfDisk(path: string): Promise<number> {
   const file = await open(path, 'r').catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)))
   try {
     const size = Buffer.alloc(8)

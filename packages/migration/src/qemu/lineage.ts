@@ -10,6 +10,8 @@ import type { MachineFiles } from './machine-files.js'
 /** The identity and the generation of a machine's disks, and the name of the definition that it last had. */
 export interface Lineage extends Pick<WorkloadDisks, 'id' | 'identity' | 'generation' | 'replaces' | 'note'> {
   readonly machine: string
+  /** Why its last start has failed. */
+  readonly failure?: string | undefined
 }
 
 type Generation = Pick<Lineage, 'identity' | 'generation' | 'replaces'>
@@ -29,7 +31,7 @@ const Travelling = v.pipe(v.string(), v.parseJson(), v.object(TRAVELLING))
 const Stored = v.pipe(
   v.string(),
   v.parseJson(),
-  v.object({ id: v.string(), machine: v.string(), ...TRAVELLING, note: v.exactOptional(v.string()) }),
+  v.object({ id: v.string(), machine: v.string(), ...TRAVELLING, note: v.exactOptional(v.string()), failure: v.optional(v.string()) }),
 )
 
 /** A directory of 3.0.0 has no such file. Its last run then serves as the identity. Undefined if that is missing too. */

@@ -84,7 +84,7 @@ export class MachineFiles {
     return disks.map(({ role }, index) => this.disk(index, role))
   }
 
-  /** One is enough: its user may have deleted the first to get a new system, and kept the data. */
+  /** One is enough, since the others may be missing. */
   get hasDisks(): boolean {
     return this.presentDisks().length > 0
   }
@@ -101,6 +101,11 @@ export class MachineFiles {
       ({ definition }) => this.disksOf(definition),
       () => [],
     )
+  }
+
+  /** The files of the disks that the machine has had here, and that are gone. */
+  async missingDisks(): Promise<readonly string[]> {
+    return (await this.definedDisks()).filter((path) => !existsSync(path))
   }
 
   async create(): Promise<void> {

@@ -64,8 +64,8 @@ export class MachineSite {
       )
     const type = source?.['type'] ?? defined
     if (!Object.values(host.types).includes(type)) {
-      const advice = 'upgrade QEMU here, or start the machine with a "type" that both have'
-      throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on this node does not have the machine type ${type}: ${advice}`)
+      const advice = 'upgrade QEMU there, or start the machine with a "type" that both have'
+      throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on the target does not have the machine type ${type}: ${advice}`)
     }
     // An alias such as "pc" allows each version of its family.
     if (defined === definition.type ? type !== defined : familyOf(type) !== familyOf(defined))

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkString } from '@dwcp/base'
+import { checkString, messageOf } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { readDisks, requireDefinedDisks } from '../disk-bitmaps.js'
-import { createDisks } from '../drives/disk-images.js'
+import { createDisks, growDisks, requireFormerDisks } from '../drives/disk-images.js'
 import { machineError } from '../errors.js'
 import { nextGeneration, readLineage, writeLineage } from '../lineage.js'
 import { MachineFiles } from '../machine-files.js'
@@ -25,10 +25,13 @@ export interface QemuDriverOptions {
 }
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
-const Boot = v.optional(v.object({ note: v.exactOptional(v.string()), replaces: v.array(v.string()), isForced: v.boolean() }), {
-  replaces: [],
-  isForced: false,
-})
+const Boot = v.optional(
+  v.object({ note: v.exactOptional(v.string()), replaces: v.array(v.string()), isForced: v.boolean(), isBlank: v.optional(v.boolean()) }),
+  {
+    replaces: [],
+    isForced: false,
+  },
+)
 /** The directories in which a move is prepared, beside that of its machine. */
 const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving)$/
 
@@ -60,7 +63,7 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
   const files = site.filesOf(spec.id)
-  const { isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
+  const { isBlank, isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
   const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
   if (files.hasDisks && mark !== undefined && !isForced) {
     const what =
@@ -71,13 +74,19 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
   const isNew = !files.hasDisks
+  // What a crash has left of a first start or of an arrival has a mark, and has lost nothing.
+  if (!isBlank && (mark === undefined || !isNew)) await requireFormerDisks(files, spec.id, record.definition)
   let qemu: QemuProcess | undefined
   try {
     await files.create()
     // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.
-    if (isNew) await files.writeMark({ disks: 'copy' })
-    await files.writeRecord(record)
+    if (isNew) await files.writeMark({ disks: 'copy' }).then(() => files.writeRecord(record))
     await createDisks(files, record.definition, false)
+    if (!isNew) {
+      // The record says which disks the machine has had, so it names a new one only when that exists.
+      await files.writeRecord(record)
+      await growDisks(files, record.definition)
+    }
     qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
     await writeLineage(files, {
@@ -92,6 +101,8 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   } catch (error) {
     await qemu?.end()
     if (isNew) await files.remove()
+    // Best effort: the disk may be full, and the caller gets the error anyway.
+    else if (former !== undefined) await writeLineage(files, { ...former, failure: messageOf(error) }).catch(() => undefined)
     throw error
   }
 }

@@ -7,6 +7,7 @@ import type { MachineDefinition } from '../definition.js'
 import { machineError, sizeText } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { runTool } from '../host.js'
+import { sizeOfDisk } from '../kept-settings.js'
 import type { MachineFiles } from '../machine-files.js'
 import { type Base, requireRecordedBases } from './base-record.js'
 import { fillBuiltInDrive } from './built-in-drives.js'
@@ -14,6 +15,7 @@ import { filesOfImage, type Image, ImageSchema } from './image-files.js'
 
 /** Copies an image into a disk that has just been created, and so holds only zeros. */
 const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '-O', 'qcow2']
+const Backed = v.object({ 'full-backing-filename': v.optional(v.string()) })
 
 /**
  * Creates the disks that are missing, and checks the bases of the others. A disk that arrives gets its content from the source, so its
@@ -44,6 +46,34 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
     }
   }
   await requireSameBases(files, definition, made)
+}
+
+/** Makes the disks larger whose `size` was raised. One over another base than its definition's is left as it is, to be refused. */
+export async function growDisks(files: MachineFiles, definition: MachineDefinition): Promise<void> {
+  for (const [index, { base, role, size }] of definition.disks.entries()) {
+    const disk = files.disk(index, role)
+    if (role !== undefined || (await sizeOfDisk(disk)) >= size) continue
+    try {
+      const image = v.parse(Backed, JSON.parse(await runTool('qemu-img', ['info', '-f', 'qcow2', '--output=json', disk])))
+      if (image['full-backing-filename'] === base) await runTool('qemu-img', ['resize', '-q', '-f', 'qcow2', disk, `${size}`])
+    } catch (error) {
+      throw machineError('ERR_MACHINE_DISKS', `${disk} cannot grow to ${sizeText(size)}: ${messageOf(error)}`, error)
+    }
+  }
+}
+
+/**
+ * Refuses a machine that has lost the file of a disk, unless its definition no longer lists that disk.
+ * @throws `ERR_MACHINE_DISKS`
+ */
+export async function requireFormerDisks(files: MachineFiles, id: string, definition: MachineDefinition): Promise<void> {
+  const missing = (await files.missingDisks()).filter((path) => files.disksOf(definition).includes(path))
+  if (missing.length === 0) return
+  const otherwise =
+    (await files.readMark()) === undefined
+      ? 'start the machine with --blank-disks, which makes only the missing disks anew'
+      : 'make a blank one with qemu-img create, since --blank-disks is not for an old copy'
+  throw machineError('ERR_MACHINE_DISKS', `${id} has lost ${missing.join(' and ')}. Put the file back, or ${otherwise}`)
 }
 
 /** @throws `ERR_MACHINE_DISKS` if a base holds other bytes than when its disk was made, unless that disk is among the new ones */

@@ -31,8 +31,8 @@ export async function inspectOldCopy(files: MachineFiles, id: string, run: strin
   if (paths.length === 0) return undefined
   const mark = await files.readMark()
   if (mark === undefined || (mark.disks !== 'copy' && (run === undefined || mark.run !== run))) {
-    const message = `this node has disks of its own for a machine named ${id}, which would be overwritten`
-    throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete ${files.directory}`)
+    const message = `the target has disks of its own for a machine named ${id}, which would be overwritten`
+    throw machineError('ERR_MACHINE_DISKS', `${message}. If they are no longer needed, delete them: dwcp delete-disks ${id} --on <target>`)
   }
   const defined = (await files.definedDisks()).slice(0, mark.stamps?.length)
   let isUntouched = paths.length === defined.length

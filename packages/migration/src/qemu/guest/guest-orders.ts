@@ -1,6 +1,7 @@
 import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
+import { machineError } from '../errors.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
@@ -50,7 +51,15 @@ export class GuestOrders {
         const { bytes, position } = await parts.serial.read(from, waitMs, signal)
         return { data: bytes.toString('base64'), position, next: position + bytes.length }
       },
-      'console.type': (args) => parts.serial.type(Buffer.from(v.parse(Typed, args).data, 'base64')).then(() => null),
+      async 'console.type'(args) {
+        // The keys would wait in a socket, which no move takes along.
+        await parts.condition.look()
+        const { name } = parts.condition.current ?? {}
+        if (name !== undefined)
+          throw machineError('ERR_MACHINE_STATE', `${parts.id} stands still (${name}), so nothing was typed: let it run first`)
+        await parts.serial.type(Buffer.from(v.parse(Typed, args).data, 'base64'))
+        return null
+      },
     }
   }
 

@@ -9,6 +9,7 @@ import { startGuest } from './guest-pause.js'
 
 /** A guest cannot go on from these states. */
 const NEEDS_RESET = ['internal-error', 'guest-panicked', 'shutdown']
+const NO_REBOOT = /^--?no-reboot$|(^|,)reboot=shutdown(,|$)/
 
 /** Lets a guest that stands still go on. @throws `ERR_MACHINE_STATE` if it cannot */
 export async function resumeGuest(qmp: Qmp): Promise<void> {
@@ -32,8 +33,15 @@ export async function pressPowerButton(qmp: Qmp): Promise<boolean> {
  * begun to shut down stays off.
  *
  * @returns whether the guest had shut down
+ * @throws `ERR_MACHINE_STATE` if its arguments turn a reset into a shutdown
  */
 export async function rebootGuest(qmp: Qmp, definition: MachineDefinition, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+  // A firmware such as SeaBIOS answers a reset with one of its own, which would turn the machine off.
+  if (definition.args.some((argument) => NO_REBOOT.test(argument)))
+    throw machineError(
+      'ERR_MACHINE_STATE',
+      `the "args" of ${definition.file} turn a reset into a shutdown, as -no-reboot does: stop the machine, and start it again`,
+    )
   await qmp.call('set-action', { shutdown: 'pause', reboot: 'reset' })
   try {
     using late = new LinkedAbort(signal, qmp.closed).abortAfter(systemClock, timeoutMs, () => undefined)
@@ -56,6 +64,6 @@ export async function restoreActions(qmp: Qmp, { args }: MachineDefinition): Pro
   const has = (pattern: RegExp): boolean => args.some((argument) => pattern.test(argument))
   await qmp.call('set-action', {
     shutdown: has(/^--?no-shutdown$|(^|,)shutdown=pause(,|$)/) ? 'pause' : 'poweroff',
-    reboot: has(/^--?no-reboot$|(^|,)reboot=shutdown(,|$)/) ? 'shutdown' : 'reset',
+    reboot: has(NO_REBOOT) ? 'shutdown' : 'reset',
   })
 }

@@ -1,4 +1,5 @@
 import type { Digest, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import { machineError } from '../errors.js'
 import { arrivingLineage, readLineage, writeLineage } from '../lineage.js'
 import type { MachineSite } from '../machine-site.js'
 import { MachineTarget } from '../running/machine-target.js'
@@ -22,10 +23,21 @@ export class Arrival implements HostingTarget {
     return this.#running.former
   }
 
+  get extensions(): readonly string[] {
+    return this.#running.extensions
+  }
+
   async prepare(manifest: WorkloadManifest): Promise<void> {
     const lineage = arrivingLineage(manifest)
     const files = this.#site.filesOf(manifest.workload)
     const [mark, own] = await Promise.all([files.readMark(), readLineage(files)])
+    if (mark !== undefined && own !== undefined && lineage.replaces.includes(own.identity) && files.hasDisks) {
+      const message = `the target has a copy of the disks that ${lineage.id} had before it got blank or forced ones, which may be the last`
+      throw machineError(
+        'ERR_MACHINE_DISKS',
+        `${message}. If it is no longer needed, delete it: dwcp delete-disks ${lineage.id} --on <target>`,
+      )
+    }
     // A crash can leave the outcome of a move unmarked. If the same disks now come from another node, they went on there.
     const isOutdated = mark !== undefined && own?.identity === lineage.identity && own.generation <= lineage.generation
     const run = isOutdated ? mark.run : manifest.requires['run']

@@ -4,6 +4,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { messageOf } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
 import { createDisks } from '../drives/disk-images.js'
 import { filesOfImage } from '../drives/image-files.js'
 import { describeMedia, readDrives } from '../drives/open-drives.js'
@@ -56,6 +57,11 @@ export async function findDrives(files: MachineFiles, id: string, launch: Launch
     await qemu?.end()
     await trial.remove()
   }
+}
+
+/** Leaves out the disks that were added to a definition and are made at the next boot, so that no record takes them for lost. */
+export function withDisksAmong(paths: readonly string[], files: MachineFiles, definition: MachineDefinition): MachineDefinition {
+  return { ...definition, disks: definition.disks.filter(({ role }, index) => paths.includes(files.disk(index, role))) }
 }
 
 /** Refuses a disk that another program writes to, or that would not hold the same on a node with the same definition. */

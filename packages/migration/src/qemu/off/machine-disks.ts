@@ -35,7 +35,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   async writeNote(id: WorkloadId, note: string): Promise<void> {
-    await writeLineage(this.#site.filesOf(id), { ...(await this.#require(id)), note })
+    await writeLineage(this.#site.filesOf(id), { ...(await this.#require(id)), note, failure: undefined })
   }
 
   async open(id: WorkloadId): Promise<HostedWorkload> {
@@ -72,11 +72,15 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 }
 
-async function describe(files: MachineFiles, { machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
+async function describe(files: MachineFiles, { failure, machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
   const mark = await files.readMark()
   const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
-  return { ...lineage, standing: mark === undefined ? 'own' : STANDING[mark.disks], fields: { machine }, sizeBytes }
+  const disks = { ...lineage, fields: { machine }, sizeBytes }
+  if (mark !== undefined) return { ...disks, standing: STANDING[mark.disks] }
+  const missing = await files.missingDisks()
+  if (missing.length > 0) return { ...disks, standing: 'own', isIncomplete: true, problem: `has lost ${missing.join(' and ')}` }
+  return { ...disks, standing: 'own', ...(failure !== undefined && { problem: `has failed to start: ${failure}` }) }
 }
 
 /** A file that exists counts, also if its file system has not given it room yet. */

@@ -5,7 +5,7 @@ import { Deferred } from '@dwcp/base'
 import type { ExportControl, HostedEnd, HostedWorkload, StateChunk, WorkloadId, WorkloadManifest, WorkloadTiming } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import type { MachineDefinition } from '../definition.js'
-import { requireSameBases } from '../drives/disk-images.js'
+import { requireFormerDisks, requireSameBases } from '../drives/disk-images.js'
 import { detachedDisks } from '../drives/movable.js'
 import { machineError } from '../errors.js'
 import { type FileStamp, isSameStamp, stampOf } from '../file-content.js'
@@ -17,7 +17,7 @@ import { KIND } from '../running/machine.js'
 import { mediaRequirements, requirementsOf } from '../running/requirements.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
-import { cannotMove, findDrives, requireWholeDisk } from './carried-files.js'
+import { cannotMove, findDrives, requireWholeDisk, withDisksAmong } from './carried-files.js'
 
 /** The format of a machine that is off. A node of 3.0.0 refuses it by this number. */
 export const OFF_FORMAT_VERSION = 2
@@ -73,6 +73,7 @@ export class OffMachine implements HostedWorkload {
     const { definition } = launch
     const detached = detachedDisks(this.#files, definition)
     if (detached.length > 0) throw cannotMove(id, detached.join('; '))
+    await requireFormerDisks(this.#files, id, definition)
     await requireSameBases(this.#files, definition)
     const { carried, media } = await findDrives(this.#files, id, launch)
     const files: Cargo['files'][number][] = []
@@ -84,7 +85,8 @@ export class OffMachine implements HostedWorkload {
       roomBytes += Math.min(size, blocks * 512)
     }
     for (const [index, { base, role }] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index, role), base, id)
-    this.#cargo = { definition, files }
+    const paths = files.map(({ path }) => path)
+    this.#cargo = { definition: withDisksAmong(paths, this.#files, definition), files }
     const pages = files.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0)
     const requires = {
       definition: definition.name,

@@ -19,7 +19,7 @@ import type { MachineSite } from '../machine-site.js'
 import { requireSameDefinition, requireSameMedia } from '../running/requirements.js'
 import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
-import { adoptDisk, findDrives, VARIABLES } from './carried-files.js'
+import { adoptDisk, findDrives, VARIABLES, withDisksAmong } from './carried-files.js'
 import { OffMachine, pagesOf } from './off-machine.js'
 
 interface Part {
@@ -185,7 +185,9 @@ export class OffTarget implements HostingTarget {
     this.#isInPlace = true
     await files.create()
     const run = randomUUID()
-    await Promise.all([files.writeMark({ disks: 'copy', isArriving: true }), files.writeRecord({ id, run, definition })])
+    const paths = this.#parts.map(({ path }) => path)
+    const record = { id, run, definition: withDisksAmong(paths, files, definition) }
+    await Promise.all([files.writeMark({ disks: 'copy', isArriving: true }), files.writeRecord(record)])
     await writeLineage(files, this.#lineage)
     for (const { path, staged } of this.#parts) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
     await requireSameBases(files, definition)

@@ -231,7 +231,9 @@ export class MachineTarget implements HostingTarget {
 async function createForArrival(files: MachineFiles, record: MachineRecord): Promise<void> {
   await files.remove()
   await files.create()
-  await Promise.all([files.writeMark({ disks: 'copy', isArriving: true }), files.writeRecord(record)])
+  // The mark comes first, since a record without one says that its disks were lost.
+  await files.writeMark({ disks: 'copy', isArriving: true })
+  await files.writeRecord(record)
   await createDisks(files, record.definition, true)
 }
 

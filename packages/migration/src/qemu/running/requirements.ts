@@ -102,14 +102,14 @@ export function hardwareRequirements({ accelerator, parts, processor, type }: Ha
 export function requireSameHardware({ parts, processor }: Hardware, theirs: Requirements, { file }: MachineDefinition): void {
   // A source of an earlier version does not name its processor.
   if (theirs['processor'] !== undefined && theirs['processor'] !== processor) {
-    const message = `the guest would find another processor here: ${processor}, and ${theirs['processor']} on the source`
+    const message = `the guest would find another processor on the target: ${processor}, and ${theirs['processor']} on the source`
     const advice = `Move it to a host of the same kind, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
     throw machineError('ERR_MACHINE_DIFFERS', `${message}. ${advice}`)
   }
   const differences = differencesOf(parts, listOf('hardware', theirs))
   if (differences === '') return
   const advice = `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
-  throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware here: ${differences}. ${advice}`)
+  throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware on the target: ${differences}. ${advice}`)
 }
 
 /** @param media - What each read-only drive holds. */
@@ -121,8 +121,11 @@ export function mediaRequirements(media: readonly string[]): Requirements {
 export async function requireSameMedia(read: () => Promise<readonly string[]>, theirs: Requirements, file: string): Promise<void> {
   const differences = theirs['media'] === undefined ? '' : differencesOf(await read(), listOf('media', theirs))
   if (differences === '') return
-  const advice = `Copy the source's files to where ${file} names them. If a medium was ejected or changed there, make "args" here say so`
-  throw machineError('ERR_MACHINE_DIFFERS', `the guest would read other bytes from a read-only drive here: ${differences}. ${advice}`)
+  const advice = `Copy the source's files to where ${file} names them. If a medium was ejected or changed on the source, make the target's "args" say so`
+  throw machineError(
+    'ERR_MACHINE_DIFFERS',
+    `the guest would read other bytes from a read-only drive on the target: ${differences}. ${advice}`,
+  )
 }
 
 function listRequirements(key: string, lines: readonly string[]): Requirements {
@@ -143,5 +146,5 @@ function differencesOf(own: readonly string[], theirs: readonly string[]): strin
     const more = left.length > MAX_NAMED ? ` and ${left.length - MAX_NAMED} more` : ''
     return left.length === 0 ? [] : [`only ${who} has ${left.slice(0, MAX_NAMED).join(', ')}${more}`]
   }
-  return [...only('the source', theirs, own), ...only('this node', own, theirs)].join('; ')
+  return [...only('the source', theirs, own), ...only('the target', own, theirs)].join('; ')
 }

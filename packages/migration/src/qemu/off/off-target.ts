@@ -187,7 +187,9 @@ export class OffTarget implements HostingTarget {
     const run = randomUUID()
     const paths = this.#parts.map(({ path }) => path)
     const record = { id, run, definition: withDisksAmong(paths, files, definition) }
-    await Promise.all([files.writeMark({ disks: 'copy', isArriving: true }), files.writeRecord(record)])
+    // The mark comes first, since a record without one says that its disks were lost.
+    await files.writeMark({ disks: 'copy', isArriving: true })
+    await files.writeRecord(record)
     await writeLineage(files, this.#lineage)
     for (const { path, staged } of this.#parts) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
     await requireSameBases(files, definition)

@@ -16,6 +16,8 @@ export interface Schedule {
   readonly dueMs: number
   readonly everyMs: number | undefined
   readonly isOfConstructor: boolean
+  /** Whether the code has chosen the id. */
+  readonly hasOwnId?: boolean
 }
 
 const OPTIONS = ['at', 'afterMs', 'everyMs', 'args', 'id']
@@ -26,6 +28,14 @@ const byTarget = new Map<unknown, Map<unknown, { readonly schedule: Schedule; re
 
 /** The methods that constructors have scheduled. After an upgrade a constructor does not schedule those again. */
 export const methodsOfConstructors: Set<string> = new Set()
+
+/** What they have scheduled, as {@link signatureOf} gives it. With it an upgrade tells what a new constructor adds or changes. */
+export const signaturesOfConstructors: Set<string> = new Set()
+
+/** A list in JSON, which begins with the id if the code has chosen one. */
+export function signatureOf({ args, everyMs, hasOwnId, id, method }: Schedule): string {
+  return JSON.stringify([hasOwnId ? id : null, method, args, everyMs])
+}
 
 export function schedule(target: unknown, method: unknown, options: unknown): string {
   checkStarted('schedule')
@@ -39,8 +49,12 @@ export function schedule(target: unknown, method: unknown, options: unknown): st
   if (!Array.isArray(args)) throw new TypeError('args must be a list')
   if (typeof id !== 'string' || id.length > MAX_ID_LENGTH) throw new TypeError(`id must be a string of at most ${MAX_ID_LENGTH} characters`)
   const isOfConstructor = constructing.depth > 0
-  setSchedule({ target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor })
-  if (isOfConstructor) methodsOfConstructors.add(method)
+  const entry = { target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor, hasOwnId: id === given['id'] }
+  setSchedule(entry)
+  if (isOfConstructor) {
+    methodsOfConstructors.add(method)
+    signaturesOfConstructors.add(signatureOf(entry))
+  }
   return id
 }
 

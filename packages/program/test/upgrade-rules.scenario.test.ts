@@ -27,6 +27,10 @@ const warned = (text: string) => ({ warnings: [expect.stringContaining(text)] })
 const STOCK = `use() { this.stock-- } get() { return this.stock } stock = 0;`
 const LOADS = `_load() { return load().then((stock) => { this.stock = stock }) }`
 const BATCH = `sent = 0; use() { this.timer ??= setTimeout(() => { this.timer = undefined; this.sent++ }, 3_600_000) }`
+const scheduling = (
+  options: string,
+): string => `runs = 0; constructor() { super(); for (const one of [${options}]) schedule(this, 'job', one) }
+  job() { this.runs++ } get() { return [this.runs, schedules(this).map(({ args }) => args)] }`
 
 const CASES: Readonly<Record<string, Case>> = {
   'upgraded guards a conversion that has been done': {
@@ -120,6 +124,35 @@ const CASES: Readonly<Record<string, Case>> = {
       [true, 'TimeoutError', 'late'],
       [true, 'Error', 'no'],
     ],
+  },
+  'built-in objects with properties of their own': {
+    former: `use() {
+        this.all = [new Date(5), /a/g, new URL('http://a/'), new URLSearchParams('a=1'), new Headers(), new ArrayBuffer(1), new Uint8Array(2), new DataView(new ArrayBuffer(1))]
+        for (const one of this.all) Object.defineProperty(Object.assign(one, { note: { of: one } }), 'hidden', { value: 1 })
+        this.again = [...this.all]
+      }
+      get() {
+        const isWhole = (one, at) => one.note.of === one && one === this.again[at] && one.hidden === 1 && !Object.keys(one).includes('hidden')
+        return [this.all.filter(isWhole).length, +this.all[0]]
+      }`,
+    gives: [8, 5],
+  },
+  'a function on a typed array': {
+    former: 'use() { this.data = Object.assign(new Uint8Array(2), { done() {} }) }',
+    fails: 'this.data.done is a function',
+  },
+  'a symbol on a Date': {
+    former: 'use() { this.day = Object.assign(new Date(0), { [Symbol()]: 1 }) }',
+    fails: 'this.day is a Date with a symbol',
+  },
+  'a resizable buffer, and the views that follow its length': {
+    former: `use() {
+        const buffer = new ArrayBuffer(2, { maxByteLength: 8 })
+        this.views = [new Uint8Array(buffer), new Uint8Array(buffer, 0, 2), new DataView(buffer), new DataView(buffer, 0, 2), new Uint8Array(buffer, 2)]
+        this.views[0].set([1, 2])
+      }
+      get() { this.views[0].buffer.resize(4); return [this.views[0].buffer.maxByteLength, [...this.views[0]], this.views.map((view) => view.byteLength)] }`,
+    gives: [8, [1, 2, 0, 0], [4, 2, 4, 2, 2]],
   },
   'keys that are extractable': {
     former: `async use() {
@@ -238,6 +271,31 @@ const CASES: Readonly<Record<string, Case>> = {
     next: `mails = 0; constructor() { super(); for (const name of ['tick', 'added']) schedule(this, name, { everyMs: 1e6 }); schedule(this, 'mail', { afterMs: 0 }) }
       tick() {} added() {} mail() { this.mails++ } get() { return [this.mails, schedules(this).map(({ method, everyMs }) => method + everyMs).sort()] }`,
     gives: [1, ['added1000000', 'tick1000000']],
+    report: { warnings: [] },
+  },
+  'a constructor adds a schedule with a new id, and does not repeat one that has run': {
+    former: scheduling(`{ id: 'a', everyMs: 1e9 }, { id: 'once', afterMs: 0 }`),
+    next: scheduling(`{ id: 'a', everyMs: 1e9 }, { id: 'once', afterMs: 0 }, { id: 'b', everyMs: 2e9, args: [2] }`),
+    gives: [1, [[], [2]]],
+    report: { warnings: [] },
+  },
+  'a constructor gives a schedule other arguments': {
+    former: scheduling(`{ id: 'a', everyMs: 1e9, args: [1] }`),
+    next: scheduling(`{ id: 'a', everyMs: 1e9, args: [2] }`),
+    gives: [0, [[1]]],
+    report: warned('schedule "a" of job is discarded'),
+  },
+  'a constructor adds a schedule without an id': {
+    former: scheduling(`{ everyMs: 1e9 }`),
+    next: scheduling(`{ everyMs: 1e9 }, { everyMs: 2e9 }`),
+    gives: [0, [[]]],
+    report: warned('schedule of job is discarded'),
+  },
+  'a constructor gives a schedule another id': {
+    former: scheduling(`{ id: 'a', everyMs: 1e9, args: [1] }`),
+    next: scheduling(`{ id: 'b', everyMs: 2e9, args: [2] }`),
+    gives: [0, [[1], [2]]],
+    report: warned('schedule "a" of job goes on'),
   },
 }
 

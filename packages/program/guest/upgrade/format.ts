@@ -56,6 +56,7 @@ export interface Work {
   /** Their bodies are in base64. */
   readonly effects: readonly (Omit<Order, 'body'> & { readonly body: string; readonly method: string; readonly isSent: boolean })[]
   readonly methodsOfConstructors: readonly string[]
+  readonly signaturesOfConstructors?: readonly string[]
   readonly fieldsOfSetUp: readonly string[] | undefined
 }
 

@@ -22,7 +22,7 @@ import {
   UNDEFINED,
   VERSION,
 } from './format.js'
-import { LEAF_NAMES, LEAVES, SEALED } from './leaves.js'
+import { EXTENDED, LEAF_NAMES, LEAVES, SEALED } from './leaves.js'
 import { describeWork } from './work.js'
 
 type Key = string | symbol
@@ -54,6 +54,8 @@ interface Layout {
 const PART_TOKENS = 8192
 /** A character takes at most three bytes. */
 const PIECE_LENGTH = 300_000
+/** The keys of a typed array can only be listed with all its indexes, so that is done for at most so many items in all. */
+const LISTED_ITEMS = 250_000
 const BASES = [Array, Map, Set, Error] as const
 const KINDS: readonly Kind[] = ['Array', 'Map', 'Set', 'Error']
 
@@ -63,7 +65,7 @@ export function leave(): void {
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
   const layouts: Layout[] = []
-  let [shapes, mentioned] = [0, 0]
+  let [shapes, mentioned, listedItems] = [0, 0, 0]
   let tokens: unknown[] = []
 
   function flush(): void {
@@ -114,10 +116,21 @@ export function leave(): void {
     let family = families.get(prototype)
     if (family === undefined) families.set(prototype, (family = familyOf(value, prototype)))
     if (family.leaf !== undefined) {
+      const own = ownKeysOfLeaf(value)
+      if (own.length > 0) {
+        if (own.some((key) => typeof key === 'symbol')) return void tokens.push(LOST, `a ${family.leaf} with a symbol as a key`)
+        tokens.push(LEAF, EXTENDED, 2)
+      }
       const parts: unknown[] = Reflect.apply(LEAVES.get(family.leaf)?.split ?? Array, undefined, [value])
       tokens.push(LEAF, family.leaf, parts.length)
       for (let i = 0; i < parts.length; i++) write(parts[i])
       seen.set(value, mentioned++)
+      if (own.length === 0) return
+      const properties: Fields = Object.create(null)
+      for (const key of own)
+        Object.defineProperty(properties, key, { value: value[key], enumerable: Object.prototype.propertyIsEnumerable.call(value, key) })
+      write(properties)
+      mentioned++
       return
     }
     const sealed: unknown[] | undefined = family.split && Reflect.apply(family.split, undefined, [value])
@@ -128,6 +141,14 @@ export function leave(): void {
     seen.set(value, mentioned++)
     nodes.push(value)
     layouts.push(layout)
+  }
+
+  function ownKeysOfLeaf(leaf: Fields): readonly Key[] {
+    const items = ArrayBuffer.isView(leaf) && !(leaf instanceof DataView) ? Number(leaf['length']) : 0
+    if (listedItems + items > LISTED_ITEMS) return []
+    listedItems += items
+    // The first key of a regular expression is `lastIndex`.
+    return Reflect.ownKeys(leaf).slice(leaf instanceof RegExp ? 1 : items)
   }
 
   function layoutOf(value: Fields, family: Family, sealed?: unknown[]): Layout | undefined {

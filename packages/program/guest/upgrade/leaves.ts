@@ -3,21 +3,27 @@ import type { webcrypto } from 'node:crypto'
 import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
 import { urlOf } from '../web/url.js'
-import { lose } from './lost.js'
+import { whenFilled } from './fields.js'
+import { lose, propertiesOfViews } from './lost.js'
 
 interface Leaf {
   readonly split: (value: never) => readonly unknown[]
   readonly make: (...parts: never[]) => object
 }
 
-type View = new (buffer: ArrayBuffer, offset: number, length: number) => ArrayBufferView
+type View = new (buffer: ArrayBuffer, offset: number, length?: number) => ArrayBufferView
+type Resizable = ArrayBuffer & { resizable: boolean; maxByteLength: number; resize(bytes: number): void }
 
 const NUMBERS: readonly View[] = [Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array]
 const VIEWS: readonly View[] = [...NUMBERS, Float32Array, Float64Array, BigInt64Array, BigUint64Array, DataView]
 
 const viewLeaf = (Class: View): Leaf => ({
-  split: (view: ArrayBufferView & { length?: number }) => [view.buffer, view.byteOffset, view.length ?? view.byteLength],
-  make: (buffer: ArrayBuffer, offset: number, length: number) => new Class(buffer, offset, length),
+  split: (view: ArrayBufferView & { length?: number }) => [
+    view.buffer,
+    view.byteOffset,
+    followsBuffer(view) ? undefined : (view.length ?? view.byteLength),
+  ],
+  make: (buffer: ArrayBuffer, offset: number, length?: number) => new Class(buffer, offset, length),
 })
 
 const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
@@ -49,8 +55,14 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
     'ArrayBuffer',
     ArrayBuffer.prototype,
     {
-      split: (buffer: ArrayBuffer) => [toBase64(new Uint8Array(buffer))],
-      make: (text: string) => fromBase64(text).buffer,
+      split: (buffer: Resizable) => [toBase64(new Uint8Array(buffer)), ...(buffer.resizable ? [buffer.maxByteLength] : [])],
+      make(text: string, maxByteLength?: number) {
+        const bytes = fromBase64(text)
+        if (maxByteLength === undefined) return bytes.buffer
+        const buffer: ArrayBuffer = Reflect.construct(ArrayBuffer, [bytes.length, { maxByteLength }])
+        new Uint8Array(buffer).set(bytes)
+        return buffer
+      },
     },
   ],
   [
@@ -65,7 +77,17 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
 ]
 
 export const LEAF_NAMES: ReadonlyMap<unknown, string> = new Map(KINDS.map(([name, prototype]) => [prototype, name]))
-export const LEAVES: ReadonlyMap<unknown, Leaf> = new Map(KINDS.map(([name, , leaf]) => [name, leaf]))
+/** The kind that is made from a leaf, and from a plain object with the leaf's own properties. An older program refuses it by this name. */
+export const EXTENDED = 'built-in object with properties of its own'
+const extended: Leaf = {
+  split: () => [],
+  make(leaf: object, properties: object) {
+    whenFilled.push(() => void Object.defineProperties(leaf, Object.getOwnPropertyDescriptors(properties)))
+    if (ArrayBuffer.isView(leaf)) propertiesOfViews.set(leaf, properties)
+    return leaf
+  },
+}
+export const LEAVES: ReadonlyMap<unknown, Leaf> = new Map(KINDS.map(([name, , leaf]) => [name, leaf])).set(EXTENDED, extended)
 
 /**
  * The built-in objects that keep their data out of reach, by the names of their classes. Each is made from a list of JSON in its shape,
@@ -89,6 +111,27 @@ export function toBase64(bytes: Uint8Array): string {
 
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return Reflect.get(Uint8Array, 'fromBase64')(text)
+}
+
+/** Whether the length of a view follows that of its buffer. No property says so, so the buffer is resized for a moment. */
+function followsBuffer(view: ArrayBufferView): boolean {
+  const buffer: Resizable = Object(view.buffer)
+  if (!buffer.resizable) return false
+  const [bytes, end, isEmpty] = [buffer.byteLength, view.byteOffset + view.byteLength, view.byteLength === 0]
+  const kept = isEmpty ? bytes : end - 1
+  const tail = new Uint8Array(buffer).slice(kept)
+  buffer.resize(isEmpty ? Math.min(bytes + BigInt64Array.BYTES_PER_ELEMENT, buffer.maxByteLength) : kept)
+  try {
+    // These throw for a view of a fixed length that is out of bounds now.
+    if (view instanceof DataView) void view.byteLength
+    else Reflect.apply(Reflect.get(view, 'at'), view, [0])
+    return !isEmpty || view.byteLength > 0
+  } catch {
+    return false
+  } finally {
+    buffer.resize(bytes)
+    new Uint8Array(buffer).set(tail, kept)
+  }
 }
 
 /** The engine's `crypto.subtle` has done its work when it returns, so its promises need no waiting. */

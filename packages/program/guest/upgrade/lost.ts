@@ -11,6 +11,9 @@ export class UseOfLost extends Error {}
 
 const reasons = new Map<unknown, { readonly what: string; readonly remedy: string }>()
 
+/** The views that have properties of their own, and an object with those. Listing the keys of a view would list all its indexes. */
+export const propertiesOfViews: WeakMap<object, object> = new WeakMap()
+
 export function lose(what: string, remedy = ''): Fields {
   const refuse = (): never => {
     throw new UseOfLost(`the new code has used ${what}, which an upgrade cannot carry`)
@@ -52,9 +55,9 @@ export function refuseLost(fieldsByObject: Iterable<readonly [string, Fields]>):
       const remedy = `${reason.remedy}remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${field.slice(1)}']\``
       if (!found.has(field)) found.set(field, `${place} is ${reason.what}, which an upgrade cannot carry; in the new class, ${remedy}`)
       if (found.size === MOST_NAMED) break
-    } else if (!ArrayBuffer.isView(value)) {
-      for (const [key, child] of childrenOf(Object(value))) reach(child, key, step)
-    }
+    } else if (ArrayBuffer.isView(value)) {
+      for (const key of Object.getOwnPropertyNames(propertiesOfViews.get(value) ?? {})) reach(Reflect.get(value, key), `.${key}`, step)
+    } else for (const [key, child] of childrenOf(Object(value))) reach(child, key, step)
   }
   if (found.size > 0) throw new Error([...found.values()].join('\n'))
   reasons.clear()

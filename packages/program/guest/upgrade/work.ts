@@ -5,7 +5,16 @@ import { Feed } from '../../src/feed.js'
 import { type Held, Refusal, refuse, waiting } from '../calls.js'
 import { classes } from '../objects.js'
 import { continueNumbering, outbox } from '../outbox.js'
-import { allSchedules, hasMethod, methodsOfConstructors, type Schedule, setSchedule, unschedule } from '../schedules.js'
+import {
+  allSchedules,
+  hasMethod,
+  methodsOfConstructors,
+  type Schedule,
+  setSchedule,
+  signatureOf,
+  signaturesOfConstructors,
+  unschedule,
+} from '../schedules.js'
 import { constructing, fieldsOfSetUp } from '../set-up.js'
 import { timers } from '../timers.js'
 import type { Header, Work } from './format.js'
@@ -26,6 +35,7 @@ export function describeWork(): Work {
       return { id, fields, body: toBase64(body), lane, isSent, method: methodOf(call) }
     }),
     methodsOfConstructors: [...methodsOfConstructors],
+    signaturesOfConstructors: [...signaturesOfConstructors],
     fieldsOfSetUp: fieldsOfSetUp(),
     firstPosition: Feed.firstPosition,
   }
@@ -37,21 +47,42 @@ export function takeEffects({ incarnation, lastId, work }: Header): void {
   Feed.firstPosition = work?.firstPosition ?? 0
 }
 
-/** Sets the former schedules. What the former constructor has scheduled too may have run or been cancelled, so it is not set again. */
+/**
+ * Sets the former schedules. What the former constructor has scheduled too may have run or been cancelled, so it is not set again,
+ * unless it has an id that is new.
+ */
 export function takeSchedules(carried: readonly Schedule[], { work }: Header): void {
-  const repeated = new Map<object, Schedule[]>()
-  for (const fresh of allSchedules()) {
-    if (!work?.methodsOfConstructors.includes(fresh.method)) continue
-    unschedule(fresh.target, fresh.id)
-    repeated.set(fresh.target, [...(repeated.get(fresh.target) ?? []), fresh])
-  }
+  const signatures = new Set(work?.signaturesOfConstructors)
+  const ids = new Set([...signatures].map((signature): unknown => JSON.parse(signature)[0]))
+  const isAdded = ({ hasOwnId, id }: Schedule): boolean => hasOwnId === true && signatures.size > 0 && !ids.has(id)
+  const fresh = allSchedules()
+  for (const one of fresh) if (work?.methodsOfConstructors.includes(one.method) && !isAdded(one)) unschedule(one.target, one.id)
+  const freshOf = groupByTarget(fresh)
   for (const former of carried) {
-    const twins = former.isOfConstructor ? repeated.get(former.target)?.filter(({ method }) => method === former.method) : []
-    const twin = twins?.length === 1 ? twins[0] : twins?.find(({ id }) => id === former.id)
+    const twins = (former.isOfConstructor && freshOf.get(former.target)?.filter(({ method }) => method === former.method)) || []
+    const [unnamed, ...others] = twins.filter(({ hasOwnId }) => !hasOwnId)
+    const twin = twins.find(({ id }) => id === former.id) ?? (others.length === 0 ? unnamed : undefined)
     // The period of a constructor's interval is part of the code.
     if (twin?.everyMs === undefined || former.everyMs === undefined || twin.everyMs === former.everyMs) setSchedule(former)
     else setSchedule({ ...former, everyMs: twin.everyMs, dueMs: Math.min(former.dueMs, twin.dueMs) })
+    if (twin === undefined && twins.some(isAdded))
+      noted.warnings.add(`the former constructor's schedule ${nameOf(former)} goes on beside the new one; upgraded can unschedule it`)
   }
+  const setOf = groupByTarget(allSchedules())
+  for (const one of fresh) {
+    const set = setOf.get(one.target) ?? []
+    const isSet = set.some(({ args, everyMs, method }) => method === one.method && args === one.args && everyMs === one.everyMs)
+    if (!isSet && (set.some(({ id }) => id === one.id) || (signatures.size > 0 && !signatures.has(signatureOf(one)))))
+      noted.warnings.add(`the new constructor's schedule ${nameOf(one)} is discarded; give it a new id, or set it in upgraded`)
+  }
+}
+
+const nameOf = ({ hasOwnId, id, method }: Schedule): string => `${hasOwnId ? `${JSON.stringify(id)} ` : ''}of ${method}`
+
+function groupByTarget(all: readonly Schedule[]): ReadonlyMap<object, readonly Schedule[]> {
+  const groups = new Map<object, Schedule[]>()
+  for (const one of all) if (groups.get(one.target)?.push(one) === undefined) groups.set(one.target, [one])
+  return groups
 }
 
 export function checkSchedules(): void {

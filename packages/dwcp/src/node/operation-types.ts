@@ -31,6 +31,8 @@ export interface OperationCaller {
   readonly onWarning?: ((warning: string) => void) | undefined
   /** Refuses each unknown argument. @defaultValue false */
   readonly isStrict?: boolean | undefined
+  /** The query of the request that has brought the call. One that names an argument is refused, since it would be ignored. */
+  readonly query?: string | undefined
 }
 
 /** The result of a call with `dryRun` to an operation that has a `preview`. */

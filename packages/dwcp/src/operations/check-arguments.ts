@@ -1,5 +1,7 @@
 import { isRecord, similarWord } from '@dwcp/base'
 import * as v from 'valibot'
+import type { OperationCaller } from '../node/operation-types.js'
+import { isDryRun } from './dry-run.js'
 import { type Operation, operationError } from './operation.js'
 
 /** A call with more unknown arguments than this gets no further warnings. */
@@ -7,26 +9,52 @@ const WARNINGS_MAX = 16
 /** Both alphabets, with or without padding and line breaks: all that is decoded without a loss. */
 const BASE64 = /^[\w+/\r\n-]*(?:=[\r\n]*){0,2}$/
 
+/** What other tools call a dry run, in lower case and without separators. */
+const DRY_RUN = /^(?:is|as)?(?:dryrun(?:mode)?|preview|simulate|simulation|whatif|noop|pretend|(?:check|validate|plan|test)only)$/
+/** What other tools call a `value`. An operation that gets none deletes or empties its key. */
+const VALUE = /^(?:data|contents?|body|payload|text|bytes|json|newvalue)$/
+/** How deep an unknown argument is searched for a dry run. */
+const DEPTH_MAX = 3
+
 type Schema = Readonly<Record<string, unknown>>
 
 /**
  * Looks for what the schema of an operation would silently drop or alter, at any depth.
  *
  * @returns a warning for each unknown argument that is like no known one.
- * @throws `ERR_CORE_OPERATION` for a misspelt argument, a dry run that the operation lacks, text that is not base64, and with `isStrict`
+ * @throws `ERR_CORE_OPERATION` for a misspelt argument, a dry run that the operation lacks, an argument in the query, text that is not base64, and with `isStrict`
  * for any unknown argument.
  */
-export function checkArguments(name: string, entry: Operation, args: unknown, isStrict: boolean): readonly string[] {
+export function checkArguments(
+  name: string,
+  entry: Operation,
+  args: unknown,
+  { isStrict = false, query = '' }: Pick<OperationCaller, 'isStrict' | 'query'>,
+): readonly string[] {
   const warnings: string[] = []
+  const names = Object.keys('entries' in entry.args && isRecord(entry.args.entries) ? entry.args.entries : {})
+  const isForReal = entry.right !== 'view' && !(names.includes('dryRun') && isDryRun(args))
+  const refuseDryRun = (shown: string): never => {
+    const what = names.includes('dryRun') ? ': did you mean "dryRun"?' : ', and would have been carried out.'
+    throw operationError(`"${name}" has no argument ${shown}${what} Nothing was done`)
+  }
+  for (const [key, text] of new URLSearchParams(query)) {
+    const [given, shown] = [isRecord(args) ? args : {}, JSON.stringify(key.slice(0, 64))]
+    const isDry = isForReal && asksForDryRun(key, text !== 'false')
+    const meant = meantBy(key, names) ?? (isDry ? 'dryRun' : undefined)
+    // A parameter that only repeats what the body says does no harm.
+    if (meant === undefined || text === (JSON.stringify(given[meant]) ?? 'false') || text === given[meant]) continue
+    if (!names.includes(meant)) refuseDryRun(shown)
+    throw operationError(`"${name}" takes no query parameter ${shown}: give "${meant}" in the JSON body. Nothing was done`)
+  }
   const onUnknown = (path: string, key: string, given: Schema, known: readonly string[]): void => {
     const shown = JSON.stringify(path + key.slice(0, 64))
-    const meant = similarWord(
+    const meant = meantBy(
       key,
       known.filter((one) => given[one] === undefined),
     )
     if (meant !== undefined) throw operationError(`"${name}" has no argument ${shown}: did you mean "${path}${meant}"? Nothing was done`)
-    if (entry.right !== 'view' && given[key] !== false && similarWord(key, ['dryRun']) !== undefined)
-      throw operationError(`"${name}" has no argument ${shown}, and would have been carried out. Nothing was done`)
+    if (isForReal && asksForDryRun(key, given[key])) refuseDryRun(shown)
     if (isStrict) throw operationError(`"${name}" has no argument ${shown} in the version of this node. Nothing was done`)
     if (warnings.length < WARNINGS_MAX) warnings.push(`"${name}" has no argument ${shown}, and has ignored it`)
   }
@@ -54,6 +82,17 @@ export function checkArguments(name: string, entry: Operation, args: unknown, is
   }
   visit(entry.args, args, '')
   return warnings
+}
+
+const lettersOf = (key: string): string => key.toLowerCase().replace(/[-_\s]/g, '')
+
+const meantBy = (key: string, known: readonly string[]): string | undefined =>
+  similarWord(key, known) ?? (known.includes('value') && VALUE.test(lettersOf(key)) ? 'value' : undefined)
+
+function asksForDryRun(key: string, value: unknown, depth = 0): boolean {
+  if (value === false || value === undefined) return false
+  if (DRY_RUN.test(lettersOf(key)) || similarWord(key, ['dryRun']) !== undefined) return true
+  return depth < DEPTH_MAX && isRecord(value) && Object.entries(value).some(([inner, one]) => asksForDryRun(inner, one, depth + 1))
 }
 
 const isSchema = (schema: unknown): schema is v.GenericSchema => isRecord(schema) && '~run' in schema

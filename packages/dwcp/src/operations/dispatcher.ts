@@ -152,8 +152,8 @@ export class Dispatcher implements NodeOperations {
       if (role !== undefined) requireRole(role, name, entry)
       if (role !== undefined && tenant !== undefined && entry.tenants !== 'confined')
         throw new DwcpError('ERR_CORE_DENIED', `"${name}" is not for tenants, and the caller belongs to ${tenant}`)
-      const { isStrict = false, onWarning = (warning) => parts.context.logger.warn({ operation: name }, warning) } = caller
-      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, isStrict)) onWarning(warning)
+      const { onWarning = (warning) => parts.context.logger.warn({ operation: name }, warning) } = caller
+      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, caller)) onWarning(warning)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })

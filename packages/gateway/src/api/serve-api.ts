@@ -117,7 +117,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     const uploadBytes = caller.tenant === undefined ? MAX_UPLOAD_BYTES : MAX_TENANT_UPLOAD_BYTES
     const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? uploadBytes : MAX_CALL_BYTES
     return await answerOperation(request, response, {
-      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, isStrict, trace: traceOf(request) }),
+      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, isStrict, query, trace: traceOf(request) }),
       maxBodyBytes,
       signal: closing,
       check,

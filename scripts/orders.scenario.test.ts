@@ -57,6 +57,32 @@ test('each operation refuses each of its arguments in another spelling, and a dr
   await expect(nested).rejects.toThrow('did you mean "specs.0.name"?')
 })
 
+test('what is meant as a dry run or as a value is never taken for a deletion', LONG, async () => {
+  const [cart, entry] = [{ workload: 'cart' }, { map: 'notes', key: 'k' }]
+  const refused: readonly (readonly [string, object, string])[] = [
+    ['end?dryRun=true', cart, 'give "dryRun" in the JSON body'],
+    ['strict/end?dry_run', cart, 'give "dryRun" in the JSON body'],
+    ['end?preview=1', cart, 'give "dryRun" in the JSON body'],
+    ['end?epoch=9', cart, 'give "epoch" in the JSON body'],
+    ['end', { ...cart, isDryRun: true }, 'did you mean "dryRun"?'],
+    ['end', { ...cart, preview: true }, 'did you mean "dryRun"?'],
+    ['end', { ...cart, options: { dryRun: true } }, 'did you mean "dryRun"?'],
+    ['kv.put?dryRun=true', { key: 'k' }, 'would have been carried out'],
+    ['kv.put', { key: 'k', data: 'YQ==' }, 'did you mean "value"?'],
+    ['state.write', { ...entry, data: 2 }, 'did you mean "value"?'],
+    ['state.write?value=2', entry, 'give "value" in the JSON body'],
+  ]
+  for (const [route, args, message] of refused)
+    expect(await (await post(route, args)).json(), route).toMatchObject({ error: { message: expect.stringContaining(message) } })
+  const harmless: readonly (readonly [string, object])[] = [
+    ['state.write?_=1&key=k&dryRun=false', { ...entry, value: 1 }],
+    ['state.write', { ...entry, value: 1, data: 2, preview: false, options: { dryRun: false } }],
+    ['end?dryRun=true', { ...cart, dryRun: true, preview: true }],
+  ]
+  for (const [route, args] of harmless) expect((await post(route, args)).status, route).toBe(200)
+  expect(node.workloads()).toMatchObject([{ id: 'cart', state: 'running' }])
+})
+
 test('only what is decoded without a loss passes as base64', LONG, async () => {
   for (const value of ['hello, world!', 'hello', 'YQ==YQ==']) expect((await post('kv.put', { key: 'k', value })).status, value).toBe(400)
   for (const value of ['', 'YQ', 'YQ==\n', 'YWJj\r\nYWJj', '-_-_'])
@@ -111,7 +137,7 @@ test('--dry-run says what a command would destroy, and changes nothing', LONG, a
     'cluster bury b': 'b would be declared dead',
     'cluster remove a --force': 'a would be removed',
     [`cluster restore ${store}`]: 'would replace all',
-    [`backup run --to ${backups} --keep 1`]: 'would be deleted',
+    [`backup run --to ${backups} --keep 1`]: 'would stay for the new one',
   }
   for (const [words, text] of Object.entries(said))
     expect(await dwcp(...words.split(' '), '--dry-run'), words).toMatchObject({

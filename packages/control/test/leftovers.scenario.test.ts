@@ -1,6 +1,6 @@
 // What is deleted leaves nothing behind, or says what stays, and nothing grows with the number of releases.
 import { randomBytes } from 'node:crypto'
-import { readdirSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { kv, loadWorkload } from '@dwcp/core'
 import { expect, test } from 'vitest'
@@ -122,4 +122,47 @@ test('the node that a workload has left deletes its baselines when it ends', LON
   await eventually(() => expect(Math.min(bytesOn('a'), bytesOn('b'))).toBeGreaterThan(500_000))
   await a.node.operations.call('end', { workload: 'cache' })
   await eventually(() => expect(Math.max(bytesOn('a'), bytesOn('b'))).toBeLessThan(50_000))
+})
+
+test('a schedule says what a lower keep deletes, and leaves the figure of the last manual backup', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const daily = { kind: 'backup', name: 'daily', to: join(members.home, 'daily'), every: '1d', node: 'a', keep: 3 } as const
+  await eventually(() => node.operations.call('backup.run', { to: join(members.home, 'manual') }))
+  const { backups } = control.stats()
+  expect(backups).toHaveLength(1)
+  await control.apply([daily], { wait: true })
+  const { changes } = await control.apply([{ ...daily, keep: 1 }], { dryRun: true })
+  expect(changes[0]?.note).toContain('except the newest 1')
+  await control.delete('daily', { kind: 'backup' })
+  expect(control.stats().backups).toEqual(backups)
+})
+
+test('a dry run says which backups go, and a base that is cut short shows and is not built on', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  await control.apply([{ kind: 'workload', name: 'cart', program: release() }], { wait: true })
+  const to = join(members.home, 'backups')
+  const run = async (args = {}) => (await node.operations.call('backup.run', { to, ...args })) as { id: string; isDelta: boolean }
+  const [base, delta] = [await run(), await run()]
+  expect(await run({ keep: 1, dryRun: true })).toMatchObject({
+    effects: [expect.anything(), expect.stringContaining(`${base.id} would stay`), `the backup ${delta.id} would be deleted`],
+  })
+  const last = await run({ keep: 1 })
+  expect(readdirSync(to)).toEqual([base.id, last.id])
+  truncateSync(join(to, base.id, 'store'), 1000)
+  expect(await run()).toMatchObject({ isDelta: false })
+  const { backups } = (await node.operations.call('backup.list', { from: to })) as { backups: { problem?: string }[] }
+  const cut = expect.stringContaining(`${base.id}/store has 1000 bytes`)
+  expect(backups.map(({ problem }) => problem)).toEqual([cut, cut, undefined])
+})
+
+test('the deletion of a pool names its machines', LONG, async () => {
+  const { control, node } = await new Members('a').start('a')
+  const machines = [{ type: 's', cpu: 2, memory: '1GiB', usdPerHour: 0.1 }]
+  await control.apply([{ kind: 'pool', name: 'burst', provider: 'local', machines, limits: { nodes: 1, usdPerHour: 1 } }])
+  await control.state().write([], { 'machines/burst-1': { pool: 'burst' }, 'machines/other-1': { pool: 'other' } })
+  expect(await node.operations.call('spec.delete', { kind: 'pool', name: 'burst', dryRun: true })).toMatchObject({
+    effects: [expect.anything(), expect.stringMatching(/given back.*: burst-1$/)],
+  })
 })

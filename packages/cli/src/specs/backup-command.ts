@@ -135,7 +135,7 @@ function printList(answer: unknown, output: Output, { from }: BackupFlags): void
   const rows = backups.map(({ cluster = '', isDelta, problem = '', schedule = '', storedBytes, time, workloads }) =>
     storedBytes === undefined
       ? [time, '', '', '', cluster, '', problem]
-      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), cluster, schedule, ''],
+      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), cluster, schedule, problem],
   )
   // The address of a repository may have a password.
   const none = `there is no backup${from?.startsWith('/') ? ` in ${from}` : ''}`

@@ -13,7 +13,7 @@ import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
 import { createdAt, lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
-import { readManifest } from './directory.js'
+import { readManifest, whyIncomplete } from './directory.js'
 import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
@@ -115,7 +115,10 @@ export class Backups {
           const backups: (Pick<BackupReport, 'id' | 'time' | 'place' | 'cluster'> & { problem?: string })[] = []
           for (const { cluster, id } of await place.list()) {
             const found = { id, time: timeOf(id), place: place.name, cluster }
-            const read = async (): Promise<BackupReport> => reportOf(await readManifest(place.directory, id), place)
+            const read = async (): Promise<BackupReport> => {
+              const manifest = await readManifest(place.directory, id)
+              return { ...reportOf(manifest, place), ...withoutUndefined({ problem: await whyIncomplete(place.directory, manifest) }) }
+            }
             backups.push(place.repository ? found : await read().catch((error: unknown) => ({ ...found, problem: messageOf(error) })))
           }
           return { backups }
@@ -250,7 +253,8 @@ export class Backups {
           const written = done && { place: place.name, jurisdiction: order.jurisdiction, auditHead: done.auditHead }
           const outcome = { time, place: place.name, id: done?.id, error, spec: spec && digestOf(JSON.stringify(spec)) }
           const former = of === 'spec' && spec ? outcomeOf(store, spec) : lastOutcome(store, of, name)
-          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...(done && { succeeded: time, written }) })
+          const manual = spec && former?.spec === undefined && { succeededManually: former?.succeeded }
+          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...manual, ...(done && { succeeded: time, written }) })
         }
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
         const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }

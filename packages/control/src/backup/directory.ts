@@ -1,7 +1,7 @@
 // Backups in a plain directory. docs/wire/backup.md describes the files.
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf, ignoring, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
@@ -66,6 +66,46 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   }
 }
 
+/** Says which file of a backup or of its bases is missing or has the wrong length. Only `unpack` verifies what is in them. */
+export async function whyIncomplete(root: string, { id, parts }: Manifest): Promise<string | undefined> {
+  const files: [path: string, bytes: number | undefined][] = []
+  const lengths = new Map<string, ReadonlyMap<string, number>>()
+  for (const { base, name, storedBytes } of parts) {
+    files.push([join(id, fileOf(name) + (base === undefined ? '' : '.delta')), storedBytes])
+    if (base === undefined) continue
+    // A delta needs only the file of its base, and not the manifest.
+    if (!lengths.has(base))
+      lengths.set(base, new Map((await readManifest(root, base).catch(() => undefined))?.parts.map((part) => [part.name, part.bytes])))
+    files.push([join(base, fileOf(name)), lengths.get(base)?.get(name)])
+  }
+  for (const [path, bytes] of files) {
+    const { size } = (await stat(join(root, path)).catch(() => undefined)) ?? {}
+    if (size === undefined) return `the file ${path} is missing`
+    if (size !== (bytes ?? size)) return `the file ${path} has ${size} bytes in place of ${bytes}`
+  }
+  return undefined
+}
+
+/** The bases on which the backup after `last` builds, by the names of its parts. */
+export async function basesAfter(root: string, last: string | undefined, nowMs: number): Promise<ReadonlyMap<string, string>> {
+  const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
+  if (former === undefined || (await whyIncomplete(root, former)) !== undefined) return new Map()
+  // A part whose last delta has saved less than half is written whole again, and an empty one is no base.
+  const worthy = former.parts.filter(({ base, bytes, storedBytes }) => (base === undefined ? bytes > 0 : storedBytes <= bytes / 2))
+  const bases = worthy.map(({ base = former.id, name }) => [name, base] as const)
+  return new Map(bases.every(([, base]) => nowMs - Date.parse(timeOf(base)) < BASE_MS) ? bases : [])
+}
+
+/** Those of these backups on which none builds that stays, newest first. */
+export async function deletable(root: string, unwanted: readonly string[]): Promise<readonly string[]> {
+  const ids = await idsIn(root)
+  const kept = new Set<string | undefined>(ids)
+  for (const id of unwanted) kept.delete(id)
+  for (const id of ids.toReversed())
+    if (kept.has(id)) for (const { base } of (await readManifest(root, id).catch(() => undefined))?.parts ?? []) kept.add(base)
+  return ids.filter((id) => !kept.has(id)).toReversed()
+}
+
 interface DraftOptions {
   /** Tells this node from others that write here. What a killed process of it has left is deleted. */
   readonly writer: string
@@ -91,12 +131,7 @@ export class Draft implements AsyncDisposable {
     const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
     await rm(path, { recursive: true, force: true })
     await mkdir(path, { recursive: true, mode: 0o700 })
-    const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
-    // A part whose last delta has saved less than half is written whole again.
-    const worthy = former?.parts.filter(({ base, bytes, storedBytes }) => base === undefined || storedBytes <= bytes / 2)
-    const bases = worthy?.map(({ base = last ?? '', name }) => [name, base] as const) ?? []
-    const isFresh = bases.every(([, base]) => nowMs - Date.parse(timeOf(base)) < BASE_MS)
-    return new Draft(root, path, new Map(isFresh ? bases : []), signal)
+    return new Draft(root, path, await basesAfter(root, last, nowMs), signal)
   }
 
   /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all. */
@@ -133,13 +168,8 @@ export class Draft implements AsyncDisposable {
 
   /** Deletes these backups, except the bases of any that stay. The newer go first, so that none is ever left without its base. */
   async delete(unwanted: readonly string[]): Promise<void> {
-    const ids = await idsIn(this.#root)
-    const kept = new Set<string | undefined>(ids)
-    for (const id of unwanted) kept.delete(id)
-    for (const id of ids.toReversed()) {
-      if (kept.has(id)) for (const { base } of (await readManifest(this.#root, id).catch(() => undefined))?.parts ?? []) kept.add(base)
-      else await rename(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
-    }
+    for (const id of await deletable(this.#root, unwanted))
+      await rename(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -11,7 +11,7 @@ import { headAt } from '../store/audit-log.js'
 import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority } from './authority.js'
-import { Draft, idsIn } from './directory.js'
+import { basesAfter, Draft, deletable, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
 import { type Listed, originFor } from './origin.js'
 import { listedIn, newScratch, type Place, type Progress } from './place.js'
@@ -105,8 +105,24 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
   const earlier = await place.list()
   const series = earlier.length === 0 ? undefined : (await originFor(parts, specsOf(options), signal)).series
   const own = earlier.filter(({ origin }) => origin?.series === series)
-  const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0))
-  return [written, ...unwanted.map(({ id }) => `the backup ${id} would be deleted, unless one that is kept builds on it`)]
+  const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0)).map(({ id }) => id)
+  // A snapshot of restic has its bases in itself.
+  if (place.repository !== undefined) return [written, ...unwanted.map((id) => `the backup ${id} would be deleted`)]
+  const bases = new Set((await basesAfter(place.directory, own.at(-1)?.id, parts.store.clock.nowMs())).values())
+  const unneeded = new Set(await deletable(place.directory, unwanted))
+  const deleted = new Set(
+    await deletable(
+      place.directory,
+      unwanted.filter((id) => !bases.has(id)),
+    ),
+  )
+  const fateOf = (id: string): string => {
+    if (deleted.has(id)) return 'would be deleted'
+    return unneeded.has(id)
+      ? 'would stay for the new one to build on, and goes only if most data has changed'
+      : 'would stay, since a later one builds on it'
+  }
+  return [written, ...unwanted.map((id) => `the backup ${id} ${fateOf(id)}`)]
 }
 
 /** The keys of the specs that tell one series of backups from another. */

@@ -110,7 +110,7 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
     const { isDeleted, isInDoubt, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
     if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
-    const stays = whatStays(contents, { kind, name })
+    const stays = whatStays(parts, { kind, name })
     if (isDeleted && !isInDoubt) return stays
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
@@ -217,6 +217,15 @@ function changesOf(
     if (spec.kind === 'peer' && spec.name === node.fleet.name)
       mistakes.push(`${spec.name}: this cluster has that name itself; apply the card in the other one, which needs another name`)
     if (spec.kind === 'peer' && !spec.quota && !spec.tenants) return { spec, change, note: 'it has no quota, so it can run nothing here' }
+    if (
+      spec.kind === 'backup' &&
+      former?.kind === 'backup' &&
+      spec.keep !== undefined &&
+      spec.keep < (former.keep ?? Number.POSITIVE_INFINITY)
+    ) {
+      const note = `it takes a backup at once, and then deletes its backups in ${spec.to}, except the newest ${spec.keep} and their bases`
+      return { spec, change, note }
+    }
     if (spec.kind !== 'workload' && spec.kind !== 'node') return { spec, change }
     if (spec.kind === 'node') {
       const isKnown = node.fleet.nodes().some(({ id }) => id === spec.name)

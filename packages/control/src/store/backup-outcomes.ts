@@ -16,6 +16,8 @@ export interface Outcome {
   readonly succeeded?: string | undefined
   /** The digest of the spec by which it was taken. */
   readonly spec?: string | undefined
+  /** If a spec has taken it: the time of the last one that has succeeded without a spec. */
+  readonly succeededManually?: string | undefined
   /** Where the last backup that has succeeded is, and at which record its audit log ends. */
   readonly written?: { readonly place: string; readonly jurisdiction?: string | undefined; readonly auditHead: string } | undefined
 }
@@ -47,7 +49,16 @@ const OVERDUE_MS = 3_600_000
 
 const Maybe = v.optional(v.string())
 const written = v.optional(v.object({ place: v.string(), jurisdiction: Maybe, auditHead: v.string() }))
-const Schema = v.object({ time: v.string(), place: v.string(), id: Maybe, error: Maybe, succeeded: Maybe, spec: Maybe, written })
+const Schema = v.object({
+  time: v.string(),
+  place: v.string(),
+  id: Maybe,
+  error: Maybe,
+  succeeded: Maybe,
+  succeededManually: Maybe,
+  spec: Maybe,
+  written,
+})
 
 export const outcomeKey = (kind: 'backup' | 'drill' | 'spec', name?: string): string => `backups/${kind}${name ? `/${name}` : ''}`
 
@@ -87,11 +98,12 @@ export function schedulesOf(store: Store, specs: readonly StoredSpec[]): readonl
 export function backupStats(store: Store, specs: readonly StoredSpec[]): readonly BackupStats[] {
   const schedules = schedulesOf(store, specs)
   return (['backup', 'drill'] as const).flatMap((kind) =>
-    outcomesOf(store, kind).flatMap(([tenant, { error, spec, succeeded = '' }]) => {
+    outcomesOf(store, kind).flatMap(([tenant, { error, spec, succeeded = '', succeededManually }]) => {
       const own = kind === 'backup' ? schedules.filter((one) => one.spec.tenant === tenant) : []
-      if (spec !== undefined && own.length === 0) return []
+      const time = spec !== undefined && own.length === 0 ? succeededManually : succeeded
+      if (time === undefined) return []
       const hasFailed = (spec === undefined && error !== undefined) || own.some(({ last }) => last?.error !== undefined)
-      return [{ kind, tenant: tenant ?? '', hasFailed, succeededMs: Date.parse(succeeded) || 0 }]
+      return [{ kind, tenant: tenant ?? '', hasFailed, succeededMs: Date.parse(time) || 0 }]
     }),
   )
 }

@@ -1,11 +1,15 @@
 // What goes with a deleted spec, and what stays.
 import type { TransactionStep } from '@dwcp/core/consensus'
+import * as v from 'valibot'
 import { namesOf, type SpecName } from '../specs/spec.js'
 import { outcomeKey } from './backup-outcomes.js'
 import type { Contents } from './contents.js'
-import { deleteLive } from './store.js'
+import { deleteLive, type Store } from './store.js'
 import { counterKey } from './store-quota.js'
 import { deleteProgramsOf } from './stored-programs.js'
+
+/** What the member that rents machines notes of each. */
+const Rented = v.object({ pool: v.string() })
 
 /** The steps that delete what the store has about a spec. The loop does that for workloads, once they have ended. */
 export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[] {
@@ -16,13 +20,21 @@ export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[
 }
 
 /** Says what the deletion of a spec does not reach. */
-export function whatStays(contents: Contents, { kind, name }: SpecName): string | undefined {
+export function whatStays(
+  { contents, store }: { readonly contents: Contents; readonly store: Store },
+  { kind, name }: SpecName,
+): string | undefined {
   const { spec } = contents.spec(kind, name) ?? {}
   const records = [...contents.handOvers]
   if (spec?.kind === 'backup') return `its backups stay in ${spec.to}, and no later schedule deletes them`
   if (kind === 'tenant') {
     const schedules = contents.specs().flatMap(({ spec: one }) => (one.kind === 'backup' && one.tenant === name ? [one.name] : []))
     return `any backups of it stay${schedules.length > 0 ? `, and so do the specs that write them, which now fail: ${some(schedules)}` : ''}`
+  }
+  if (kind === 'pool') {
+    const machines = [...store.valuesUnder('machines/', Rented)].flatMap(([machine, { pool }]) => (pool === name ? [machine] : []))
+    const fate = 'its machines are emptied and given back, and each costs money until its workloads have found another node or ended'
+    return machines.length > 0 ? `${fate}: ${some(machines)}` : undefined
   }
   if (kind === 'peer') {
     const exchanged = records.flatMap(([one, { awayAt, guestOf }]) => ((awayAt ?? guestOf) === name ? [one] : []))

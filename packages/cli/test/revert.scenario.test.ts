@@ -25,6 +25,9 @@ export default class Shop {
 const SOURCES = {
   first: sourceOf(`stock = 7\n  greet = ((calls) => () => ++calls)(0)`),
   second: sourceOf(`static transient = ['greet', 'stock']\n  price = 3\n  greet = () => 'new'\n  upgraded() { void outside.mail() }`),
+  third: sourceOf(
+    `static transient = ['greet']\n  upgrades = 0\n  greet = () => this.upgrades\n  upgraded(former: any) { void former.stock; this.upgrades = (former.upgrades ?? 0) + 1 }`,
+  ),
   broken: sourceOf(`stock = 7`),
 }
 
@@ -163,5 +166,50 @@ test('the loop does not upgrade a reverted workload again, until its spec change
   await expect.poll(async () => (await on('a', 'get')).stdout, WAIT).toMatch(/halted.*reverted/)
   expect(await node.program<Shop>('shop').greeting()).toBe(1)
   expect(await apply('first')).toMatchObject({ status: 0 })
+  expect(await node.program<Shop>('shop').greeting()).toBe(2)
+})
+
+test('a declared upgrade is carried out once in each shard, however often and wherever it is ordered', LONG, async () => {
+  const { on, start } = await openFleet()
+  const a = await start('a')
+  const b = await start('b', { join: [a.address] })
+  await a.run(modules.first, { id: 'shop', durable: {}, shards: 2 })
+  const objects = ['', 'ann', 'bob', 'eve']
+  const greetings = () => Promise.all(objects.map((object) => a.program<Shop>('shop', object).greeting()))
+  await greetings()
+  await expect.poll(() => b.fleet.supports('a', 'declared-upgrades') && b.fleet.workloads().length, WAIT).toBe(2)
+  await Promise.all([a, a, b].map(({ fleet }) => fleet.upgrade('shop', modules.third, { isDeclared: true })))
+  expect(await greetings()).toEqual([1, 1, 1, 1])
+  expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+  expect(await greetings()).toEqual([2, 2, 2, 2])
+  for (let round = 0; round < 2; round++) await a.upgrade('shop', modules.third)
+  expect(await greetings()).toEqual([2, 2, 2, 2])
+})
+
+test('the loop names what its upgrade drops, and does not undo a manual one', LONG, async () => {
+  const { on, start } = await openFleet()
+  const node = await start('a', { group: { members: ['a'] } })
+  const control = startControl(node)
+  onTestFinished(() => control.close())
+  const apply = (name: keyof typeof SOURCES) => {
+    writeFileSync(join(sources, 'spec.yaml'), `{ kind: workload, name: shop, program: ${name}.ts, upgradePause: 1ms }`)
+    return on('a', 'apply', join(sources, 'spec.yaml'), '--wait')
+  }
+  const state = async () => (await control.explain('shop')).state
+  await expect.poll(async () => (await apply('first')).status, WAIT).toBe(0)
+  expect((await apply('third')).stdout).toContain('in its upgrade: dropped: greet, stock')
+  expect((await on('a', 'explain', 'shop')).stdout).toMatch(/upgraded shop on a +dropped: greet, stock/)
+
+  expect(await node.upgrade('shop', modules.third)).not.toHaveProperty('note')
+  await expect(node.upgrade('shop', Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0))).rejects.toMatchObject({
+    code: expect.stringMatching(/^ERR_/),
+  })
+  expect(await state()).toBe('running')
+  expect((await on('a', 'upgrade', 'shop', fileOf('second'))).stdout).toContain('the loop has halted')
+  await expect.poll(async () => (await on('a', 'get')).stdout, WAIT).toMatch(/halted.*upgraded by hand/)
+  expect(await node.program<Shop>('shop').greeting()).toBe('new')
+  expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+  await expect.poll(state, WAIT).toBe('running')
+  expect((await control.records({ subject: 'shop' })).filter(({ what, who }) => who === 'loop' && what === 'halt')).toHaveLength(2)
   expect(await node.program<Shop>('shop').greeting()).toBe(2)
 })

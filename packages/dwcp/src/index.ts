@@ -337,7 +337,7 @@ export type {
   RemoteFeed,
   RemoteOptions,
 } from './programs/program-types.js'
-export type { UpgradedWorkload } from './programs/upgrade-reports.js'
+export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
 export { callAsTenant, type NodeRules, type TenantRules } from './rulebook.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */

@@ -29,6 +29,13 @@ export interface NodeRules {
   limitsOf(workload: WorkloadId): { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
   /** Keeps whoever upgrades a declared workload from doing so again, until its spec changes. */
   haltUpgrades?(workload: WorkloadId, why: string): Promise<void>
+  /**
+   * Halts in the same way if the workload is declared with another program, for as long as it does not run that one.
+   *
+   * @param program - The digest of the new program, as in the workload's status.
+   * @returns what to tell the caller, if it has halted anything.
+   */
+  beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
@@ -64,6 +71,8 @@ export class Rulebook implements NodeRules {
   readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
   readonly limitsOf: NodeRules['limitsOf'] = (workload) => this.#rules?.limitsOf(workload)
   readonly haltUpgrades: NonNullable<NodeRules['haltUpgrades']> = async (workload, why) => this.#rules?.haltUpgrades?.(workload, why)
+  readonly beforeManualUpgrade: NonNullable<NodeRules['beforeManualUpgrade']> = async (workload, program) =>
+    this.#rules?.beforeManualUpgrade?.(workload, program)
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 

@@ -62,6 +62,10 @@ async function callOwner(
   using taker = await findOrderTaker(operation, workload, dir)
   const { caller, directory } = taker
   const args = { workload, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
-  const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport }>(await caller.call(operation, args), 'id', 'state')
-  outputFor(json).tell([success, ...upgradeLines(status.upgrade)], { ...status, directory })
+  const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport; readonly note?: string }>(
+    await caller.call(operation, args),
+    'id',
+    'state',
+  )
+  outputFor(json).tell([success, ...upgradeLines(status.upgrade), ...(status.note ? [status.note] : [])], { ...status, directory })
 }

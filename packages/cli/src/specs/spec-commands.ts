@@ -109,13 +109,16 @@ async function follow(
     `the loop is not done after ${formatDuration(timeout)}, and goes on: dwcp explain says what it waits for`,
   )
   using ending = new LinkedAbort(signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
+  const told = new Set<string>()
   const onProgress = (status: Omit<SpecStatus, 'spec'>): void => {
-    const { name, node, state, why } = status
+    const { losses, name, node, state, why } = status
     output.line(
       state === 'running'
         ? `${output.palette.green('✓')} ${name} runs${node === undefined ? '' : ` on ${node}`}${shareOf(status)}`
         : `${name}: ${state}${shareOf(status)}: ${why}`,
     )
+    if (losses !== undefined && !told.has(name + losses)) output.line(`  ${output.palette.yellow(`in its upgrade: ${losses}`)}`)
+    told.add(name + losses)
     output.record({ event: 'state', ...status })
   }
   await control.wait(specs, { signal: ending.signal, onProgress }).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))

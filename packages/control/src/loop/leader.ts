@@ -1,7 +1,7 @@
 import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { memoAfter } from '../plan/outcome.js'
-import type { Action, History } from '../plan/plan-types.js'
+import type { Action, History, Memo } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
@@ -110,18 +110,35 @@ export class Leader {
     }
   }
 
-  async #settle(action: Action, order: Promise<void>): Promise<void> {
+  async #settle(action: Action, order: Promise<string | undefined>): Promise<void> {
     const { logger, report, store } = this.#parts
-    const error = await unlessAborted(this.#signal, order).catch((reason: unknown) => reason)
+    const { error, losses }: { error?: unknown; losses?: string | undefined } = await unlessAborted(this.#signal, order).then(
+      (said) => ({ losses: said }),
+      (reason: unknown) => ({ error: reason }),
+    )
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
       if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's order to ${action.action} it has failed`)
-      await this.#commit(failure, [putLive(`memos/${action.subject}`, memo)], []).catch(report)
+      const lost = losses === undefined ? [] : [{ ...entryOf(action), what: 'upgraded', why: losses }]
+      await this.#remember(action.subject, { ...memo, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)
     }
     this.#busy.delete(action.subject)
     if (this.#busy.size === 0) this.#modules.clear()
     this.#wake.notify()
+  }
+
+  /** Writes the memo after an order, and keeps the halt of a manual upgrade that has come meanwhile. */
+  async #remember(subject: string, memo: Memo, entries: readonly AuditEntry[]): Promise<void> {
+    const { contents, store } = this.#parts
+    for (const isLastTry of [false, false, true]) {
+      const { manualHalt, revision } = contents.memos().get(subject) ?? {}
+      // A memo about a later spec is worth more than this one.
+      const isOutdated = manualHalt !== undefined && revision !== memo.revision
+      const steps = isOutdated ? [] : [putLive(`memos/${subject}`, { ...memo, manualHalt, halt: memo.halt ?? manualHalt })]
+      if (await this.#commit(entries, steps, isLastTry ? [] : [store.unchanged()])) return
+      await store.sync(this.#signal)
+    }
   }
 
   #commit(entries: readonly AuditEntry[], steps: readonly TransactionStep[], conditions: readonly Condition[]): Promise<boolean> {

@@ -1,8 +1,8 @@
 import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { NodeResources, NodeRules } from '@dwcp/core'
-import { DEFAULT_DEMAND } from '../plan/declared.js'
-import { deleteLive, putLive } from '../store/store.js'
-import { observe } from './observe.js'
+import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
+import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
 
 const TICK_MS = 2000
@@ -153,6 +153,22 @@ export function nodeRules(parts: Parts): NodeRules {
       if (declared === undefined || declared.spec.program !== observe(parts).workloads.get(workload)?.report?.program) return
       const halt = putLive(`memos/${workload}`, { revision: declared.revision, halt: why })
       await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [halt])
+    },
+    async beforeManualUpgrade(workload, program) {
+      const conflict = (): Declared | undefined => {
+        const found = contents.declared.get(workload)
+        return found?.spec.program === undefined || found.spec.program === programOf(parts, workload, program) ? undefined : found
+      }
+      // An upgrade that the loop would not undo needs no majority of the group.
+      if (store.closing.aborted || conflict() === undefined) return undefined
+      await store.sync(undefined)
+      const { revision } = conflict() ?? {}
+      if (revision === undefined) return undefined
+      const why = `${workload} was upgraded by hand to a program that its spec does not name`
+      const former = contents.memos().get(workload)
+      const memo = { revision, halt: why, ...(former?.revision === revision && former), manualHalt: why }
+      await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [putLive(`memos/${workload}`, memo), NEW_VERSION])
+      return `its spec names another program, so the loop has halted: put this one into the spec, since any other change of the spec, or dwcp apply --retry, brings that one back`
     },
     machineOf(workload) {
       const declared = contents.declared.get(workload)

@@ -54,15 +54,18 @@ export function observe(parts: Parts): Observed {
   }
 }
 
-function reportOf({ contents, store }: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
-  const { condition = 'running', lastTrap, program = '', reason } = durable ?? {}
+/** What a spec would call the program that a workload's status names. */
+export function programOf({ contents, store }: Parts, id: string, program: string): string | undefined {
   const [, hash, source] = /^sha-256:(\w+)(?:.*;source=(\w+))?/.exec(program) ?? []
   const declared = contents.declared.get(id)?.spec.program ?? ''
   // A class is the same program in each of its shards, and whichever version has built it.
-  const digest =
-    source !== undefined && source === sourceOf(store, storedAs(store, { name: id, program: declared }))
-      ? declared
-      : hash && `sha256:${hash}`
+  const isDeclared = source !== undefined && source === sourceOf(store, storedAs(store, { name: id, program: declared }))
+  return isDeclared ? declared : hash && `sha256:${hash}`
+}
+
+function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
+  const { condition = 'running', lastTrap, program = '', reason } = durable ?? {}
+  const digest = programOf(parts, id, program)
   // One that is being ended or handed over has a reason too, which must not halt an upgrade.
   return { condition, trap: lastTrap ?? (condition === 'failed' ? reason : undefined), program: digest, movingTo: migration?.to, demand }
 }
@@ -78,7 +81,21 @@ export function peersNow({ contents, node }: Parts): readonly Peer[] {
 
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */
 export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs: readonly StoredSpec[] = parts.contents.specs()): Plan {
-  return plan(specs, observe(parts), { ...history, memos: parts.contents.memos() }, parts.store.clock.nowMs())
+  const observed = observe(parts)
+  return plan(specs, observed, { ...history, memos: withManualHalts(parts, observed) }, parts.store.clock.nowMs())
+}
+
+/** The halt of a manual upgrade is written before it, and holds only while the workload runs another program than its spec names. */
+function withManualHalts({ contents }: Parts, { workloads }: Observed): History['memos'] {
+  const memos = new Map(contents.memos())
+  for (const [name, memo] of memos) {
+    const { manualHalt, halt = manualHalt } = memo
+    if (manualHalt === undefined || halt !== manualHalt) continue
+    const declared = contents.declared.get(name)?.spec.program
+    const isCurrent = (workloads.get(name)?.report?.program ?? declared) === declared
+    memos.set(name, { ...memo, halt: isCurrent ? undefined : halt })
+  }
+  return memos
 }
 
 /** Take it and read it without an `await` in between, since most of it is worked out only when it is read. */

@@ -1,6 +1,7 @@
-import { withoutUndefined } from '@dwcp/base'
-import { shardedModule } from '@dwcp/core'
+import { isRecord, withoutUndefined } from '@dwcp/base'
+import { shardedModule, type UpgradeReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
+import * as v from 'valibot'
 import type { Declared } from '../plan/declared.js'
 import type { Action } from '../plan/plan-types.js'
 import type { Parts } from './parts.js'
@@ -12,26 +13,46 @@ interface Order extends Action {
   readonly module: () => Promise<Uint8Array>
 }
 
-/** Gives the order that an action stands for. */
-export async function carryOut({ node, ownCallers }: Parts, order: Order, signal: AbortSignal): Promise<void> {
+const LOSSES_LENGTH_MAX = 1000
+const Upgraded = v.object({ upgrade: v.custom<UpgradeReport>(isRecord) })
+
+/** Gives the order that an action stands for. @returns what an upgrade has dropped or ended. */
+export async function carryOut({ node, ownCallers }: Parts, order: Order, signal: AbortSignal): Promise<string | undefined> {
   const { action, epoch, workload } = order
   const { demand, isDurable, name, spec } = workload
   const caller = { signal }
   ownCallers.add(caller)
   const call = (operation: string, args?: object): Promise<unknown> =>
     node.operations.call(operation, { workload: name, epoch, ...args }, caller)
+  let answer: unknown
   if (action === 'start') {
     const { domain = 'trusted', machine, nodeLabels = {}, replicas, shards = 1, whenFewer } = spec
     const what = machine !== undefined ? { machine } : shards > 1 ? shardedModule(name, await order.module(), shards) : await order.module()
     const durable = isDurable && withoutUndefined({ replicas, whenFewer })
     await node.run(what, { id: name, on: order.node, demand, nodeLabels, domain, durable, signal })
-  } else if (action === 'upgrade') await call('upgrade', { module: Buffer.from(await order.module()).toString('base64') })
+  } else if (action === 'upgrade')
+    answer = await call('upgrade', { module: Buffer.from(await order.module()).toString('base64'), isDeclared: true })
   // A longer pause is better than staying on a node that is too full or about to stop.
   else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: true })
   else if (action === 'end') await call('end', { reason: order.why })
   else await call(action)
   // The next plan must see the result, which another member may have written to the log.
   await node.ownership.current(name)
+  return v.is(Upgraded, answer) ? lossesOf(answer.upgrade) : undefined
+}
+
+function lossesOf(report: UpgradeReport): string | undefined {
+  const counted = (all: UpgradeReport['endedCalls']): string[] => all.map(({ count, method }) => `${count}${method && ` of ${method}`}`)
+  const parts = {
+    dropped: report.dropped,
+    transient: report.transient,
+    'timers ended': counted(report.endedTimers),
+    'waiting calls ended': counted(report.endedCalls),
+    'effects whose results nobody takes': counted(report.unawaitedEffects),
+    warning: report.warnings,
+  }
+  const named = Object.entries(parts).flatMap(([name, items]) => (items.length === 0 ? [] : [`${name}: ${items.join(', ')}`]))
+  return named.join('; ').slice(0, LOSSES_LENGTH_MAX) || undefined
 }
 
 /** What a tenant reads in place of the errors that tell which workloads and machines a node has, and how full it is. */

@@ -25,6 +25,8 @@ export interface SpecStatus {
   /** How many workloads it declares, and how many of them run as declared. */
   readonly workloads?: number | undefined
   readonly running?: number | undefined
+  /** What the upgrades to its program have dropped or ended. */
+  readonly losses?: string | undefined
 }
 
 /** Why a workload is where it is, why not elsewhere, and what it waits for. */
@@ -62,6 +64,7 @@ export const recordsFor = (tenant: string | undefined, records: readonly AuditRe
 export class Status {
   readonly plan: Plan
   readonly #parts: Parts
+  #memos: History['memos'] | undefined
 
   constructor(parts: Parts, history: Omit<History, 'memos'> = { busy: new Map(), since: new Map() }) {
     this.#parts = parts
@@ -81,7 +84,7 @@ export class Status {
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     const node = reports.length === 1 ? worst.node : undefined
-    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running }
+    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running, ...this.#lossesOf(spec) }
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */
@@ -105,6 +108,14 @@ export class Status {
     const owner = grant?.ended === undefined ? grant?.owner : undefined
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
     return { name, state: 'not declared', why: 'no spec names it, so the loop leaves it alone', node: owner, nodes: {}, records }
+  }
+
+  #lossesOf(spec: Spec<string>): Pick<SpecStatus, 'losses'> {
+    const { revision } = this.#parts.contents.spec(spec.kind, spec.name) ?? {}
+    this.#memos ??= this.#parts.contents.memos()
+    const memos = namesOf(spec).map((one) => this.#memos?.get(one))
+    const losses = new Set(memos.flatMap((memo) => (memo?.losses !== undefined && memo.revision === revision ? [memo.losses] : [])))
+    return losses.size === 0 ? {} : { losses: some([...losses]) }
   }
 
   #describeUse({ name, quota = {} }: TenantSpec): string {

@@ -100,6 +100,10 @@ export interface Memo {
   readonly use?: NodeResources | undefined
   /** Why the upgrade to the spec's program has halted. */
   readonly halt?: string | undefined
+  /** The `halt` that holds while a manual upgrade has given it another program. */
+  readonly manualHalt?: string | undefined
+  /** What the upgrade to the spec's program has dropped or ended. */
+  readonly losses?: string | undefined
   /** Why the loop no longer starts or revives it. */
   readonly gaveUp?: string | undefined
   readonly isFinished?: boolean | undefined

@@ -23,6 +23,8 @@ const MemoSchema = v.object({
   movedMs: Ms,
   use: v.optional(Resources),
   halt: Reason,
+  manualHalt: Reason,
+  losses: Reason,
   gaveUp: Reason,
   isFinished: v.optional(v.boolean()),
   errors: v.optional(v.object({ count: v.number(), byNode: v.record(v.string(), v.string()), retryMs: v.number() })),

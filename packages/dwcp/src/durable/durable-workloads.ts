@@ -20,6 +20,7 @@ import {
   type DurableWorkload,
   Keepers,
   openDurableStore,
+  programDigest,
   type StoredWorkload,
 } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
@@ -247,11 +248,22 @@ export class DurableWorkloads implements AsyncDisposable {
     })
   }
 
-  async upgrade(id: WorkloadId, module: Uint8Array): Promise<UpgradeReport | undefined> {
-    const report = await this.#inTurn(id, () => this.formerStates.upgrade(this.loaded.require(id), module))
-    this.#parts.table.changed(id)
-    logUpgrade(this.#parts.logger, id, report)
-    return report
+  /** Does nothing if the program is declared and runs already. That is decided in the turn, since the same order may be under way. */
+  upgrade(
+    id: WorkloadId,
+    module: Uint8Array,
+    isDeclared: boolean,
+  ): Promise<{ report?: UpgradeReport | undefined; note?: string | undefined }> {
+    const { logger, rules, table } = this.#parts
+    return this.#inTurn(id, async () => {
+      const [workload, program] = [this.loaded.require(id), programDigest(module)]
+      if (isDeclared && workload.program === program) return {}
+      const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
+      const report = await this.formerStates.upgrade(this.loaded.require(id), module)
+      table.changed(id)
+      logUpgrade(logger, id, report)
+      return { report, note }
+    })
   }
 
   /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */

@@ -27,6 +27,8 @@ const FEATURES = [
   'revert',
   // It says before a move whether it allows the hosts and functions that a class uses.
   'effect-checks',
+  // It takes `isDeclared` with `upgrade`.
+  'declared-upgrades',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -1,6 +1,6 @@
 import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
-import type { UpgradedWorkload } from '../programs/upgrade-reports.js'
+import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { OffWorkload } from './disk-records.js'
@@ -160,7 +160,7 @@ export interface NodeFleet {
   /** Does `revive` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
   revive(workload: WorkloadId, options?: FleetOrderOptions): Promise<WorkloadStatus>
   /** Does `upgrade` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
-  upgrade(workload: WorkloadId, module: Uint8Array, options?: FleetOrderOptions): Promise<UpgradedWorkload>
+  upgrade(workload: WorkloadId, module: Uint8Array, options?: FleetOrderOptions & UpgradeOptions): Promise<UpgradedWorkload>
   /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
   setDraining(isDraining: boolean): void
 }

@@ -25,7 +25,7 @@ import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
-import type { UpgradedWorkload } from '../programs/upgrade-reports.js'
+import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
 import type { NodeRules } from '../rulebook.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { FindProblems } from '../workloads/health-types.js'
@@ -252,7 +252,7 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
    * Replaces the program of a durable workload of this node. If that fails, the old program goes on.
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED`; otherwise as `revive`.
    */
-  upgrade(workload: WorkloadId, module: Uint8Array): Promise<UpgradedWorkload>
+  upgrade(workload: WorkloadId, module: Uint8Array, options?: UpgradeOptions): Promise<UpgradedWorkload>
   /**
    * Moves this node's workloads to the best other nodes, and then the copies that it keeps for others. The report says what could not
    * move. The node accepts no workloads until `fleet.setDraining(false)` or its next start.

@@ -1,6 +1,6 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
-import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
+import { checkBoolean, checkBytes, checkInteger, checkObject, checkString } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
@@ -156,15 +156,19 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       await durable.current?.revive(workload)
       return table.status(workload)
     },
-    async upgrade(workload, module) {
+    async upgrade(workload, module, options = {}) {
       const bytes = isAnyArrayBuffer(module) ? new Uint8Array(module) : module
       checkBytes('module', bytes)
+      checkObject('options', options)
+      const { isDeclared = false } = options
+      checkBoolean('isDeclared', isDeclared)
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
-      const first = await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes)
-      const upgrade = joinReports([first, ...(isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes))])
-      return { ...table.status(workload), ...(upgrade && { upgrade }) }
+      const first = await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes, isDeclared)
+      const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
+      const upgrade = joinReports([first?.report, ...later])
+      return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first?.note && { note: first.note }) }
     },
     async drain(options = {}) {
       checkDrainOptions(options)

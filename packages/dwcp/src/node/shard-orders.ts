@@ -53,10 +53,10 @@ export class ShardOrders {
   }
 
   /** Call this when the first shard has the new program. */
-  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array): Promise<(UpgradeReport | undefined)[]> {
+  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array, isDeclared: boolean): Promise<(UpgradeReport | undefined)[]> {
     const reports: (UpgradeReport | undefined)[] = []
     for (const shard of laterShards(workload, count)) {
-      const { upgrade } = await this.#parts.orders.upgrade(shard, module).catch((error: unknown) => {
+      const { upgrade } = await this.#parts.orders.upgrade(shard, module, { isDeclared }).catch((error: unknown) => {
         throw explained(error, `${shard} could not be upgraded`, `only the shards before it run the new program: upgrade ${workload} again`)
       })
       reports.push(upgrade)

@@ -11,7 +11,7 @@ import { tryUpgrade } from './upgrade-operations.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
 const Subject = { workload: Text, epoch: v.optional(Count) }
-const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64), dryRun: Flag })
+const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64), dryRun: Flag, isDeclared: Flag })
 
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
@@ -65,25 +65,26 @@ export const OWNER_OPERATIONS: Operations = {
 
   upgrade: operation({
     summary:
-      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state.',
+      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone.',
     ...DEPLOY,
     args: Upgrade,
     newArguments: ['dryRun'],
     isChange: ({ dryRun }) => !dryRun,
     result: UpgradedStatus,
     forwarding: {
-      async request(args, context) {
+      async request(args, context, owner) {
         return {
           kind: 'upgrade',
           workload: args.workload,
           module: args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64'),
+          ...(args.isDeclared && context.fleet.view.supports(owner, 'declared-upgrades') && { isDeclared: true }),
         }
       },
     },
     async handle(args, context) {
       const { module } = await loadProgram(args, context)
       if (args.dryRun) return { ...(await tryUpgrade(args.workload, module, context)), isDryRun: true }
-      const status = await context.node.upgrade(args.workload, module)
+      const status = await context.node.upgrade(args.workload, module, { isDeclared: args.isDeclared })
       context.fleet.publisher.publish()
       return status
     },

@@ -23,5 +23,6 @@ export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.objec
 export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; readonly isDryRun?: boolean | undefined }> = v.object({
   ...STATUS,
   upgrade: v.optional(Described('UpgradeReport')),
+  note: v.optional(Text),
   isDryRun: Flag,
 })

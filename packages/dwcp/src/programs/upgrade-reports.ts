@@ -5,6 +5,17 @@ import type { WorkloadStatus } from '../workloads/workload-table.js'
 export interface UpgradedWorkload extends WorkloadStatus {
   /** What the upgrade has done to a class, in all its shards. It is absent if an older version has built the new class or is its owner. */
   readonly upgrade?: UpgradeReport
+  /** What its user may not expect. */
+  readonly note?: string
+}
+
+/** The options of an upgrade. @public */
+export interface UpgradeOptions {
+  /**
+   * Says that a spec names this program, as in the orders of the loop. A workload that runs it already is left alone, so the order can
+   * be repeated. An owner of 3.0.0 upgrades it anyway. @defaultValue false
+   */
+  readonly isDeclared?: boolean | undefined
 }
 
 const MAX_NAMES = 100

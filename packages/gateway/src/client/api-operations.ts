@@ -22,8 +22,8 @@ export interface ApiOperations {
   'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; throttled?: { stops: number; totalMs: number }; rawBytes: number; wireBytes: number; isOff?: boolean; condition?: string; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. */
-  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string; dryRun?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus; upgrade?: core.UpgradeReport; isDryRun?: boolean } }
+  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone. */
+  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string; dryRun?: boolean; isDeclared?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus; upgrade?: core.UpgradeReport; note?: string; isDryRun?: boolean } }
   /** Ends a workload at once. The state of a program is deleted, and the disks of a machine stay. */
   'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
   /** Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost. */
@@ -109,7 +109,7 @@ export interface ApiOperations {
   /** Deletes a spec. The loop ends its workloads, and deletes their state. */
   'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string } }
   /** Lists the specs, and says how each does. */
-  'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number }>; leader?: string; isPaused: boolean } }
+  'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; losses?: string }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
   'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string; digest?: string; isDeleted?: boolean }> }; result: Record<string, unknown> }
   /** Says why a workload is where it is, why not elsewhere, and what it waits for. */

@@ -19,6 +19,16 @@ const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
 else for (const release of releases()) check(release)
 
+/**
+ * Whether a package takes a node or a control plane as an argument. Only DWCP makes those, and a program has one version of all packages,
+ * so it passes on today's. What they offer is compared in their own entries.
+ */
+function isPassedOn(specifier, from) {
+  return (
+    ['@dwcp/core', '@dwcp/control'].includes(specifier) && /\/(cloud|control|federation|gateway|telemetry)\//.test(from.slice(root.length))
+  )
+}
+
 function check(release) {
   const place = join(root, 'released')
   const { files, entries: then } = readReleased(release, place)
@@ -34,7 +44,7 @@ function check(release) {
   const resolve = (specifier, from) => {
     const isReleased = from.startsWith(place)
     if (specifier.startsWith('/')) return specifier
-    if (specifier.startsWith('@dwcp/')) return (isReleased ? then : now).get(specifier)
+    if (specifier.startsWith('@dwcp/')) return (isReleased && !isPassedOn(specifier, from) ? then : now).get(specifier)
     return isReleased && specifier.startsWith('.') ? join(dirname(from), specifier.replace(/\.js$/, '.d.ts')) : undefined
   }
   const program = ts.createProgram({ rootNames: checks.map(({ file }) => file), options: OPTIONS, host: hostOf(files, resolve) })

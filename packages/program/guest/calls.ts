@@ -1,5 +1,5 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
-import { type Failure, failureOf, type ProgramErrorCode } from '../src/messages/failure.js'
+import { type Failure, failureOf } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
 import { log } from './console.js'
 import { ANSWER, BUSY, host, NOTE } from './host.js'
@@ -35,7 +35,7 @@ export function blame(cause: NonNullable<typeof turn.cause>): void {
 export class Refusal extends Error {
   readonly failure: Failure
 
-  constructor(code: ProgramErrorCode, message: string, details: Failure['details'] = {}) {
+  constructor(code: Failure['code'], message: string, details: Failure['details'] = {}) {
     super(message)
     this.failure = { code, name: 'ProgramError', message, stack: '', details }
   }

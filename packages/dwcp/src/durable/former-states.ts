@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
-import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { DurableParts } from './durable-parts.js'
@@ -106,7 +106,7 @@ export class FormerStates implements Disposable {
   }
 
   /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
-  async upgrade(workload: DurableWorkload, module: Uint8Array): ReturnType<DurableWorkload['upgrade']> {
+  async upgrade(workload: DurableWorkload, module: Uint8Array): Promise<UpgradeReport | undefined> {
     const { clock, logger } = this.#parts
     const { id, program: formerProgram } = workload
     const earlier = this.#statesOf(id)
@@ -118,7 +118,8 @@ export class FormerStates implements Disposable {
         logger.warn({ workload: id, error }, 'the state from before this upgrade could not be kept, so it cannot be reverted'),
       )
     }
-    const report = await workload.upgrade(module, { keepFormer }).catch(async (error: unknown) => {
+    let report: UpgradeReport | undefined
+    await workload.upgrade(module, { keepFormer, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
       await this.#remove(path)
       throw error
     })

@@ -53,6 +53,8 @@ export interface UpgradeOptions {
    * 3.0.0 has built, which would repeat its idempotency keys after a `revert`.
    */
   readonly keepFormer?: (checkpoint: AsyncIterable<Uint8Array>, index: number) => Promise<void>
+  /** Is given the report of a class when the upgrade has succeeded. */
+  readonly onReport?: (report: UpgradeReport) => void
 }
 
 /** Options of {@link DurableWorkload.addDisk}. */
@@ -100,12 +102,11 @@ export interface DurableWorkload extends WasmWorkload {
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
   revive(): Promise<void>
   /**
-   * Replaces the program, which also revives a failed one. Requests wait meanwhile, and held ones are answered with zero bytes. A class
-   * gives a report.
+   * Replaces the program, which also revives a failed one. Requests wait meanwhile, and held ones are answered with zero bytes.
    *
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_DISK_FULL`. The old program then goes on.
    */
-  upgrade(module: Uint8Array, options?: UpgradeOptions): Promise<UpgradeReport | undefined>
+  upgrade(module: Uint8Array, options?: UpgradeOptions): Promise<void>
   /** Upgrades a copy of the state, and throws it away. The program runs on meanwhile, and no effect of the copy is carried out. @throws as `upgrade` */
   tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined>
   /**

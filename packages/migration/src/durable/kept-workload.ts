@@ -211,8 +211,9 @@ export class KeptWorkload implements DurableWorkload {
     await this.#disks.safe()
   }
 
-  upgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<UpgradeReport | undefined> {
-    return this.#replace((former, change) => successorOf(former, { ...change, ...options, module }))
+  async upgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<void> {
+    const report = await this.#replace((former, change) => successorOf(former, { ...change, ...options, module }))
+    if (report !== undefined) options.onReport?.(report)
   }
 
   async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {

@@ -4,14 +4,13 @@ export type ProgramErrorCode =
   | 'ERR_PROGRAM_BAD_REQUEST'
   | 'ERR_PROGRAM_BUILD'
   | 'ERR_PROGRAM_FEED_GAP'
-  | 'ERR_PROGRAM_INTERRUPTED'
   | 'ERR_PROGRAM_NO_MEMBER'
   | 'ERR_PROGRAM_STOPPED'
   | 'ERR_PROGRAM_THREW'
 
-/** An error as an answer carries it. */
+/** An error as an answer carries it. An interruption is no error of the program, so it becomes no `ProgramError`. */
 export interface Failure {
-  readonly code: ProgramErrorCode
+  readonly code: ProgramErrorCode | 'ERR_PROGRAM_INTERRUPTED'
   readonly name: string
   readonly message: string
   /** The frames alone, one on each line. */

@@ -1,4 +1,5 @@
 // The host's side of the messages. Each is one letter and UTF-8 text, which a zero byte and a raw body may follow.
+import { DwcpError } from '@dwcp/interface'
 import { type Failure, failureOf } from './failure.js'
 import { ProgramError } from './program-error.js'
 import { readValue, toJson, writeValue } from './values.js'
@@ -165,6 +166,7 @@ function decode<Value>(answer: Uint8Array, letters: string, read: (head: string,
   } catch {
     // Whatever cannot be read is refused below.
   }
+  if (failure?.code === 'ERR_PROGRAM_INTERRUPTED') throw new DwcpError(failure.code, failure.message)
   if (String(failure?.code).startsWith('ERR_PROGRAM_') && failure !== undefined)
     throw new ProgramError(failure.code, failure.message, failure)
   const [other, empty] = [

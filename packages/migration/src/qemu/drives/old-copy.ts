@@ -52,7 +52,7 @@ export async function inspectOldCopy(files: MachineFiles, id: string, run: strin
 }
 
 /** Names the internal snapshots and the persistent bitmaps of an image that no QEMU writes to. A move carries neither. */
-export async function additionsTo(path: string): Promise<readonly string[]> {
+async function additionsTo(path: string): Promise<readonly string[]> {
   const image = v.parse(Image, JSON.parse(await runTool('qemu-img', ['info', '--output=json', path])))
   return [
     ...image.snapshots.map(({ name }) => `the snapshot ${JSON.stringify(name)}`),

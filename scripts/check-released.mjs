@@ -15,6 +15,13 @@ const OPTIONS = {
   typeRoots: [join(root, 'node_modules', '@types')],
 }
 
+/** The compiler relates no two generic mapped types that rename their keys, even if they read alike. So `program` is given a class. */
+const COMPARE_WITH_PROGRAM = [
+  "export const released: Omit<typeof then, 'program'> = today",
+  'interface Sample { count: number; add(amount: number): number; later(): Promise<string>; _hidden(): void }',
+  'export const program: typeof then.program<Sample> = today.program<Sample>',
+]
+
 const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
 else for (const release of releases()) check(release)
@@ -39,7 +46,8 @@ function check(release) {
     .map((specifier, at) => ({ specifier, file: join(place, `${at}.ts`) }))
   for (const { specifier, file } of checks) {
     const lines = [`import type * as now from '${now.get(specifier)}'`, `import type * as then from '${then.get(specifier)}'`]
-    files.set(file, [...lines, 'declare const today: typeof now', 'export const released: typeof then = today'].join('\n'))
+    const compared = /^@dwcp\/(core\/)?program$/.test(specifier) ? COMPARE_WITH_PROGRAM : ['export const released: typeof then = today']
+    files.set(file, [...lines, 'declare const today: typeof now', ...compared].join('\n'))
   }
   const resolve = (specifier, from) => {
     const isReleased = from.startsWith(place)

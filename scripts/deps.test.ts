@@ -86,8 +86,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Private packages that tests may use as well. */
 const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/process']
-/** A hand-over is tested with a class and with its callers. */
+/** A hand-over is tested with a class and with its callers, and the loop with a machine. */
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
+  '@dwcp/control': ['@dwcp/core/machines'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }
 

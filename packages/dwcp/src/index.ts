@@ -117,6 +117,7 @@ export type {
   CredentialSource,
   Decision,
   Digest,
+  DiskStore,
   DriverCapabilities,
   EncoderStats,
   EndCause,
@@ -158,6 +159,7 @@ export type {
   UpgradeReport,
   UpgradeWork,
   Workload,
+  WorkloadDisks,
   WorkloadId,
   WorkloadImage,
   WorkloadManifest,
@@ -338,7 +340,7 @@ export type {
   RemoteOptions,
 } from './programs/program-types.js'
 export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
-export { callAsTenant, type NodeRules, type TenantRules } from './rulebook.js'
+export { callAsTenant, type DeclaredMachine, type NodeRules, type TenantRules } from './rulebook.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

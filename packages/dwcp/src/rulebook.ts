@@ -11,7 +11,7 @@ export interface TenantRules {
 }
 
 /** A virtual machine that a spec declares. */
-interface DeclaredMachine {
+export interface DeclaredMachine {
   readonly machine: string
   readonly demand: { readonly cpuMilli: number; readonly memoryBytes: number }
   readonly nodeLabels: Readonly<Record<string, string>>

@@ -1,8 +1,6 @@
 // What a class imports to outlast upgrades. The builder resolves these names to the runtime, in guest/schedules.ts and guest/set-up.ts.
 import { outside } from './remote.js'
 
-type AnyFunction = (...args: never[]) => unknown
-
 /** When {@link schedule} runs a method, and with what. One of `at`, `afterMs` and `everyMs` is needed. @public */
 export interface ScheduleOptions {
   /** The time of the first run, as a date or in ms since 1970. A time that has passed comes at once. */
@@ -49,7 +47,7 @@ export interface ScheduledCall {
  * ```
  */
 export function schedule<Method extends string>(
-  _target: Record<NoInfer<Method>, AnyFunction>,
+  _target: Record<NoInfer<Method>, (...args: never[]) => unknown>,
   _method: Method,
   _options: ScheduleOptions,
 ): string {

@@ -146,7 +146,7 @@ export class Place {
   async #whenUnlocked(args: readonly string[], cwd?: string): Promise<void> {
     const { clock = systemClock, signal } = this.#options
     let unexplained = 0
-    // Ends after `LOCK_TRIES` at the latest.
+    // It is bounded by `LOCK_TRIES`.
     for (let tries = 1; ; tries++) {
       const failure = await this.#restic(args, cwd).then(() => undefined, asError)
       if (failure === undefined) return

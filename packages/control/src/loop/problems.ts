@@ -30,7 +30,7 @@ const LONG_GRACE_MS = 60_000
 /** A rollout or the move of a large machine may take this long. */
 const SLOW_GRACE_MS = 3_600_000
 /** For how long a declared workload may be in a state. Those that are left out are no problem. */
-const GRACE_MS: Readonly<Partial<Record<WorkloadState, number>>> = {
+const GRACE_MS: Readonly<Partial<Record<WorkloadState | 'stopped', number>>> = {
   failed: 0,
   halted: 0,
   waiting: SHORT_GRACE_MS,

@@ -37,8 +37,10 @@ export interface Explanation extends Pick<SpecStatus, 'name' | 'state' | 'why' |
   readonly records: readonly AuditRecord[]
 }
 
+type ShownReport = Omit<WorkloadReport, 'state'> & { readonly state: WorkloadState | 'stopped' }
+
 /** From the worst to the best. */
-const STATES: readonly WorkloadState[] = [
+const STATES: readonly ShownReport['state'][] = [
   'failed',
   'halted',
   'ending',
@@ -126,7 +128,12 @@ export class Status {
     return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}${store}`
   }
 
-  ofWorkload(name: string): WorkloadReport {
+  ofWorkload(name: string): ShownReport {
+    const { isStopped, ...report } = this.#reportOf(name)
+    return isStopped ? { ...report, state: 'stopped' } : report
+  }
+
+  #reportOf(name: string): WorkloadReport {
     const report = this.plan.workloads.get(name) ?? { state: 'ending', why: 'it has ended' }
     if (!this.#parts.contents.isPaused || report.state === 'running') return report
     return { ...report, why: `the loop is paused (dwcp control resume); ${report.why}` }

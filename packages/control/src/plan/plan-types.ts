@@ -143,7 +143,6 @@ export type WorkloadState =
   | 'halted'
   | 'failed'
   | 'finished'
-  | 'stopped'
   | 'paused'
   | 'handed over'
   | 'ending'
@@ -151,6 +150,8 @@ export type WorkloadState =
 /** The state of a declared workload, and its reason. */
 export interface WorkloadReport {
   readonly state: WorkloadState
+  /** Set for a machine that is `finished` because it was stopped. Lists of specs show it as `stopped`. */
+  readonly isStopped?: true
   readonly why: string
   readonly node?: string | undefined
 }

@@ -17,7 +17,7 @@ import type {
   WorkloadState,
 } from './plan-types.js'
 import { bestRoom, type Claim, greater, NOTHING, ONLY_ON_SPOT, Room } from './rooms.js'
-import { IN_DOUBT, STATE_DURING, whyWait } from './states.js'
+import { IN_DOUBT, STATE_DURING, stoppedReport, whyWait } from './states.js'
 
 const ATTEMPTS_MAX = 5
 const MOVES_MAX = 2
@@ -170,7 +170,7 @@ class Planner {
     const off = workload.spec.machine === undefined ? [] : (this.#observed.off?.filter(({ id }) => id === name) ?? [])
     // The log tells of a stop before gossip does. Once the disks are deleted, a stop from before this spec no longer counts.
     if (off.some(({ isStopped }) => isStopped) || (off.length > 0 ? decodeEnding(ended ?? '') : end)?.cause === 'stopped')
-      return this.#tell(name, 'stopped', `it was stopped, and stays off until "dwcp start --machine ${name}"`)
+      return void this.#reports.set(name, stoppedReport(name))
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
     if (end?.cause === 'finished')

@@ -1,4 +1,4 @@
-import type { Action, ObservedWorkload, WorkloadState } from './plan-types.js'
+import type { Action, ObservedWorkload, WorkloadReport, WorkloadState } from './plan-types.js'
 import type { Room } from './rooms.js'
 
 export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
@@ -21,4 +21,8 @@ export function whyWait({ keepers = [], node }: ObservedWorkload, rooms: Readonl
   const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
   if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
   return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
+}
+
+export function stoppedReport(name: string): WorkloadReport {
+  return { state: 'finished', isStopped: true, why: `it was stopped, and stays off until "dwcp start --machine ${name}"` }
 }

@@ -202,8 +202,11 @@ export class FormerStates implements Disposable {
 
 async function readHead(path: string): Promise<FormerState | undefined> {
   const file = await open(path)
-  const { buffer } = await file.read({ buffer: Buffer.alloc(HEAD_BYTES) }).finally(() => file.close())
-  return parseHead(buffer)
+  try {
+    return parseHead((await file.read({ buffer: Buffer.alloc(HEAD_BYTES) })).buffer)
+  } finally {
+    await file.close()
+  }
 }
 
 function parseHead(bytes: Uint8Array): FormerState | undefined {

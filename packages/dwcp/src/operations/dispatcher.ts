@@ -51,7 +51,8 @@ export class Dispatcher implements NodeOperations {
   }
 
   list(): readonly OperationDescription[] {
-    return [...this.#table].map(([name, { summary, right, role, tenants, forwarding, args, result, newArguments, preview }]) => {
+    return [...this.#table].map(([name, entry]) => {
+      const { summary, right, role, tenants, forwarding, args, result, newArguments } = entry
       return {
         name,
         summary,
@@ -62,7 +63,7 @@ export class Dispatcher implements NodeOperations {
         args,
         result,
         newArguments,
-        hasPreview: preview !== undefined,
+        hasPreview: entry.preview !== undefined,
       }
     })
   }

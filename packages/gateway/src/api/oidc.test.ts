@@ -12,7 +12,7 @@ test('a token of a key that the provider has just added is accepted', async () =
     const page = { issuer: provider.url, jwks_uri: `${provider.url}/keys` }
     response.end(JSON.stringify(request.url === '/keys' ? { keys: provider.keys.toJSON() } : page))
   }).listen(0, '127.0.0.1')
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   await once(server, 'listening')
   provider.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const check = oidcCheck({ issuer: provider.url, audience: 'dwcp' }, systemClock)

@@ -10,7 +10,7 @@ function open() {
   const history = new ConsoleHistory(directory)
   const read = (from?: number, maxBytes = 100) => {
     const { bytes, position } = history.read(from, maxBytes)
-    return [position, `${bytes}`]
+    return [position, bytes.toString()]
   }
   return { directory, history, read, write: (text: string, name = CONSOLE_LOG) => appendFileSync(join(directory, name), text) }
 }

@@ -40,7 +40,7 @@ test.skipIf(problem !== undefined)(
       const child = spawn(command, words, { env: { ...process.env, XDG_STATE_HOME: home } })
       onTestFinished(() => void child.kill('SIGKILL'))
       let text = ''
-      child.stdout.on('data', (more) => (text += more))
+      child.stdout.setEncoding('utf8').on('data', (more) => (text += more))
       return { keys: child.stdin, text: () => text, closed: once(child, 'close') }
     }
     const dwcp = [process.execPath, MAIN] as const

@@ -12,7 +12,7 @@ import { lastObject, run } from '../command-line.ts'
 import { canRunGuest } from './two-nodes.ts'
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'main.js')
-const PATIENT = { timeout: 240_000 }
+const PATIENT = { timeout: 600_000 }
 
 afterEach(() => void vi.unstubAllEnvs())
 

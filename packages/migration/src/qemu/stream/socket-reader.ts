@@ -6,8 +6,6 @@ const MAX_WAITING_PIECES = 2
 /** A buffer for each waiting piece, for the one that is being parsed, and for the next read. */
 const REUSED_BUFFERS = MAX_WAITING_PIECES + 2
 const REUSED_BYTES = 256 << 10
-/** This holds a page with its address. One of those lies across the end of nearly each piece. */
-const JOINT_BYTES = 8 << 10
 
 /**
  * Lets a socket read into a few buffers in turn, for a {@link SocketReader}. New ones for each read would cost a collection of garbage
@@ -32,7 +30,6 @@ export class SocketReader {
   at = 0
   readonly #socket: Socket
   readonly #pieces: Buffer[] = []
-  readonly #joint = Buffer.allocUnsafeSlow(JOINT_BYTES)
   readonly #changed = new Notifier()
   #waitingBytes = 0
   #isClosed = false
@@ -58,7 +55,7 @@ export class SocketReader {
     if (ready + this.#waitingBytes < length) return false
     if (ready === 0 && (this.#pieces[0]?.length ?? 0) >= length) this.bytes = this.#shift(Number.POSITIVE_INFINITY)
     else {
-      const joined = length <= JOINT_BYTES ? this.#joint.subarray(0, length) : Buffer.allocUnsafe(length)
+      const joined = Buffer.allocUnsafe(length)
       for (let filled = this.bytes.copy(joined, 0, this.at); filled < length; ) filled += this.#shift(length - filled).copy(joined, filled)
       this.bytes = joined
     }

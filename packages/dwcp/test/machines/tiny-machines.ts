@@ -154,7 +154,10 @@ export async function moveChecked(from: Site, to: Site, options: Parameters<Dwcp
   to.hooks.wrap = (target) => ({
     async import(chunks) {
       const digest = await target.import(chunks)
-      expect((await to.memory()).equals(await from.memory())).toBe(true)
+      const [arrived, sent] = [await to.memory(), await from.memory()]
+      const pages = Array.from({ length: sent.length / 4096 }, (_, page) => page * 4096)
+      const differing = pages.filter((at) => sent.compare(arrived, at, at + 4096, at, at + 4096) !== 0)
+      expect(differing.map((at) => at.toString(16)).join(), `the addresses that differ`).toBe('')
       if (existsSync(from.disk)) expect(await qemuImg('compare', '-U', from.disk, to.disk)).toContain('identical')
       comparisons++
       return digest

@@ -27,6 +27,7 @@ import type { Borders } from './store/peers.js'
 import { Store } from './store/store.js'
 import { StoreQuota } from './store/store-quota.js'
 import type { Rules } from './tenants/rules.js'
+import { isOwnName } from './tenants/rules.js'
 
 /** The options of {@link startControl}. Give all members the same. */
 export interface ControlOptions {
@@ -222,7 +223,9 @@ export class Control extends ControlClient implements AsyncDisposable {
 
   #onChange({ args, caller, error, operation }: OperationChange): Promise<void> | undefined {
     if (this.#parts.ownCallers.has(caller)) return undefined
-    const subject = ['workload', 'id', 'name', 'machine', 'node'].map((name) => args[name]).find((name) => typeof name === 'string')
+    const named = ['workload', 'id', 'name', 'machine', 'node'].map((name) => args[name]).find((name) => typeof name === 'string')
+    // A tenant reads the records whose subject is its own, and must not learn that another one has aimed at its workload.
+    const subject = error === undefined || isOwnName(caller.tenant, named ?? '') ? named : undefined
     // The message of an error may repeat a payload.
     const code = error === undefined ? undefined : codeOf(error)
     return this.#parts.audit.record({ who: whoIs(caller), what: operation, subject, details: args, error: code })

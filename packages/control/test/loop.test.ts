@@ -48,8 +48,10 @@ test('one node starts, revives and ends what is declared, and leaves the rest al
   await control.setPaused(true)
   await control.delete('cart')
   expect(await stateOf(a, 'cart')).toMatch(/^ending: the loop is paused/)
-  await fails(control.apply([cart()]), 'ERR_CONTROL_SPEC', 'is being deleted')
-  expect(await ask(a, 'cart')).toEqual([3, 1])
+  // A deletion that still waits is taken back by applying the spec again.
+  await control.apply([cart()])
+  expect([await stateOf(a, 'cart'), await ask(a, 'cart')]).toEqual([expect.stringMatching(/^running/), [3, 1]])
+  await control.delete('cart')
   await control.setPaused(false)
   await control.wait([cart()])
   expect(node.ownership.known('cart')?.ended).toBe('its spec was deleted')

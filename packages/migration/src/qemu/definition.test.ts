@@ -57,7 +57,7 @@ test.each([
 
 test('names the nearest definition, and takes no name that leads out of the folder', async () => {
   await read({ memory: '1G' })
-  await expect(readDefinition(folder, 'bd')).rejects.toThrow('did you mean "db"?')
+  await expect(readDefinition(folder, 'DB')).rejects.toThrow('did you mean "db"?')
   await expect(readDefinition(join(folder, 'nowhere'), 'db')).rejects.toThrow('does not exist')
   for (const name of ['../db', join(folder, 'db'), '', 7])
     await expect(readDefinition(folder, name)).rejects.toThrow('is named as its definition')

@@ -196,7 +196,8 @@ export class FleetDisks {
     move: (isOff: boolean) => Promise<Report>,
   ): Promise<Report & { readonly isOff?: boolean }> {
     const { calls, table, view } = this.#parts
-    await unlessAborted(signal, Promise.allSettled([this.local.stopping.get(workload)]))
+    const stopping = this.local.stopping.get(workload)
+    if (stopping !== undefined) await unlessAborted(signal, Promise.allSettled([stopping]))
     await this.local.rest(workload)
     if (table.has(workload) || this.local.moving.has(workload) || (await this.local.read(workload)) === undefined) return move(false)
     const [home, needs] = [await this.findOff(workload), this.local.needsOf(workload)]

@@ -99,7 +99,7 @@ describe('a migration', () => {
     const workload = await a.run('w')
     expect(await codeOf(a.migrator.migrate(workload, 'b'))).toBe('ERR_MIGRATION_LOST')
     expect(rig.running).toEqual([])
-    expect(await b.ownership.current('w')).toMatchObject({ owner: 'b', ended: 'cannot start' })
+    expect(await b.ownership.current('w')).toMatchObject({ owner: 'b', ended: 'could not begin: cannot start' })
   })
 
   test('to an application that does not take it in is told that it is lost, and nothing is left running there', async () => {
@@ -107,7 +107,7 @@ describe('a migration', () => {
     const [a, b] = [rig.node('a'), rig.node('b', { onArrived: () => Promise.reject(new Error('no room in the table')) })]
     expect(await codeOf(a.migrator.migrate(await a.run('w'), 'b'))).toBe('ERR_MIGRATION_LOST')
     expect(rig.running).toEqual([])
-    expect(await b.ownership.current('w')).toMatchObject({ ended: 'no room in the table' })
+    expect(await b.ownership.current('w')).toMatchObject({ ended: 'could not begin: no room in the table' })
   })
 
   test('to a node that cannot make room leaves no place taken', async () => {

@@ -180,7 +180,12 @@ test('a pool is healthy once the machine of a call whose answer was lost has joi
 test('it rents for a workload that a smaller node has taken over, and that needs a whole machine', async () => {
   const world = await worldWith(3, pool({ machines: pool().machines.slice(1) }), workload('w', 2, { replicas: 1 }))
   for (const machine of world.running) machine.goneMs = world.nowMs
-  world.workloads.set('w', { node: 'a', epoch: 2, keepers: ['a'], report: { condition: 'running', demand: { cpuMilli: 2000, memoryBytes: 0 } } })
+  world.workloads.set('w', {
+    node: 'a',
+    epoch: 2,
+    keepers: ['a'],
+    report: { condition: 'running', demand: { cpuMilli: 2000, memoryBytes: 0 } },
+  })
   await world.run(10 * MINUTE_MS)
   expect([world.machines.length, types(world), world.workloads.get('w')?.node]).toEqual([2, ['small'], world.running[0]?.name])
 })

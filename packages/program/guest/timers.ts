@@ -5,7 +5,7 @@ import { beginStep, constructing, resumeStep, type Step } from './set-up.js'
 
 export interface Timer {
   readonly id: number
-  /** Who has set it. An upgrade ends the timers of `code`, runs the `constructor` again, and carries a `schedule`. */
+  /** What has set the timer. An upgrade ends the timers of `code`, runs the `constructor` again, and carries a `schedule`. */
   readonly owner: 'code' | 'constructor' | 'schedule' | 'runtime'
   readonly everyMs: number | undefined
   readonly call: Held | undefined

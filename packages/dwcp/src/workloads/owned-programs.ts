@@ -10,7 +10,7 @@ export interface EffectUse {
   readonly name: string
 }
 
-/** Of a class that uses more hosts and functions than this, only the latest are checked before a move. */
+/** How many hosts and functions of a class are checked before a move. If it uses more, the latest count. */
 export const EFFECT_USES_MAX = 64
 
 /** A class, for as long as this node runs it. */

@@ -25,6 +25,8 @@ export interface BuildOptions {
    * @defaultValue `process.emitWarning`
    */
   readonly onWarning?: ((warning: string) => void) | undefined
+  /** Hears the path of each file just before it is read, also in a build that fails. A watcher builds again when one of them changes. */
+  readonly onFile?: ((path: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -49,16 +51,17 @@ export function isProgramSource(file: string): boolean {
 export async function buildProgram(file: string | URL, options: BuildOptions = {}): Promise<Uint8Array> {
   if (!(file instanceof URL)) checkString('file', file)
   checkObject('options', options)
-  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal, onWarning = emitWarning } = options
+  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal, onWarning = emitWarning, onFile = () => {} } = options
   checkInteger('maxHeapBytes', maxHeapBytes, { min: 16 << 20, max: 2 ** 31 })
   checkInteger('maxSteps', maxSteps, { min: 100_000 })
   checkSignal(signal)
   if (typeof onWarning !== 'function') throw new TypeError('"onWarning" must be a function')
+  if (typeof onFile !== 'function') throw new TypeError('"onFile" must be a function')
   signal?.throwIfAborted()
   const path = file instanceof URL ? fileURLToPath(file) : resolve(file)
   if (!(await stat(path).catch(() => undefined))?.isFile()) throw new ProgramError('ERR_PROGRAM_BUILD', `there is no file ${path}`)
   if (!isProgramSource(path)) throw new ProgramError('ERR_PROGRAM_BUILD', `${basename(path)} is no source; its name must end in .ts or .js`)
-  const { code, map, source, warnings } = await bundle(path)
+  const { code, map, source, warnings } = await bundle(path, onFile)
   for (const warning of warnings) onWarning(warning)
   const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')

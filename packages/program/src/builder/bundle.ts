@@ -4,6 +4,7 @@ import { decodeText } from '@dwcp/interface'
 import type { BuildFailure, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
 import { DEFINED, type MissingGlobal, missingGlobals, warningsOf } from './globals.js'
+import { pages, reporting } from './pages.js'
 import { inWords, readSource, refusals } from './refusals.js'
 
 /** The user's code with its libraries, as one script. */
@@ -18,13 +19,14 @@ export interface Bundle {
 const MOST_ERRORS = 5
 
 /** @throws `ERR_PROGRAM_BUILD` */
-export async function bundle(file: string): Promise<Bundle> {
+export async function bundle(file: string, onFile: (path: string) => void): Promise<Bundle> {
   const { build } = await import('esbuild')
   const folder = dirname(file)
+  const ofPages = new Set<string>()
   const { outputFiles, metafile } = await build({
     stdin: { contents: `import * as exported from ${JSON.stringify(`./${basename(file)}`)}; $dwcp.serve(exported)`, resolveDir: folder },
     absWorkingDir: folder,
-    plugins: [runtime, refusals],
+    plugins: [reporting(onFile), runtime, refusals, pages(ofPages, onFile)],
     bundle: true,
     format: 'iife',
     banner: { js: "'use strict';" },
@@ -54,6 +56,7 @@ export async function bundle(file: string): Promise<Bundle> {
     const isUsed = (metafile.outputs['program.js']?.inputs[name]?.bytesInOutput ?? 0) > 0
     if (isUsed && /\.([cm]?[jt]s|[jt]sx)$/i.test(name)) uses.push(...(await missingGlobals(name, decodeText(content))))
   }
+  for (const path of ofPages) hashes.push(sha256(await readSource(path)))
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)
   return { code, map, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
 }

@@ -1,3 +1,4 @@
+import { encodeLogLine, type LogLevel } from '../src/messages/env.js'
 import { toJson } from '../src/messages/values.js'
 import { host, LOG } from './host.js'
 import { errorText } from './stack.js'
@@ -15,13 +16,35 @@ const MARKS: Readonly<Record<string, (value: unknown) => unknown>> = {
   '%c': () => '',
 }
 
-/** Writes one line of the workload's log. */
-export function log(...values: unknown[]): void {
+/** A shorter secret is not hidden, since it would be found in much that has nothing to do with it. */
+const SHORTEST_HIDDEN = 8
+
+/** Gives the name of the object whose code runs. The runtime sets it. */
+export const speaker = { name: (): string => '' }
+
+let hidden: readonly (readonly [text: string, name: string])[] = []
+
+/** Names the secrets that {@link withoutSecrets} hides, as they are and as JSON writes them. */
+export function hideFromLog(secrets: readonly (readonly [name: string, value: string])[]): void {
+  hidden = secrets
+    .filter(([, value]) => value.length >= SHORTEST_HIDDEN)
+    .flatMap(([name, value]) => [...new Set([value, JSON.stringify(value).slice(1, -1)])].map((text) => [text, name] as const))
+    .toSorted(([one], [other]) => other.length - one.length)
+}
+
+export const withoutSecrets = (text: string): string => hidden.reduce((rest, [one, name]) => rest.replaceAll(one, `[secret ${name}]`), text)
+
+/** Each of these writes one line of the workload's log. */
+export const log = (...values: unknown[]): void => write('info', values)
+export const logWarning = (...values: unknown[]): void => write('warn', values)
+export const logError = (...values: unknown[]): void => write('error', values)
+
+function write(level: LogLevel, values: readonly unknown[]): void {
   const [first, ...rest] = values
   const filled = (mark: string): string => (mark === '%%' ? '%' : rest.length === 0 ? mark : show((MARKS[mark] ?? same)(rest.shift())))
   const start =
     typeof first === 'string' && rest.length > 0 ? first.replaceAll(/%[sdifoOjc%]/g, filled) : values.length === 0 ? '' : show(first)
-  host(LOG, [start, ...rest.map(show)].join(' '))
+  host(LOG, encodeLogLine({ level, object: speaker.name(), text: withoutSecrets([start, ...rest.map(show)].join(' ')) }))
 }
 
 const nothing = (): void => {}
@@ -34,9 +57,10 @@ function timeLog(label = 'default', ...values: unknown[]): void {
 }
 
 export const console: object = {
-  ...Object.fromEntries(
-    ['log', 'info', 'warn', 'error', 'debug', 'dir', 'table', 'group', 'groupCollapsed', 'dirxml'].map((name) => [name, log]),
-  ),
+  ...Object.fromEntries(['log', 'info', 'dir', 'table', 'group', 'groupCollapsed', 'dirxml'].map((name) => [name, log])),
+  debug: (...values: unknown[]) => write('debug', values),
+  warn: logWarning,
+  error: logError,
   ...Object.fromEntries(['groupEnd', 'clear'].map((name) => [name, nothing])),
   count: (label = 'default') => log(`${label}: ${counts.set(label, (counts.get(label) ?? 0) + 1).get(label)}`),
   countReset: (label = 'default') => void counts.delete(label),
@@ -47,7 +71,7 @@ export const console: object = {
     startsMs.delete(label)
   },
   trace: (...values: unknown[]) => log(...values, new Error('trace')),
-  assert: (isTrue: unknown, ...values: unknown[]) => (isTrue ? undefined : log('Assertion failed', ...values)),
+  assert: (isTrue: unknown, ...values: unknown[]) => (isTrue ? undefined : logError('Assertion failed', ...values)),
 }
 
 function show(value: unknown): string {

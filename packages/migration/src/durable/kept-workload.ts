@@ -217,7 +217,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
-    const runtime = { ...this.#options.runtime, logger: silentLogger }
+    const runtime = { ...this.#options.runtime, logger: silentLogger, onLog: undefined }
     const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records]))
     return tryUpgrade(copy, { runtime, profile: this.#profile, module })
   }
@@ -355,6 +355,9 @@ export class KeptWorkload implements DurableWorkload {
     this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
     instance.startIndex = this.#disks.index
     instance.watch()
+    // A move and an orderly stop keep all slices, also those that the disks have not confirmed yet.
+    const isKept = (error: unknown): boolean => this.#move === 'stopped' || codeOf(error) === 'ERR_WORKLOAD_STOPPED'
+    instance.thread.whenSafe = () => this.#disks.safe().then(() => true, isKept)
     instance.thread.onRecord = (data, busyMs) => {
       this.#schedule.busyMs = busyMs
       this.#disks.append(data)

@@ -1,4 +1,4 @@
-import { codeOf, sleep } from '@dwcp/base'
+import { ByteWriter, codeOf, sleep } from '@dwcp/base'
 import { type DwcpError, systemClock, type UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../wasm/driver/wasm-driver.js'
 import { wasmError } from '../wasm/errors.js'
@@ -47,12 +47,12 @@ const UNDERSTOOD_BYTE = 0x4a
  * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`
  */
 export function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
-  return withNew(former, options, async (next) => {
+  return withNew(former, options, async (next, firstPart) => {
     const busy = await stopWhenIdle(former, options)
     former.isRetired = true
     former.limit = 'upgradeTimeoutMs'
     if (canRewind(former)) await options.keepFormer?.(encodeParts(former.checkpoint(options.epoch)), options.log.index)
-    const { refused, report, obstacles } = await carry(former, next)
+    const { refused, report, obstacles } = await carry(former, next, firstPart)
     if (obstacles.length > 0) throw stillBusy(former, busy, options, `, or let the new class allow that with ${allowing(obstacles)}`)
     await next.thread.call('record', { failure: null, refused })
     next.limit = 'stopTimeoutMs'
@@ -63,13 +63,13 @@ export function successorOf(former: Instance, options: Change & NewProgram & Upg
 /** Hands the state of a copy to a new program, and closes both. The copy has no node, so what it has under way cannot be waited for. */
 export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<UpgradeReport | undefined> {
   try {
-    return await withNew(copy, options, async (next) => {
+    return await withNew(copy, options, async (next, firstPart) => {
       copy.watch()
       const busy = await copy.thread.call('stopUnlessBusy', true)
       // Only the classes that can be rewound can leave in the middle of their work.
       if (busy > 0 && !hasExport(copy.module, 'rewind'))
         throw wasmError('ERR_WORKLOAD_BUSY', `"${copy.workload.id}" has ${busy} calls and effects under way; try again`, { busy })
-      const { report, obstacles } = await carry(copy, next)
+      const { report, obstacles } = await carry(copy, next, firstPart)
       await next.close()
       const waits = `${busy} calls and effects were under way; an upgrade first waits up to ${options.runtime.limits.stopTimeoutMs} ms for them`
       const fails = obstacles.length === 0 ? '' : `, and then fails without ${allowing(obstacles)}`
@@ -83,10 +83,12 @@ export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<U
 async function carry(
   former: Instance,
   next: Instance,
+  firstPart: Uint8Array | undefined,
 ): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
   former.limit = next.limit = 'upgradeTimeoutMs'
   const left = await former.thread.call('leave', undefined)
-  const { report, obstacles = [] } = readEntered(await next.thread.call('enter', left)) ?? {}
+  const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
+  const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
   return { refused: left.refused, report, obstacles }
 }
 
@@ -98,17 +100,18 @@ const canRewind = ({ module, suspect }: Instance): boolean => suspect === undefi
 const hasExport = (module: Uint8Array, name: string): boolean => readModule(module).exports.has(name)
 
 /** Loads the new program for `use`, and closes it if that fails. */
-async function withNew<Result>(former: Instance, options: NewProgram, use: (next: Instance) => Promise<Result>): Promise<Result> {
+async function withNew<Result>(former: Instance, options: NewProgram, use: (next: Instance, firstPart: Uint8Array | undefined) => Promise<Result>): Promise<Result> {
   const { runtime, profile } = options
   const { id } = former.workload
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)
   checkExport('running', former.module, 'leave')
   checkExport('new', module, 'enter')
+  const firstPart = await runtime.firstPartOf?.(id, module)
   const next = new Instance(runtime, { id, profile, module, maxMemoryBytes })
   try {
     await next.load({ seed: 0, restoring: false, memoryBytes: 0 })
     next.watch()
-    return await use(next)
+    return await use(next, firstPart)
   } catch (error) {
     // If a worker was ended because it did not return, that is the better explanation.
     const end =

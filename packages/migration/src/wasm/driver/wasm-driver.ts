@@ -60,9 +60,10 @@ export interface WasmDriver extends WorkloadDriver, AsyncDisposable {
 export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
   checkObject('options', options)
   const limits = wasmLimits(options)
-  const { logger = silentLogger, record, dirtyTracking, limitsOf, workerFile } = options
+  const { logger = silentLogger, record, dirtyTracking, limitsOf, onLog, workerFile } = options
   if (record !== undefined) checkFunction('record', record)
   if (limitsOf !== undefined) checkFunction('limitsOf', limitsOf)
+  if (onLog !== undefined) checkFunction('onLog', onLog)
   if (dirtyTracking !== undefined) checkOneOf('dirtyTracking', dirtyTracking, ['userfaultfd', 'compare'])
   const parking = parkingOf(options, logger)
   const close = async (): Promise<void> => parking?.close()
@@ -71,7 +72,7 @@ export function createWasmDriver(options: WasmDriverOptions = {}): WasmDriver {
     hash ??= loadHash()
     return hash
   }
-  const runtime = { limits, logger, record, limitsOf, workerFile, dirtyTracking, maxSilentMs: limits.stopTimeoutMs }
+  const runtime = { limits, logger, record, limitsOf, onLog, workerFile, dirtyTracking, maxSilentMs: limits.stopTimeoutMs }
   return {
     kind: 'wasm',
     async run(run) {

@@ -1,6 +1,7 @@
 import type { Logger } from '@dwcp/interface'
 import type { SliceInput } from '../worker/slice-input.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
+import type { ProgramLine } from '../worker/worker-protocol.js'
 
 /**
  * Limits and settings of the WebAssembly driver.
@@ -51,6 +52,10 @@ export interface WasmDriverOptions {
    * inputs.
    */
   readonly record?: (workload: string, input: SliceInput) => void
+  /** Takes the lines that programs log in the place of `logger`, and the reasons of their failures. A node sets this itself. */
+  readonly onLog?: ((workload: string, line: ProgramLine) => void) | undefined
+  /** Gives a part that the new program of an upgrade receives before those of the former one. A node sets this itself. */
+  readonly firstPartOf?: (workload: string, module: Uint8Array) => Promise<Uint8Array | undefined>
   /** The place of `dist/wasm-worker.js`, for applications that bundle this package. @defaultValue beside this package */
   readonly workerFile?: string | URL
   readonly logger?: Logger
@@ -62,6 +67,8 @@ export interface WasmRuntime {
   readonly logger: Logger
   readonly record?: WasmDriverOptions['record']
   readonly limitsOf?: WasmDriverOptions['limitsOf']
+  readonly onLog?: WasmDriverOptions['onLog']
+  readonly firstPartOf?: WasmDriverOptions['firstPartOf']
   readonly workerFile?: WasmDriverOptions['workerFile']
   readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
   /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */

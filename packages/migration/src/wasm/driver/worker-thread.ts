@@ -8,7 +8,7 @@ import { Hatch } from '../worker/hatch.js'
 import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
 import type { Command, CommandName, Commands } from '../worker/worker-commands.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
-import type { PlainError, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
+import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
 import type { WasmRuntime } from './wasm-options.js'
 
@@ -68,6 +68,8 @@ export class WorkerThread {
   ended: Promise<WorkloadEnd>
   /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
   onRecord: ((data: Uint8Array, busyMs: number) => void) | undefined
+  /** Resolves when the slices so far can no longer be lost, or with false if they may be run again elsewhere. Their lines wait for it. */
+  whenSafe: (() => Promise<boolean>) | undefined
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
@@ -170,6 +172,7 @@ export class WorkerThread {
 
   /** Ends the worker, even in the middle of a slice, and frees its memory. Idempotent. */
   async terminate(end: WorkloadEnd): Promise<void> {
+    if (end.kind === 'failed') this.#logFailure(end.error.message)
     this.#end(end)
     await this.#worker.terminate()
     await this.#exited
@@ -226,12 +229,26 @@ export class WorkerThread {
         for (const id of message.ids) this.#calls.get(id)?.onHeld?.()
         return
       case 'log':
-        return this.#runtime.logger.info({ workload: this.#workload }, message.text)
+        return this.#log(message.lines)
       case 'finished':
         return this.#end({ kind: 'finished' })
       case 'trapped':
+        this.#logFailure(message.error.message)
         return this.#end({ kind: 'failed', error: endingError(restoreError(message.error)) })
     }
+  }
+
+  #log(lines: readonly ProgramLine[]): void {
+    const { logger, onLog = (workload, { text, isFailure }) => isFailure || logger.info({ workload }, text) } = this.#runtime
+    const write = (isSafe: boolean): void => {
+      for (const line of lines) if (isSafe || line.isFailure) onLog(this.#workload, line)
+    }
+    if (this.whenSafe === undefined) write(true)
+    else void this.whenSafe().then(write)
+  }
+
+  #logFailure(text: string): void {
+    this.#log([{ text, timeMs: Date.now(), isFailure: true }])
   }
 
   #settle(id: number): OpenCall | undefined {

@@ -29,6 +29,8 @@ export interface ProgramEvents {
   onAnswer(answer: Answer): void
   onLog(text: string): void
   onHeld?(client: string): void
+  /** Is called when the program turns to another request, or to other work that it has noted. */
+  onWork?(): void
 }
 
 export interface ProgramOptions {
@@ -351,6 +353,7 @@ export class Program {
   #workOn(work: WorkloadRequest | string | undefined): void {
     this.#note = typeof work === 'string' ? work : undefined
     this.#options.suspect?.set(work)
+    this.#options.events.onWork?.()
   }
 
   #reply(bytes: Uint8Array): void {

@@ -8,6 +8,7 @@ import type { Answer, WorkloadRequest } from './client-requests.js'
 import { CpuShare } from './cpu-share.js'
 import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
+import { PendingLines } from './pending-lines.js'
 import { Program } from './program.js'
 import { type CheckpointBatch, type CheckpointEnd, type Failures, type RecordedSlices, Recorder, type RecorderState } from './recorder.js'
 import { RunLoop } from './run-loop.js'
@@ -57,6 +58,7 @@ export class WorkerWorkload {
   /** The clients whose held requests the main thread has not heard of. */
   readonly #newlyHeld = new Set<string>()
   readonly #share = new CpuShare()
+  readonly #lines = new PendingLines()
   #isReplaying = false
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
@@ -87,8 +89,13 @@ export class WorkerWorkload {
             else this.#answer(answer)
           },
           onHeld: (client) => this.#noteHeld(client),
+          onWork: () => this.#lines.beginWork(),
           onLog: (text) => {
-            if (!this.#isReplaying) this.#events.post({ kind: 'log', text })
+            if (this.#isReplaying) return
+            const { hasTimeOfDay, isClass, nowMs } = this.#require(this.#program)
+            const line = { text, timeMs: hasTimeOfDay ? Math.floor(nowMs) : Date.now() }
+            if (isClass && this.#recorder !== undefined) this.#lines.add(line)
+            else this.#events.post({ kind: 'log', lines: [line] })
           },
         },
       })
@@ -190,7 +197,11 @@ export class WorkerWorkload {
         sinceMs: () => this.#require(this.#loop).sinceMs,
         isRunning: () => this.#require(this.#loop).running,
         hostState: () => this.#hostState(),
-        send: (data, replies) => this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs }),
+        send: (data, replies) => {
+          this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs })
+          const lines = this.#lines.take()
+          if (lines.length > 0) this.#events.post({ kind: 'log', lines })
+        },
       })
     },
     replay: (records: readonly Uint8Array[]): void =>
@@ -263,6 +274,7 @@ export class WorkerWorkload {
   }
 
   readonly #onInput = (input: SliceInput): void => {
+    this.#lines.endSlice()
     if (!this.#setup?.recording) return
     const requests = input.requests.map((request) => ({ ...request, payload: request.payload.slice() }))
     this.#events.post({ kind: 'record', input: { ...input, requests } })
@@ -321,13 +333,14 @@ export class WorkerWorkload {
         const blockage = program.takeBlockage()
         // Only a durable program can be revived without that request. Any other would lose its state by a failure.
         if (blockage && this.#recorder) throw blockage
-        if (blockage) this.#events.post({ kind: 'log', text: blockage.message })
+        if (blockage) this.#events.post({ kind: 'log', lines: [{ text: blockage.message, timeMs: Date.now() }] })
         if (this.#recorder) this.#recorder.slice(nowMs, units, onInput)
         else onInput(program.slice(nowMs, units))
       },
       onFinished: () => this.#events.post({ kind: 'finished' }),
       onTrapped: (error) => {
         this.#sendUnsent()
+        this.#lines.undoSlice()
         this.#recorder?.fail(error)
         this.#events.post({ kind: 'trapped', error: plainError(error) })
       },

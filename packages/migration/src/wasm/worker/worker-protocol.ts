@@ -63,6 +63,19 @@ export function plainError(error: unknown): PlainError {
   return { code: WORKLOAD_ERROR_CODES.find((code) => code === error.code), message, details: { ...error.details } }
 }
 
+/**
+ * One line of a program's log.
+ *
+ * @public
+ */
+export interface ProgramLine {
+  readonly text: string
+  /** The time of day. */
+  readonly timeMs: number
+  /** Set if the host has written it, to say why the program has failed. */
+  readonly isFailure?: boolean
+}
+
 export type WorkerMessage =
   | { readonly kind: 'done'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'refused'; readonly id: number; readonly error: PlainError }
@@ -70,6 +83,6 @@ export type WorkerMessage =
   | { readonly kind: 'slices'; readonly data: Uint8Array; readonly answers: Uint8Array; readonly busyMs: number }
   /** The program holds the requests of these calls, perhaps for long. */
   | { readonly kind: 'held'; readonly ids: readonly number[] }
-  | { readonly kind: 'log'; readonly text: string }
+  | { readonly kind: 'log'; readonly lines: readonly ProgramLine[] }
   | { readonly kind: 'finished' }
   | { readonly kind: 'trapped'; readonly error: PlainError }

@@ -18,6 +18,7 @@ import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
 import { addDrainCommand } from './node/drain-command.js'
 import { addMoveCommands } from './node/move-commands.js'
+import { addObjectsCommand } from './node/objects-command.js'
 import { addOrderCommands } from './node/order-commands.js'
 import { addPsCommand } from './node/ps-command.js'
 import { addRevertCommand } from './node/revert-command.js'
@@ -53,6 +54,7 @@ export function createProgram(version: string): Command {
   addNodeCommands(program)
   addStartCommands(program)
   addClientCommands(program)
+  addObjectsCommand(program)
   addOrderCommands(program)
   addRevertCommand(program)
   program.commandsGroup('Operate virtual machines:')

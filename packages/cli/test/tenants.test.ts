@@ -127,6 +127,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'kv.put': ({ name }) => [{ key: name, value: '' }],
   'kv.delete': ({ name, tenant }) => [{ key: name }, { prefix: tenant }, { prefix: '' }],
   'kv.changes': ({ name }) => [{ key: name }, { prefix: '', from: 1 }],
+  objects: ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],

@@ -6,6 +6,7 @@ export {
   Feed,
   type FeedOptions,
   type Feeds,
+  forget,
   isProgramSource,
   isUpgrading,
   type Methods,

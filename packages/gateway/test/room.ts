@@ -1,4 +1,4 @@
-import { Feed } from '@dwcp/program'
+import { Feed, forget } from '@dwcp/program'
 
 // oxlint-disable-next-line import/no-default-export
 export default class Room {
@@ -19,6 +19,12 @@ export default class Room {
   flood(times: number, bytes: number): void {
     const text = 'x'.repeat(bytes)
     for (let at = 0; at < times; at++) this.large.push(text)
+  }
+  admit(request: Request): boolean {
+    return request.headers.has('x-member')
+  }
+  close(): void {
+    forget()
   }
   fail(): never {
     this.count++

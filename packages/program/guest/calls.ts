@@ -14,6 +14,18 @@ export interface Held {
   /** Calls with the same route are likely to wait alike. It is the method, or the verb and the path of an HTTP request. */
   route: string
   isAnswered: boolean
+  /** The named object that it has called. */
+  object?: object
+  /** What has to be done once it is answered. */
+  afterAnswer?: (() => void)[]
+}
+
+/** The named object whose code runs, and the call of it from which that code follows. */
+export interface Owner {
+  readonly name: string
+  /** Is undefined while its constructor runs. */
+  object: object | undefined
+  readonly call: Held | undefined
 }
 
 /** Timers and effects remember the call that began them. If what follows from them has to be stopped, that call fails. */
@@ -23,7 +35,22 @@ export const turn: {
   cause: { readonly timer: number } | { readonly effect: number } | undefined
   /** Is false while the top level of the user's code runs, in the builder. */
   hasStarted: boolean
-} = { call: undefined, cause: undefined, hasStarted: false }
+  /** Whose code runs. Timers and effects remember it. */
+  owner: Owner | undefined
+  /** Whether the code of several objects has gone on in this turn, so that `owner` may be wrong. */
+  isMixed: boolean
+} = { call: undefined, cause: undefined, hasStarted: false, owner: undefined, isMixed: false }
+
+/** The objects that were deleted. Their code may still run for a while. */
+export const forgotten: WeakSet<object> = new WeakSet()
+
+export const isGone = (owner: Owner | undefined): boolean => owner?.object !== undefined && forgotten.has(owner.object)
+
+/** Begins a turn, or a part of one, with the code of an object or of none. */
+export function runAs(owner: Owner | undefined): void {
+  turn.owner = owner
+  turn.isMixed = false
+}
 
 /** Names the cause of this turn. The node hears of it too, since a slow built-in or a crash of the engine leaves no time to tell it. */
 export function blame(cause: NonNullable<typeof turn.cause>): void {
@@ -66,6 +93,12 @@ export function answer(held: Held, head: string, body?: Uint8Array): void {
   }
   held.isAnswered = true
   if (waiting.delete(held)) countUnderWay(-1)
+  if (held.afterAnswer !== undefined) for (const run of held.afterAnswer.splice(0)) run()
+}
+
+export function afterAnswer(held: Held, run: () => void): void {
+  held.afterAnswer ??= []
+  held.afterAnswer.push(run)
 }
 
 export function refuse(held: Held, thrown: unknown): void {

@@ -3,7 +3,7 @@
 import type { Failure } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
-import { answer, blame, checkStarted, countUnderWay, drain, type Held, tooLong, turn } from './calls.js'
+import { answer, blame, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
 import { log } from './console.js'
 import { beginStep, resumeStep, type Step } from './set-up.js'
 
@@ -22,6 +22,7 @@ export interface Order {
 interface Effect extends Order {
   readonly lengthBytes: number
   readonly call: Held | undefined
+  readonly owner?: Owner | undefined
   readonly step: Step | undefined
   /** Whether the node has been given it. */
   isSent: boolean
@@ -58,7 +59,8 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   queueMicrotask(servePoll)
   let abort = (): void => {}
   const outcome = await new Promise<Outcome>((resolve, reject) => {
-    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call: turn.call, lane, step, isSent: false, resolve }
+    const { call, owner } = turn
+    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call, owner, lane, step, isSent: false, resolve }
     addEffect(effect)
     abort = () => {
       dropEffect(effect.id)
@@ -117,6 +119,7 @@ export function settleEffect(id: number, result: Uint8Array): void {
   const effect = outbox.get(id)
   if (effect === undefined) return
   turn.call = dropEffect(id)
+  runAs(effect.owner)
   blame({ effect: id })
   const zero = result.indexOf(0)
   const outcome: Outcome = zero < 0 ? [textOf(result), new Uint8Array(0)] : [textOf(result.subarray(0, zero)), result.slice(zero + 1)]

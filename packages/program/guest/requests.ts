@@ -1,12 +1,12 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
-import { answer, countUnderWay, drain, type Held, Refusal, refuse, turn, waiting, whenDone } from './calls.js'
+import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
 import { log } from './console.js'
 import { dismissReader, readFeed } from './feeds.js'
 import { HOLD, host, RUN_JOBS } from './host.js'
-import { Received, Request, Response } from './http.js'
-import { callMethod, feedOf, objectNamed } from './objects.js'
+import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
+import { callMethod, feedToRead, objectNamed } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
 import { addTimer, dropTimer } from './timers.js'
 
@@ -30,14 +30,18 @@ export function serveRequest(ticket: number, head: string, body?: Uint8Array): v
   const kind = head[0]
   turn.call = kind === 'F' || kind === '!' ? undefined : held
   turn.cause = undefined
+  runAs(undefined)
   try {
     const list = listOf(head)
     if (kind === '!') return serveNode(held, list, body ?? new Uint8Array(0))
-    if (kind === 'F') return readFeed(held, feedOf(objectNamed(list[0]), list[1]), list[2])
-    held.method = kind === 'H' ? 'fetch' : String(list[1])
-    held.route = kind === 'H' ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
+    if (kind === 'F') return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
+    if (kind === 'N') return listObjects(held, list)
+    const isHttp = kind === 'H' || kind === 'O'
+    held.method = isHttp ? 'fetch' : String(list[1])
+    held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
     if (ticket < 0) admit(held)
     if (kind === 'H') serveHttp(held, list, body)
+    else if (kind === 'O') serveVisitor(held, list, body)
     else {
       const result = callMethod(objectNamed(list[0]), list[1], list.slice(2))
       whenDone(held, result, (value) => answer(held, kind === 'J' && value !== undefined ? `J${toJson(value)}` : writeValue(value)))
@@ -72,33 +76,12 @@ function answerInThisTurn(held: Held): void {
 
 function listOf(head: string): unknown[] {
   try {
-    const list = 'JPDFH!'.includes(head.charAt(0)) ? readValue(head) : undefined
+    const list = 'JPDFHNO!'.includes(head.charAt(0)) ? readValue(head) : undefined
     if (Array.isArray(list)) return list
   } catch {
     // It is refused below.
   }
   throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this workload is a class, and the request is no call; use client.program or `dwcp call`')
-}
-
-function serveHttp(held: Held, [name, method, url, pairs]: unknown[], body: Uint8Array | undefined): void {
-  const object = objectNamed(name)
-  const { fetch } = object
-  if (typeof fetch !== 'function') throw new Refusal('ERR_PROGRAM_NO_MEMBER', 'the program has no method fetch(request)', { what: 'fetch' })
-  const hasBody = method !== 'GET' && method !== 'HEAD'
-  const received = new Received(Array.isArray(pairs) ? pairs : [], (hasBody && body) || null)
-  const request = new Request(url, { method: String(method), body: received })
-  whenDone(held, Reflect.apply(fetch, object, [request]), (response) => {
-    if (!(response instanceof Response)) throw new TypeError('fetch(request) must return a Response')
-    const head = `H${JSON.stringify([response.status, response.statusText, Response.pairsOf(response), ''])}`
-    const bytes = Response.read(response)
-    if (bytes instanceof Uint8Array) answer(held, head, bytes)
-    else
-      whenDone(
-        held,
-        bytes.then((whole) => answer(held, head, whole)),
-        () => {},
-      )
-  })
 }
 
 function serveNode(held: Held, [what, number]: unknown[], body: Uint8Array): void {

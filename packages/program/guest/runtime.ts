@@ -5,8 +5,9 @@ import { checkStarted, turn } from './calls.js'
 import { console, log } from './console.js'
 import { FAIL, host, RANDOM, shared } from './host.js'
 import { fetch, Request, Response } from './http.js'
-import { addClasses, classes, objectNamed } from './objects.js'
+import { addClasses, classes, forget, objectNamed } from './objects.js'
 import { effects, numbering, program } from './outbox.js'
+import { followPromises } from './promise-owners.js'
 import { type Note, serveRequest } from './requests.js'
 import { rewind } from './rewind.js'
 import { schedule, schedules, unschedule } from './schedules.js'
@@ -82,6 +83,11 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
 
 Object.assign(shared, {
   api: { Feed, effects, program, schedule, schedules, unschedule, isUpgrading },
+  /** A bundle calls this only if it imports `forget`. */
+  importForget() {
+    followPromises()
+    return forget
+  },
   entry: (event: number, first: never, second: never, third: never) => void handlers[event]?.(first, second, third),
   /** The user's bundle ends in a call of this. */
   serve(exported: object): void {

@@ -1,8 +1,9 @@
 // Timers that name a method and hold only data, so that an upgrade can carry them. src/schedule.ts has what users see of them.
 import { readValue, writeValue } from '../src/messages/values.js'
 import type { ScheduledCall } from '../src/schedule.js'
-import { answer, checkStarted, type Held, refuse, turn, whenDone } from './calls.js'
+import { answer, checkStarted, forgotten, type Held, isGone, type Owner, refuse, turn, whenDone } from './calls.js'
 import { isObject } from './contents.js'
+import { nameOfObject, objects } from './objects.js'
 import { constructing } from './set-up.js'
 import { addTimer, dropTimer, type Timer } from './timers.js'
 
@@ -18,6 +19,8 @@ export interface Schedule {
   readonly isOfConstructor: boolean
   /** Whether the code has chosen the id. */
   readonly hasOwnId?: boolean
+  /** The named object with which it ends. Former versions did not note it. */
+  readonly objectName?: string | undefined
 }
 
 const OPTIONS = ['at', 'afterMs', 'everyMs', 'args', 'id']
@@ -29,8 +32,8 @@ const byTarget = new Map<unknown, Map<unknown, { readonly schedule: Schedule; re
 /** The methods that constructors have scheduled. After an upgrade a constructor does not schedule those again. */
 export const methodsOfConstructors: Set<string> = new Set()
 
-/** What they have scheduled, as {@link signatureOf} gives it. With it an upgrade tells what a new constructor adds or changes. */
-export const signaturesOfConstructors: Set<string> = new Set()
+/** How often they have scheduled what, by {@link signatureOf}. With it an upgrade tells what a new constructor adds or changes. */
+export const signaturesOfConstructors: Map<string, number> = new Map()
 
 /** A list in JSON, which begins with the id if the code has chosen one. */
 export function signatureOf({ args, everyMs, hasOwnId, id, method }: Schedule): string {
@@ -49,11 +52,15 @@ export function schedule(target: unknown, method: unknown, options: unknown): st
   if (!Array.isArray(args)) throw new TypeError('args must be a list')
   if (typeof id !== 'string' || id.length > MAX_ID_LENGTH) throw new TypeError(`id must be a string of at most ${MAX_ID_LENGTH} characters`)
   const isOfConstructor = constructing.depth > 0
-  const entry = { target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor, hasOwnId: id === given['id'] }
+  const { owner } = turn
+  const ownName = owner?.object === undefined || owner.object === target ? undefined : nameOfObject(target)
+  const [objectName, hasOwnId] = [ownName ?? owner?.name, id === given['id']]
+  const entry = { target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor, hasOwnId, objectName }
+  if (forgotten.has(target) || (ownName === undefined && isGone(owner))) return id
   setSchedule(entry)
   if (isOfConstructor) {
     methodsOfConstructors.add(method)
-    signaturesOfConstructors.add(signatureOf(entry))
+    countSignature(entry, 1)
   }
   return id
 }
@@ -81,7 +88,10 @@ export function unschedule(target: unknown, id: unknown): boolean {
 export function setSchedule(entry: Schedule): void {
   const { target, id, dueMs, everyMs } = entry
   unschedule(target, id)
+  const of = ownerOf(entry)
   const forget = (): void => {
+    // A signature may have the object's name, and a deleted object must leave nothing.
+    if (entry.isOfConstructor && isGone(of)) countSignature(entry, -1)
     byTarget.get(target)?.delete(id)
     if (byTarget.get(target)?.size === 0) byTarget.delete(target)
   }
@@ -89,8 +99,22 @@ export function setSchedule(entry: Schedule): void {
     if (everyMs === undefined) forget()
     carryOut(entry)
   }
-  const timer = addTimer(run, { owner: 'schedule', dueMs, everyMs, onDropped: forget })
+  const timer = addTimer(run, { owner: 'schedule', of, dueMs, everyMs, onDropped: forget })
   byTarget.set(target, (byTarget.get(target) ?? new Map()).set(id, { schedule: entry, timer }))
+}
+
+function ownerOf({ target, objectName: name = nameOfObject(target) }: Schedule): Owner | undefined {
+  if (name === undefined) return undefined
+  const object = objects.get(name)
+  // An object is not listed while its constructor runs.
+  return object === undefined ? turn.owner : { name, object, call: undefined }
+}
+
+function countSignature(entry: Schedule, change: number): void {
+  const signature = signatureOf(entry)
+  const count = (signaturesOfConstructors.get(signature) ?? 0) + change
+  if (count > 0) signaturesOfConstructors.set(signature, count)
+  else signaturesOfConstructors.delete(signature)
 }
 
 export function allSchedules(): Schedule[] {
@@ -105,6 +129,10 @@ export function hasMethod(target: object, method: string): boolean {
 function carryOut({ target, method, args }: Schedule): void {
   const held: Held = { ticket: undefined, method, route: '', isAnswered: false }
   turn.call = held
+  if (turn.owner?.object !== undefined) {
+    held.object = turn.owner.object
+    turn.owner = { ...turn.owner, call: held }
+  }
   try {
     whenDone(held, Reflect.apply(Reflect.get(target, method), target, Object(readValue(args))), () => answer(held, 'J'))
   } catch (thrown) {

@@ -1,5 +1,5 @@
 import TinyQueue from 'tinyqueue'
-import { blame, checkStarted, drain, type Held, turn, waiting } from './calls.js'
+import { afterAnswer, blame, checkStarted, drain, type Held, isGone, type Owner, runAs, turn, waiting } from './calls.js'
 import { host, WAKE } from './host.js'
 import { beginStep, constructing, resumeStep, type Step } from './set-up.js'
 
@@ -7,6 +7,8 @@ export interface Timer {
   readonly id: number
   /** What has set the timer. An upgrade ends the timers of `code`, runs the `constructor` again, and carries a `schedule`. */
   readonly owner: 'code' | 'constructor' | 'schedule' | 'runtime'
+  /** The named object with which it ends. */
+  readonly of: Owner | undefined
   readonly everyMs: number | undefined
   readonly call: Held | undefined
   readonly step: Step | undefined
@@ -23,6 +25,7 @@ const PAUSE_MS = 250
 
 const earlier = (one: Timer, other: Timer): number => one.atMs - other.atMs || one.id - other.id
 const byId = new Map<number, Timer>()
+const byObject = new Map<string, Set<Timer>>()
 /** Has cleared timers too, until they come first or are the majority. */
 let queue = new TinyQueue<Timer>([], earlier)
 let lastId = 0
@@ -40,22 +43,42 @@ export function setInterval(run: unknown, delayMs?: unknown, ...values: unknown[
 /** Sets a timer. The clock stands still in a slice, so a timer never fires in the slice that set it. */
 export function addTimer(
   run: () => void,
-  { owner, dueMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
+  { owner, of, dueMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
 ): Timer {
   // An id that an upgrade has carried in a field must not be that of a new timer.
   lastId ||= Math.floor((1 + Math.random()) * 2 ** 48)
-  const timer = { id: ++lastId, owner, everyMs, call, step, onDropped, dueMs, atMs: Math.max(dueMs, Date.now() + 1), run }
+  const timer = { id: ++lastId, owner, of, everyMs, call, step, onDropped, dueMs, atMs: Math.max(dueMs, Date.now() + 1), run }
   byId.set(timer.id, timer)
+  if (of !== undefined) byObject.set(of.name, (byObject.get(of.name) ?? new Set<Timer>()).add(timer))
   queue.push(timer)
   rewind()
+  if (isGone(of)) endWithCall(timer)
   return timer
+}
+
+/** Ends the timers and schedules of a deleted object of this name. */
+export function endTimersOf(name: string): void {
+  for (const timer of byObject.get(name) ?? []) if (isGone(timer.of)) endWithCall(timer)
+}
+
+/** The call that has deleted its object goes on, and may wait for a timer. */
+function endWithCall({ id, of }: Timer): void {
+  if (of?.call?.isAnswered === false) afterAnswer(of.call, () => void dropTimer(id))
+  else dropTimer(id)
+}
+
+function unlist(timer: Timer): void {
+  byId.delete(timer.id)
+  if (timer.of === undefined) return
+  const ofObject = byObject.get(timer.of.name)
+  if (ofObject?.delete(timer) && ofObject.size === 0) byObject.delete(timer.of.name)
 }
 
 /** Returns the call that began the timer. */
 export function dropTimer(id: unknown): Held | undefined {
   const timer = byId.get(Number(id))
   if (timer === undefined) return undefined
-  byId.delete(timer.id)
+  unlist(timer)
   timer.run = undefined
   timer.onDropped?.()
   if (queue.length > 2 * byId.size + 32) queue = new TinyQueue([...byId.values()], earlier)
@@ -71,10 +94,11 @@ export function fireTimer(): void {
   if (waits) timer.atMs = Date.now() + PAUSE_MS
   else if (timer.everyMs !== undefined) timer.atMs = timer.dueMs = nextAfter(timer, timer.everyMs)
   if (waits || timer.everyMs !== undefined) queue.push(timer)
-  else byId.delete(timer.id)
+  else unlist(timer)
   rewind()
   if (waits) return
   turn.call = timer.call
+  runAs(timer.of)
   blame({ timer: timer.id })
   if (timer.run !== undefined) resumeStep(timer.step, timer.run)
 }
@@ -98,6 +122,7 @@ function add(run: unknown, delay: unknown, values: unknown[], repeats: boolean):
   const delayMs = Math.max(1, Math.ceil(Number(delay)) || 0)
   return addTimer(() => run(...values), {
     owner: constructing.depth > 0 ? 'constructor' : 'code',
+    of: turn.owner,
     dueMs: Date.now() + delayMs,
     everyMs: repeats ? delayMs : undefined,
     call: turn.call,

@@ -28,7 +28,7 @@ const MAX_EVENT_LENGTH = 256 << 10
 export class Feed<Event = unknown> {
   /** How many of the last events the feed keeps. */
   readonly keep: number
-  /** The number that the next event gets. The first has 0, unless the workload was reverted. */
+  /** The number that the next event gets. The first has 0, unless the workload was reverted or has deleted an object. */
   next = 0
   /** It has no event before this one, even if `keep` has room for it. Feeds of former versions lack it. @internal */
   declare first?: number
@@ -40,6 +40,12 @@ export class Feed<Event = unknown> {
 
   /** The lowest position that is not used up. A revert raises it. @internal */
   static firstPosition = 0
+
+  /** Where a new feed begins. Deleting an object raises it, so that the next one of that name repeats no position. @internal */
+  static start = 0
+
+  /** The highest `next` that any feed has had. @internal */
+  static highest = 0
 
   /** Moves the events of a feed above the positions that are used up. @internal */
   static renumber(feed: Feed<never>): void {
@@ -53,6 +59,7 @@ export class Feed<Event = unknown> {
   constructor({ keep = 1000 }: FeedOptions = {}) {
     if (!Number.isSafeInteger(keep) || keep < 1) throw new RangeError(`keep is ${keep}; it must be a whole number of at least 1`)
     this.keep = keep
+    if (Feed.start > 0) this.first = this.next = Feed.start
     Feed.renumber(this)
   }
 
@@ -66,6 +73,7 @@ export class Feed<Event = unknown> {
     if (text.length > MAX_EVENT_LENGTH) throw new RangeError(`the event takes ${text.length} characters; ${MAX_EVENT_LENGTH} are allowed`)
     Feed.renumber(this)
     this.texts[this.next++ % this.keep] = text
+    if (this.next > Feed.highest) Feed.highest = this.next
     Feed.onPush?.(this)
   }
 }

@@ -1,5 +1,6 @@
 export { type BuildOptions, buildProgram, isProgramSource } from './builder/build-program.js'
 export { Feed, type FeedOptions } from './feed.js'
+export { forget } from './forget.js'
 export type { ProgramErrorCode } from './messages/failure.js'
 export { ProgramError } from './messages/program-error.js'
 export { effects, type Feeds, type Methods, program, type RemoteFunctions } from './remote.js'

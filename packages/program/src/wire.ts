@@ -20,5 +20,6 @@ export {
   type HttpRequest,
   type HttpResponse,
 } from './messages/frames.js'
+export { encodeNamesRead, type NamesRead } from './messages/object-names.js'
 export { ProgramError } from './messages/program-error.js'
 export { MAX_MESSAGE_BYTES, toJson } from './messages/values.js'

@@ -11,6 +11,7 @@ export interface GatewayFlags {
   readonly http?: Address
   readonly serve?: string
   readonly feed?: readonly string[]
+  readonly objects?: string
   readonly api?: Address
   readonly apiRate?: number
   readonly oidcIssuer?: string
@@ -31,6 +32,7 @@ export interface Gateways {
 const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof GatewayFlags)[]>>> = {
   serve: ['http'],
   feed: ['http'],
+  objects: ['http'],
   apiRate: ['api'],
   oidcIssuer: ['api'],
   oidcAudience: ['oidcIssuer'],
@@ -46,6 +48,7 @@ export function addGatewayFlags(command: Command): Command {
     .parsed('--http <[host:]port>', 'serve the fetch method of a class here; a port alone is on 127.0.0.1', parsePort)
     .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
     .repeated('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
+    .option('--objects <method>', 'let --http serve named objects at /objects/<name>, to the visitors that this method lets in')
     .parsed('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', parsePort)
     .parsed('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', wholeNumber(1, 999_999_999))
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
@@ -72,7 +75,7 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
     issuer === undefined ? undefined : { issuer, audience: audience ?? '', ...withoutUndefined({ rolesClaim: flags.oidcRolesClaim }) }
   const both = { tls, hosts: flags.httpHost }
   return withoutUndefined({
-    http: http && { listen: http, workload: workload ?? '', ...withoutUndefined({ ...both, feeds: flags.feed }) },
+    http: http && { listen: http, workload: workload ?? '', ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects }) },
     api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
   })
 }

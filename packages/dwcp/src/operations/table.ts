@@ -1,6 +1,7 @@
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
+import { OBJECT_OPERATIONS } from './object-operations.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS, STOP_OPERATIONS } from './off-operations.js'
 import type { Operation } from './operation.js'
 import { ORDER_OPERATIONS } from './order-operations.js'
@@ -18,6 +19,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...WORKLOAD_OPERATIONS,
     ...OWNER_OPERATIONS,
     ...UPGRADE_OPERATIONS,
+    ...OBJECT_OPERATIONS,
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,

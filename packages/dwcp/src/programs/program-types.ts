@@ -36,6 +36,11 @@ export interface ProgramRequest {
   readonly url: string
   readonly headers: [string, string][]
   readonly body?: Uint8Array | undefined
+  /**
+   * Makes it the request of a stranger, whom the method `check` must let in first. A new object that refuses is not kept. With `feed`,
+   * `fetch` is not called, and the status 100 says that the visitor may read that feed `from` a position on.
+   */
+  readonly visit?: { readonly check: string; readonly feed?: string | undefined; readonly from?: number | undefined } | undefined
 }
 
 /** The response of the method `fetch` of a class. */

@@ -28,6 +28,8 @@ export interface ApiOperations {
   'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
   /** Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost. */
   'revert': { args: { workload: string; epoch?: number; dryRun?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them. */
+  'objects': { args: { workload: string; prefix?: string; after?: string; limit?: number }; result: { objects: ReadonlyArray<{ name: string; shard: string }>; count: number; next?: string } }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
   /** Lets a virtual machine go on that is paused or asleep. */

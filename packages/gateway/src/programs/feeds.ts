@@ -117,11 +117,11 @@ export class Feeds {
 const eventOf = ({ position, event }: FeedEntry): Buffer => Buffer.from(`id: ${position}\ndata: ${toJson(event)}\n\n`)
 
 /** A browser that reconnects keeps its URL, so the header counts first. */
-function startOf({ headers, url = '' }: IncomingMessage): number | 'oldest' | 'next' {
+export function startOf({ headers, url = '' }: IncomingMessage): number | 'oldest' | 'next' {
   const last = String(headers['last-event-id'] ?? '')
   const from = new URLSearchParams(url.split('?')[1]).get('from') ?? 'oldest'
-  if (/^(-1|\d{1,15})$/.test(last)) return Number(last) + 1
-  if (last === '' && /^\d{1,15}$/.test(from)) return Number(from)
+  if (/^(-1|\d{1,16})$/.test(last)) return Number(last) + 1
+  if (last === '' && /^\d{1,16}$/.test(from)) return Number(from)
   if (last === '' && (from === 'oldest' || from === 'next')) return from
   throw gatewayError('ERR_GATEWAY_REQUEST', 'Last-Event-ID must be the id of an event, and "from" one of oldest, next or a position')
 }

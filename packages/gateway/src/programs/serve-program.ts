@@ -8,11 +8,19 @@ import { sendOn } from '../http/send-on.js'
 import { type Gateway, type GatewayOptions, openServer } from '../http/server.js'
 import { TenantGate } from '../http/tenant-gate.js'
 import { Feeds } from './feeds.js'
+import { ObjectRoutes } from './object-routes.js'
 
 /** The options of a program's own port. */
 export interface ProgramGatewayOptions extends GatewayOptions {
   /** The feeds that everyone who reaches the port may read, at `/feeds/<name>`. @defaultValue none */
   readonly feeds?: readonly string[]
+  /**
+   * The method that lets visitors in to named objects. With it, `/objects/<name>/…` reaches `fetch` of that object, and
+   * `/objects/<name>/feeds/<feed>` one of its `feeds`. The method gets the request, and returns `true` to let it in.
+   *
+   * @defaultValue every URL reaches the main object
+   */
+  readonly objects?: string
 }
 
 /** These describe one connection, and do not pass a proxy (RFC 9110, 7.6.1). */
@@ -33,7 +41,7 @@ export async function serveProgram(
   checkObject('client', client)
   checkObject('client.programs', client.programs, 'fetch')
   checkString('workload', workload)
-  checkFields('options', options, {}, { feeds: listOf(checkString) })
+  checkFields('options', options, {}, { feeds: listOf(checkString), objects: checkString })
   const { programs, rules } = client
   const prefix = workload.slice(0, Math.max(0, workload.indexOf('/')))
   const target = { workload }
@@ -42,6 +50,8 @@ export async function serveProgram(
   return openServer(options, (parts) => {
     const feeds = new Feeds(programs, parts)
     const tenants = rules && new TenantGate({ rules }, parts.clock)
+    const { objects: check } = options
+    const objects = check === undefined ? undefined : new ObjectRoutes(programs, { workload, check, feedsByPath, logger: parts.logger })
     let hasWarnedOfObject = false
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -55,7 +65,7 @@ export async function serveProgram(
           hasWarnedOfObject = true
           parts.logger.warn(
             { workload, feed },
-            `a reader of ${feed} has asked for ?object=, but this port serves only the main object's feeds`,
+            `a reader of ${feed} has asked for ?object=, but /feeds/ serves only the main object's feeds`,
           )
         }
         return await feeds.stream(request, response, { target, feed })
@@ -67,7 +77,10 @@ export async function serveProgram(
       }
       const body = await readBody(request, MAX_CALL_BYTES)
       const sent = { method, url: `${scheme}://${host}${url}`, headers, body }
-      const given = await programs.fetch(target, sent, { traceparent: traceOf(request) })
+      const [route, traced] = [objects?.find(request), { traceparent: traceOf(request) }]
+      const given = await (route === undefined ? programs.fetch(target, sent, traced) : objects?.visit(route, sent, traced))
+      if (given === undefined)
+        return await feeds.stream(request, response, { target: { workload, object: route?.object }, feed: route?.feed ?? '' })
       const head: string[] = []
       for (const [name, value] of given.headers) if (!HOP_BY_HOP.has(name) && name !== 'content-length') head.push(name, value)
       if (given.status !== 204 && given.status !== 304 && (method !== 'HEAD' || given.body.length > 0))

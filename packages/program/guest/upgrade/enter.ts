@@ -1,4 +1,5 @@
 import type { UpgradeReport } from '@dwcp/interface'
+import { runAs } from '../calls.js'
 import { log } from '../console.js'
 import { areAlike, contentsOf } from '../contents.js'
 import { ANSWER, host, NEXT_PART } from '../host.js'
@@ -26,7 +27,7 @@ import { hasLost, lose, refuseLost, UseOfLost } from './lost.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
-import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takeSchedules } from './work.js'
+import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takePositions, takeSchedules } from './work.js'
 
 /** What the former program's `leave` wrote, as objects of this one. */
 interface State {
@@ -58,6 +59,7 @@ export function enter(): void {
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
   const { formers, schedules, timerFields, hasChanged } = readState(header, tokens)
   takeSchedules(schedules, header)
+  takePositions(header)
   try {
     for (const finish of whenFilled.splice(0)) finish()
     for (const [name, former] of formers) takeOver(objectNamed(name), former)
@@ -149,6 +151,8 @@ function readState(header: Header, tokens: any[]): State {
     if (takesOver) formers.set(name, former)
     add(former, plan, object)
   }
+  // Nothing says to which object the instances belong that are constructed from here on.
+  runAs(undefined)
   const schedules: readonly Schedule[] = header.hasSchedules ? Object(read()) : []
   const timerFields: [Fields, Key][] = []
   for (let index = 0; index < nodes.length; index++) {

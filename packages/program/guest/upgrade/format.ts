@@ -48,6 +48,8 @@ export interface ShapeDetails {
 export interface Work {
   /** The lowest position that a feed may use, which a revert has raised. */
   readonly firstPosition?: number
+  /** Where new feeds begin, and the highest position of any feed. */
+  readonly positions?: { readonly start: number; readonly highest: number }
   readonly timerIds: readonly number[]
   /** Without those that a constructor has set. */
   readonly timers: readonly UpgradeWork[]

@@ -1,6 +1,6 @@
 import { Feed } from '../../src/feed.js'
 import { ANSWER, CLASS_OF, host } from '../host.js'
-import { classes, type Fields, objects } from '../objects.js'
+import { classes, endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
 import { allSchedules } from '../schedules.js'
 import {
@@ -179,6 +179,7 @@ export function leave(): void {
     return family.last
   }
 
+  endTrials()
   const { incarnation, lastId } = numbering
   const [work, schedules] = [describeWork(), allSchedules()]
   const version = schedules.length + work.calls.length + work.effects.length > 0 ? VERSION : 1

@@ -35,9 +35,10 @@ export function describeWork(): Work {
       return { id, fields, body: toBase64(body), lane, isSent, method: methodOf(call) }
     }),
     methodsOfConstructors: [...methodsOfConstructors],
-    signaturesOfConstructors: [...signaturesOfConstructors],
+    signaturesOfConstructors: [...signaturesOfConstructors.keys()],
     fieldsOfSetUp: fieldsOfSetUp(),
     firstPosition: Feed.firstPosition,
+    positions: { start: Feed.start, highest: Feed.highest },
   }
 }
 
@@ -111,6 +112,12 @@ export function checkSetUp({ work }: Header, hasChanged: () => boolean): void {
   if (written === undefined && noted.added.size + noted.transient.size === 0 && hasChanged())
     throw new Error(`the constructor begins an effect, whose result could overwrite ${[...noted.kept].slice(0, 20).join(', ')}; ${remedy}`)
   noted.warnings.add(`the constructor has begun its effects again, with new idempotency keys; isUpgrading() lets it leave them out`)
+}
+
+/** It comes after the constructors, whose feeds are replaced by the carried ones. */
+export function takePositions({ work }: Header): void {
+  Feed.start = work?.positions?.start ?? 0
+  Feed.highest = Math.max(Feed.highest, work?.positions?.highest ?? 0)
 }
 
 /** Fails the calls that still waited, and says what has ended. */

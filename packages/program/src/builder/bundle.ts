@@ -67,7 +67,10 @@ const runtime: Plugin = {
     // The runtime has these already, so they resolve wherever the user's file lies.
     build.onResolve({ filter: /^(@dwcp\/(core\/)?|dwcp\/)program$/ }, () => ({ path: 'program', namespace: 'dwcp' }))
     build.onLoad({ filter: /./, namespace: 'dwcp' }, () => ({
-      contents: 'export const { Feed, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
+      contents: [
+        'export const { Feed, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
+        'export const forget = /* @__PURE__ */ $dwcp.importForget()',
+      ].join('\n'),
     }))
   },
 }

@@ -90,9 +90,22 @@ export function decodeFeedEvents(answer: Uint8Array): FeedEvents {
   })
 }
 
-/** The request that calls the method `fetch` of an object. @public */
-export function encodeHttpRequest(request: HttpRequest & { readonly object?: string | undefined }): Uint8Array {
-  return frame(`H${JSON.stringify([request.object ?? '', request.method, request.url, request.headers])}`, request.body)
+/**
+ * The request that calls the method `fetch` of an object. With `visit`, the method `check` must let it in first. If that names a `feed`,
+ * the answer to a visitor who may read it is the status 100.
+ *
+ * @public
+ */
+export function encodeHttpRequest(
+  request: HttpRequest & {
+    readonly object?: string | undefined
+    readonly visit?: { readonly check: string; readonly feed?: string | undefined; readonly from?: number | undefined } | undefined
+  },
+): Uint8Array {
+  const { object = '', method, url, headers, body, visit } = request
+  // Older programs would ignore a further item and let everybody in, so a visit has a letter of its own.
+  const list = [object, method, url, headers]
+  return frame(visit === undefined ? `H${JSON.stringify(list)}` : `O${JSON.stringify([...list, visit])}`, body)
 }
 
 /** The response that `fetch` returned. @public @throws {@link ProgramError} if the answer is an error. */

@@ -1,0 +1,68 @@
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { decodeResult, encodeNamesRead, type NamesRead } from '@dwcp/program/wire'
+import * as v from 'valibot'
+import { isLaterShard, shardName } from '../programs/shards.js'
+import { callAsTenant } from '../rulebook.js'
+import { countIn, UNKNOWN_COUNT, withCount } from '../workloads/shard-count.js'
+import { type OperationContext, type Operations, operation } from './operation.js'
+import { Count, Text } from './schemas.js'
+
+const MAX_NAMES = 10_000
+const NamePart = v.pipe(v.string(), v.maxLength(1024))
+const Names = v.object({ names: v.array(v.string()), count: Count })
+
+/** Lists the objects of a class. Any node asks the shards as a client would, so their owners need not know the operation. */
+export const OBJECT_OPERATIONS: Operations = {
+  objects: operation({
+    summary:
+      'Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them.',
+    right: 'request',
+    role: 'caller',
+    tenants: 'confined',
+    args: v.object({
+      workload: Text,
+      prefix: v.optional(NamePart, ''),
+      after: v.optional(NamePart, ''),
+      limit: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_NAMES)), 1000),
+    }),
+    result: v.object({ objects: v.array(v.object({ name: v.string(), shard: Text })), count: Count, next: v.optional(v.string()) }),
+    handle: ({ workload, ...read }, context) =>
+      callAsTenant(context.role && context.tenant, workload, async () => {
+        const pages = await Promise.all((await shardsOf(workload, context)).map((shard) => pageOf(shard, read, context)))
+        // A shard that has left names out may have some that sort before those of the others.
+        const [end] = pages.flatMap(({ names, count }) => (names.length < count ? names.slice(-1) : [])).toSorted()
+        const objects = pages
+          .flatMap(({ names, shard }) => names.filter((name) => end === undefined || name <= end).map((name) => ({ name, shard })))
+          .toSorted((one, other) => (one.name < other.name ? -1 : 1))
+          .slice(0, read.limit)
+        const count = pages.reduce((sum, page) => sum + page.count, 0)
+        return { objects, count, ...(objects.length < count && { next: objects.at(-1)?.name }) }
+      }),
+  }),
+}
+
+async function ask(workload: WorkloadId, payload: Uint8Array, { node, signal, tenant }: OperationContext): Promise<Uint8Array> {
+  return (await node.request(workload, payload, { signal, tenant })).payload
+}
+
+async function shardsOf(workload: WorkloadId, context: OperationContext): Promise<readonly WorkloadId[]> {
+  const count = countIn(await ask(workload, withCount(UNKNOWN_COUNT), context))
+  if (!count) throw unsupported(workload, 'was not built from a class, so it has no objects')
+  return isLaterShard(workload) ? [workload] : Array.from({ length: count }, (_, index) => shardName(workload, index))
+}
+
+async function pageOf(
+  shard: WorkloadId,
+  read: NamesRead,
+  context: OperationContext,
+): Promise<{ readonly shard: WorkloadId; readonly names: readonly string[]; readonly count: number }> {
+  try {
+    return { shard, ...v.parse(Names, decodeResult(await ask(shard, encodeNamesRead(read), context))) }
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_PROGRAM_BAD_REQUEST')) throw error
+    throw unsupported(shard, 'was built by an older DWCP and cannot list its objects: upgrade it to a new build of its class')
+  }
+}
+
+const unsupported = (workload: WorkloadId, why: string): DwcpError =>
+  new DwcpError('ERR_CORE_UNSUPPORTED', `${workload} ${why}`, { details: { workload } })

@@ -1,0 +1,81 @@
+import type { IncomingMessage } from 'node:http'
+import type { ProgramCalls, ProgramRequest, ProgramResponse, WorkloadRequestOptions } from '@dwcp/core'
+import { isDwcpError, type Logger } from '@dwcp/interface'
+import { gatewayError } from '../errors.js'
+import { startOf } from './feeds.js'
+
+/** What a URL below `/objects/` names. */
+export interface ObjectRoute {
+  readonly object: string
+  readonly feed: string | undefined
+  /** The position of the first event that a reader of that feed wants, if it has named one. */
+  readonly from: number | undefined
+}
+
+const ROUTE = /^\/objects\/([^/]+)(.*)$/
+const MAX_NAME_LENGTH = 1024
+/** The status with which a class lets a reader go on to a feed. No `Response` can have it. */
+const CONTINUE = 100
+
+/** The routes below `/objects/`. Each request passes the class's own check first. */
+export class ObjectRoutes {
+  readonly #programs: ProgramCalls
+  readonly #options
+  #hasWarned = false
+
+  constructor(
+    programs: ProgramCalls,
+    options: {
+      readonly workload: string
+      readonly check: string
+      readonly feedsByPath: ReadonlyMap<string, string>
+      readonly logger: Logger
+    },
+  ) {
+    this.#programs = programs
+    this.#options = options
+  }
+
+  /** Gives nothing for any other URL. @throws `ERR_GATEWAY_REQUEST` */
+  find(request: IncomingMessage): ObjectRoute | undefined {
+    // The class sees the URL without its dot segments, and must find the same name in it.
+    const [, name, rest = ''] = ROUTE.exec(new URL(`http://host${request.url}`).pathname) ?? []
+    if (name === undefined) return undefined
+    const feed = request.method === 'GET' ? this.#options.feedsByPath.get(rest) : undefined
+    const start = feed === undefined ? undefined : startOf(request)
+    return { object: decodeName(name), feed, from: typeof start === 'number' ? start : undefined }
+  }
+
+  /** Gives the response of the check or of `fetch`, or nothing if the visitor may read the feed. */
+  async visit(
+    { object, ...wanted }: ObjectRoute,
+    request: ProgramRequest,
+    options: WorkloadRequestOptions,
+  ): Promise<ProgramResponse | undefined> {
+    const { workload, check, logger } = this.#options
+    try {
+      const response = await this.#programs.fetch({ workload, object }, { ...request, visit: { check, ...wanted } }, options)
+      return response.status === CONTINUE ? undefined : response
+    } catch (error) {
+      const lacksCheck = isDwcpError(error, 'ERR_PROGRAM_NO_MEMBER') && error.details['what'] === 'method'
+      const isOlder = isDwcpError(error, 'ERR_PROGRAM_BAD_REQUEST') && error.details['isFull'] !== true
+      if (!this.#hasWarned && (lacksCheck || isOlder)) {
+        this.#hasWarned = true
+        const why = lacksCheck ? error.message : 'it was built by an older DWCP, so upgrade it to a new build of its class'
+        logger.warn({ workload, check }, `no visitor can reach an object of ${workload}: ${why}`)
+      }
+      throw error
+    }
+  }
+}
+
+function decodeName(part: string): string {
+  let name: string
+  try {
+    name = decodeURIComponent(part)
+  } catch {
+    throw gatewayError('ERR_GATEWAY_REQUEST', 'the name of the object has a % that begins no character of UTF-8')
+  }
+  if (name.length <= MAX_NAME_LENGTH) return name
+  throw gatewayError('ERR_GATEWAY_REQUEST', `the name of an object has at most ${MAX_NAME_LENGTH} characters`)
+}

@@ -3,6 +3,7 @@ import { Command } from './command.js'
 import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
+import { addDevCommand } from './dev/dev-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
 import { addFlagsCommand } from './flags/flags-command.js'
@@ -50,6 +51,8 @@ export function createProgram(version: string): Command {
     .helpCommand('help [command]', 'list the options of a command')
   addDemoCommand(program)
   addDoctorCommand(program)
+  program.commandsGroup('Write an application:')
+  addDevCommand(program)
   program.commandsGroup('Run workloads:')
   addNodeCommands(program)
   addStartCommands(program)

@@ -146,7 +146,12 @@ export function nodeFlags(command: Command): Command {
     .addOption(new Option('--attached', 'end when standard input ends').hideHelp())
 }
 
-export async function startForeground(flags: NodeFlags, preferredPort: number, program?: ForegroundOptions['program']): Promise<void> {
+export async function startForeground(
+  flags: NodeFlags,
+  preferredPort: number,
+  program?: ForegroundOptions['program'],
+  attend?: ForegroundOptions['attend'],
+): Promise<void> {
   const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, restrict: rights } = flags
   const cluster = flags.group === undefined ? flags.cluster : undefined
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
@@ -178,7 +183,7 @@ export async function startForeground(flags: NodeFlags, preferredPort: number, p
     signal: AbortSignal.any([signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),
-    ...withoutUndefined({ group: await groupOf(flags, security), program }),
+    ...withoutUndefined({ group: await groupOf(flags, security), program, attend }),
   })
 }
 

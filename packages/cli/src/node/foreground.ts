@@ -11,7 +11,7 @@ import { type SecurityFlags } from '../security-flags.js'
 import { noteSecurity } from './client-security.js'
 import { showDrain } from './drain-command.js'
 import { logChanges, watchGroup } from './log-changes.js'
-import { createNodeLog, type LogLevel, stamped } from './node-log.js'
+import { createNodeLog, type LogLevel, type NodeLog, stamped } from './node-log.js'
 import { loadServices, type ServiceOptions, serveHttp } from './node-services.js'
 
 interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
@@ -36,6 +36,8 @@ export interface ForegroundOptions extends ServiceOptions {
   readonly invitation?: OpenInvitation
   readonly enroll?: OpenInvitation['enroll']
   readonly program?: Program
+  /** Starts a workload in the place of `program`, and looks after it until the result is disposed of. */
+  readonly attend?: (node: DwcpNode, log: NodeLog, signal: AbortSignal) => Promise<AsyncDisposable>
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number
   readonly output: Output
@@ -82,6 +84,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     })
     if (started?.isNew === false && started.owner !== node.id) log.logger.info({}, `${started.id} exists already, on ${started.owner}`)
   }
+  await using _attended = await options.attend?.(node, log, signal)
   await using _http = await serveHttp(node, options, log)
   if (!signal.aborted) await once(signal, 'abort')
   await following

@@ -10,8 +10,8 @@ export type LogLevel = (typeof LOG_LEVELS)[number]
 export interface NodeLog {
   /** For the node's components. A warning or an error that is repeated is printed once a minute. */
   readonly logger: Logger
-  /** Prints an event, unless its text is the same as that of the last one about `topic`. */
-  readonly tell: (topic: string, level: LogLevel, text: string, record: object) => void
+  /** Prints an event, unless its text is the same as that of the last one about `topic`. A person also gets the lines of `details`. */
+  readonly tell: (topic: string, level: LogLevel, text: string, record: object, details?: readonly string[]) => void
   /** Prints what was held back so far, and from now on each line at once. */
   readonly open: () => void
 }
@@ -43,11 +43,12 @@ export function createNodeLog(output: Output, lowest: LogLevel, jsonLog?: Logger
   const paint = { debug: dim, info: String, warn: yellow, error: red }
   const isShown = (level: LogLevel): boolean => LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(lowest)
   let held: (() => void)[] | undefined = []
-  const print = (level: LogLevel, text: string, record: object): void => {
+  const print = (level: LogLevel, text: string, record: object, details: readonly string[] = []): void => {
     const time = new Date().toISOString()
     const write = (): void => {
       if (jsonLog !== undefined) return jsonLog[level]({ ...record }, text)
       output.tell(`${dim(time)} ${paint[level](`${level.padEnd(5)}  ${text}`)}`, { ...record, time, level })
+      output.lines(details)
     }
     if (held === undefined) write()
     else if (held.length < MAX_REMEMBERED) held.push(write)
@@ -78,10 +79,10 @@ export function createNodeLog(output: Output, lowest: LogLevel, jsonLog?: Logger
   const told = new Map<string, string>()
   return {
     logger: { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') },
-    tell(topic, level, text, record) {
+    tell(topic, level, text, record, details) {
       if (told.get(topic) === text) return
       remember(told, topic, text)
-      if (isShown(level)) print(level, text, record)
+      if (isShown(level)) print(level, text, record, details)
     },
     open() {
       for (const write of held ?? []) write()

@@ -10,7 +10,8 @@ export function fleetOrders(operations: NodeOperations, user?: string): Pick<Nod
   async function order(name: string, workload: WorkloadId, options: FleetOrderOptions, args?: object): Promise<unknown> {
     checkString('workload', workload)
     checkObject('options', options)
-    return operations.call(name, { ...options, ...args, workload }, { signal: options.signal, user })
+    const { signal, ...given } = options
+    return operations.call(name, { ...given, ...args, workload }, { signal, user })
   }
   return {
     migrate: (workload, to, options = {}) => order('fleet-migrate', workload, options, { to }),

@@ -13,7 +13,15 @@ const NEEDS_BUILD = /^(?![a-z][a-z\d+.-]*:|\/).*\.(m?ts|[jt]sx)$/i
 
 /** Tells `onFile` of each file before the bundler reads it. It must be the first plugin. */
 export function reporting(onFile: (path: string) => void): Plugin {
-  return { name: 'reporting', setup: (build) => build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => void onFile(path)) }
+  return {
+    name: 'reporting',
+    setup(build) {
+      build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
+        onFile(path)
+        return undefined
+      })
+    },
+  }
 }
 
 /**

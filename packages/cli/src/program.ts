@@ -27,6 +27,8 @@ import { addStartCommands } from './node/start-commands.js'
 import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
+import { addEnvCommands } from './settings/env-commands.js'
+import { addLogsCommand } from './settings/logs-command.js'
 import { addAuditCommand } from './specs/audit-command.js'
 import { addBackupCommand } from './specs/backup-command.js'
 import { addPeerCommand } from './specs/peer-command.js'
@@ -60,6 +62,8 @@ export function createProgram(version: string): Command {
   addObjectsCommand(program)
   addOrderCommands(program)
   addRevertCommand(program)
+  addEnvCommands(program)
+  addLogsCommand(program)
   program.commandsGroup('Operate virtual machines:')
   addStopCommands(program)
   addGuestCommands(program)

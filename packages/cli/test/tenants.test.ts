@@ -128,6 +128,20 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'kv.delete': ({ name, tenant }) => [{ key: name }, { prefix: tenant }, { prefix: '' }],
   'kv.changes': ({ name }) => [{ key: name }, { prefix: '', from: 1 }],
   objects: ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
+  'env.set': ({ name }) => [
+    { workload: name, settings: { A: '1' } },
+    { workload: name, settings: {}, replace: true, dryRun: true },
+  ],
+  'env.list': ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
+  'secret.set': ({ name }) => [
+    { workload: name, secrets: { A: '1' } },
+    { workload: name, secrets: { A: '1' }, dryRun: true },
+  ],
+  'secret.delete': ({ name }) => [
+    { workload: name, names: ['A'] },
+    { workload: name, names: ['A'], dryRun: true },
+  ],
+  'logs.read': ({ name }) => [{ workload: name }, { workload: `${name}~1` }, { workload: name, follow: true }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],

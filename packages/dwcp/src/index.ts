@@ -299,6 +299,7 @@ export type { KindOptions } from './kinds/kinds.js'
 export type { MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
+export type { LogLine, LogOptions } from './logs/log-types.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { MembershipTransport } from './membership/membership-transport.js'
@@ -340,7 +341,9 @@ export type {
   RemoteOptions,
 } from './programs/program-types.js'
 export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
-export { callAsTenant, type DeclaredMachine, type NodeRules, type TenantRules } from './rulebook.js'
+export { callAsTenant, type DeclaredEnv, type DeclaredMachine, type NodeRules, type TenantRules } from './rulebook.js'
+export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
+export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

@@ -2,7 +2,9 @@
 export {
   type BuildOptions,
   buildProgram,
+  type Env,
   effects,
+  env,
   Feed,
   type FeedOptions,
   type Feeds,

@@ -18,6 +18,13 @@ export interface DeclaredMachine {
   readonly domain: 'trusted' | 'any'
 }
 
+/** The `env` of a workload's spec. */
+export interface DeclaredEnv {
+  /** The name of the spec, whose secrets the workload gets too. */
+  readonly spec: string
+  readonly settings: Readonly<Record<string, string>>
+}
+
 /** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
 export interface NodeRules {
   /** Resolves when the other methods know what was declared about this workload or prefix before the call. */
@@ -38,6 +45,8 @@ export interface NodeRules {
   beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
+  /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if it has no spec. */
+  envOf?(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined>
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
   withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>
 }
@@ -75,6 +84,11 @@ export class Rulebook implements NodeRules {
     this.#rules?.beforeManualUpgrade?.(workload, program)
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
+
+  async *envOf(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined> {
+    await unlessAborted(signal, this.#opened.promise)
+    yield* this.#rules?.envOf?.(workload, signal) ?? [undefined]
+  }
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {
     return this.tenant(workload.slice(0, Math.max(0, workload.indexOf('/'))))

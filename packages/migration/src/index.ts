@@ -52,4 +52,4 @@ export { SIMULATION_CHECK_PAGES, type SimulationOptions, type SimulationStatus, 
 export type { Answer, WorkloadRequest } from './wasm/worker/client-requests.js'
 export { laneName } from './wasm/worker/lanes.js'
 export type { SliceInput } from './wasm/worker/slice-input.js'
-export type { WasmStats } from './wasm/worker/worker-protocol.js'
+export type { ProgramLine, WasmStats } from './wasm/worker/worker-protocol.js'

@@ -1,7 +1,7 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
 import { type Failure, failureOf } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
-import { log } from './console.js'
+import { logError, withoutSecrets } from './console.js'
 import { ANSWER, BUSY, host, NOTE } from './host.js'
 import { framesOf } from './stack.js'
 
@@ -102,8 +102,8 @@ export function afterAnswer(held: Held, run: () => void): void {
 }
 
 export function refuse(held: Held, thrown: unknown): void {
-  if (held.ticket === undefined) log(`uncaught in ${held.method}:`, thrown)
-  answer(held, `E${JSON.stringify(thrown instanceof Refusal ? thrown.failure : failureOf(thrown, framesOf(thrown)))}`)
+  if (held.ticket === undefined) logError(`uncaught in ${held.method}:`, thrown)
+  answer(held, `E${withoutSecrets(JSON.stringify(thrown instanceof Refusal ? thrown.failure : failureOf(thrown, framesOf(thrown))))}`)
 }
 
 /** Passes the result to `finish`, at once or when it has come. An error of either refuses the call. */

@@ -18,11 +18,14 @@ const NO_ENV = `the class has not been given its env, so the call was not carrie
 
 const early = new Set<Early>()
 
+/** Is false for nearly all requests, and costs them no closure. */
+export const mayHaveToWait = (): boolean => envStatus.isUsed && (envStatus.stored === undefined || early.size > 0)
+
 /** Keeps a client's request if it has come too early, and calls `serve` in a later turn. */
 export function waitsForEnv(held: Held, serve: () => void): boolean {
-  if (!envStatus.isUsed || envStatus.stored !== undefined) {
+  if (envStatus.stored !== undefined) {
     // No request may overtake those that have waited.
-    if (early.size > 0) for (const one of early) release(one)
+    for (const one of early) release(one)
     return false
   }
   const refusal = new Refusal('ERR_PROGRAM_BAD_REQUEST', NO_ENV)

@@ -62,6 +62,12 @@ export function changeEnv(change: EnvChange): void {
   hideFromLog(live)
 }
 
+/** Takes over the `env` of the former program in an upgrade. A class that does not import it keeps no secret. */
+export function takeEnv(former: StoredEnv | undefined, change: EnvChange = {}): void {
+  envStatus.stored = former && (envStatus.isUsed ? former : { ...former, secrets: {} })
+  changeEnv(change)
+}
+
 export function describeEnv(): EnvState {
   const { settings = {}, declared = {}, secrets = {} } = envStatus.stored ?? {}
   const times = Object.entries(secrets).map(([name, { setMs, value }]) => [name, { setMs, isDeleted: value === null }] as const)

@@ -4,7 +4,7 @@ import type { Failure } from '../src/messages/failure.js'
 import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
 import { answer, blame, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
-import { log } from './console.js'
+import { logError } from './console.js'
 import { beginStep, resumeStep, type Step } from './set-up.js'
 
 /** What came back, in the form of an answer. */
@@ -104,7 +104,7 @@ export function skipNumbers(lastId: number): void {
 }
 
 function logFailure([head]: Outcome): void {
-  if (head.startsWith('E')) log(`an effect from before the upgrade has failed: ${JSON.parse(head.slice(1)).message}`)
+  if (head.startsWith('E')) logError(`an effect from before the upgrade has failed: ${JSON.parse(head.slice(1)).message}`)
 }
 
 export function pollEffects(held: Held, after: number): void {

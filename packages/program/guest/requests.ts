@@ -2,7 +2,8 @@
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
-import { log } from './console.js'
+import { logError } from './console.js'
+import { mayHaveToWait, serveEnv, waitsForEnv } from './early-requests.js'
 import { dismissReader, readFeed } from './feeds.js'
 import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
@@ -27,6 +28,11 @@ let drainTimer: number | undefined
 
 export function serveRequest(ticket: number, head: string, body?: Uint8Array): void {
   const held: Held = { ticket, method: '', route: '', isAnswered: false }
+  if (head[0] === '!' || !mayHaveToWait() || !waitsForEnv(held, () => serve(held, head, body))) serve(held, head, body)
+}
+
+function serve(held: Held, head: string, body: Uint8Array | undefined): void {
+  const { ticket = 0 } = held
   const kind = head[0]
   turn.call = kind === 'F' || kind === '!' ? undefined : held
   turn.cause = undefined
@@ -87,6 +93,7 @@ function listOf(head: string): unknown[] {
 function serveNode(held: Held, [what, number]: unknown[], body: Uint8Array): void {
   if (what === 'effects' && held.ticket === -1) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many requests of the node wait')
   if (what === 'effects') return pollEffects(held, Number(number))
+  if (what === 'env') return serveEnv(held, number === undefined ? undefined : Object(number))
   if (what === 'result') settleEffect(Number(number), body)
   else if (what === 'drain') setDrain(Number(number))
   else if (what === 'trapped') giveUp(JSON.parse(textOf(body)))
@@ -107,6 +114,6 @@ function giveUp({ timer, effect, message = UNEXPLAINED, stack = '' }: Note): voi
   const call = effect === undefined ? dropTimer(timer) : dropEffect(effect)
   const { failure } = new Refusal('ERR_PROGRAM_STOPPED', message)
   if (call?.ticket === undefined || call.isAnswered)
-    log(`${effect === undefined ? 'a timer' : 'the result of an effect'} was dropped: ${message}\n${stack}`)
+    logError(`${effect === undefined ? 'a timer' : 'the result of an effect'} was dropped: ${message}\n${stack}`)
   if (call !== undefined) answer(call, `E${JSON.stringify({ ...failure, stack })}`)
 }

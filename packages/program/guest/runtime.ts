@@ -2,7 +2,8 @@
 import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
-import { console, log } from './console.js'
+import { console, logError, speaker, withoutSecrets } from './console.js'
+import { envStatus, useEnv } from './env.js'
 import { FAIL, host, RANDOM, shared } from './host.js'
 import { fetch, Request, Response } from './http.js'
 import { addClasses, classes, forget, objectNamed } from './objects.js'
@@ -32,6 +33,7 @@ Object.defineProperty(globalThis, 'performance', { value: performance, writable:
 // The engine's own generator would have the same seed in every workload of a module.
 Math.random = () => host(RANDOM)
 Error.stackTraceLimit = 24
+speaker.name = () => turn.owner?.name ?? ''
 
 /** Traps with what `run` throws. */
 const orTrap = (run: () => void) => () => {
@@ -41,7 +43,7 @@ const orTrap = (run: () => void) => () => {
   } catch (thrown) {
     host(
       FAIL,
-      errorText(thrown)
+      withoutSecrets(errorText(thrown))
         .replace(/^Error: /, '')
         .replaceAll('\0', ' '),
     )
@@ -52,7 +54,7 @@ function start(): void {
   turn.hasStarted = true
   performance.timeOrigin = Date.now()
   numbering.incarnation = crypto.randomUUID().replaceAll('-', '')
-  objectNamed('')
+  if (!envStatus.isUsed) objectNamed('')
 }
 
 function stop(reason: number, error: unknown = lastError()): void {
@@ -62,7 +64,7 @@ function stop(reason: number, error: unknown = lastError()): void {
 }
 
 function logRejections(): void {
-  for (const reason of rejected.values()) log('unhandled rejection:', reason)
+  for (const reason of rejected.values()) logError('unhandled rejection:', reason)
   rejected.clear()
 }
 
@@ -74,7 +76,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   orTrap(leave),
   orTrap(enter),
   stop,
-  (thrown: unknown) => log('uncaught:', thrown),
+  (thrown: unknown) => logError('uncaught:', thrown),
   (promise: unknown, reason: unknown) => rejected.set(promise, reason),
   (promise: unknown) => rejected.delete(promise),
   logRejections,
@@ -88,6 +90,7 @@ Object.assign(shared, {
     followPromises()
     return forget
   },
+  importEnv: useEnv,
   entry: (event: number, first: never, second: never, third: never) => void handlers[event]?.(first, second, third),
   /** The user's bundle ends in a call of this. */
   serve(exported: object): void {

@@ -1,5 +1,3 @@
-import { outside } from './remote.js'
-
 /**
  * The settings and secrets of a class. Add your own names to get them typed:
  * `declare module '@dwcp/core/program' { interface Env { readonly SESSION_KEY: string } }`.
@@ -30,7 +28,8 @@ export const env: Env = new Proxy(
   {
     get(target, name) {
       // Loaders and test runners look at each export for names such as `then` and `__esModule`.
-      if (typeof name === 'string' && /^[A-Z]/.test(name)) throw outside('env', '')
+      if (typeof name === 'string' && /^[A-Z]/.test(name))
+        throw new Error(`env.${name} can be read only inside a program; test the class with testProgram`)
       return Reflect.get(target, name)
     },
   },

@@ -1,4 +1,5 @@
 export { type BuildOptions, buildProgram, isProgramSource } from './builder/build-program.js'
+export { type Env, env } from './env.js'
 export { Feed, type FeedOptions } from './feed.js'
 export { forget } from './forget.js'
 export type { ProgramErrorCode } from './messages/failure.js'

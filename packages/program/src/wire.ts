@@ -1,4 +1,18 @@
 // The requests that a program takes and the answers that it gives, for clients, gateways and the runner of effects.
+export {
+  decodeLogLine,
+  type EnvChange,
+  type EnvSecret,
+  type EnvState,
+  encodeEnv,
+  LOGGED_NAME_LENGTH,
+  type LoggedLine,
+  type LogLevel,
+  MAX_ENV_LENGTH,
+  MAX_ENV_NAMES,
+  whyEnvIsTooLarge,
+  whyNoEnvName,
+} from './messages/env.js'
 export type { ProgramErrorCode } from './messages/failure.js'
 export {
   type Call,

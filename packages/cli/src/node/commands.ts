@@ -14,6 +14,7 @@ import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
 import { admitTo, openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
+import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration, wholeNumber } from '../units.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
@@ -50,7 +51,7 @@ export interface NodeFlags
   readonly restrict?: NodeRights
 }
 
-interface RunFlags extends NodeFlags, DurableFlags {
+interface RunFlags extends NodeFlags, DurableFlags, EnvFlags {
   readonly id?: string
   readonly seed?: number
   readonly shards?: number
@@ -58,7 +59,7 @@ interface RunFlags extends NodeFlags, DurableFlags {
 }
 
 export function addNodeCommands(program: Command): void {
-  addShardsFlag(addDurableFlags(nodeFlags(program.command('run'))))
+  addEnvFlags(addShardsFlag(addDurableFlags(nodeFlags(program.command('run')))))
     .summary('run a program on a node in the foreground')
     .description(
       'Starts a node in the foreground and runs a program on it. The program is a class in a .ts or .js file (docs/guides/programs.md explains how to write one), a .wasm module, or one of hash-chain, kv, simulation.',
@@ -70,7 +71,8 @@ export function addNodeCommands(program: Command): void {
     .action(async (source: string, flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
       if (upgrade && !flags.durable) throw usageError('--upgrade needs --durable')
-      await startForeground(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable: readDurable(flags) }) })
+      const [durable, env] = [readDurable(flags), await readEnv(flags)]
+      await startForeground(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable, env }) })
     })
   nodeFlags(program.command('node'))
     .summary('run a node in the foreground that waits for workloads')

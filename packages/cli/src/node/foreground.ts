@@ -14,7 +14,7 @@ import { logChanges, watchGroup } from './log-changes.js'
 import { createNodeLog, type LogLevel, type NodeLog, stamped } from './node-log.js'
 import { loadServices, type ServiceOptions, serveHttp } from './node-services.js'
 
-interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards'> {
+interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards' | 'env'> {
   readonly source: string
   readonly durable?: DurableOptions
   /** Whether a durable workload that has another program gets this one. */
@@ -98,15 +98,15 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
 }
 
 async function runProgram(node: DwcpNode, module: Uint8Array, program: Program & { readonly id: string }): Promise<StartedWorkload> {
-  const { id, seed, shards, durable, upgrade } = program
-  const run = (): Promise<StartedWorkload> => node.run(module, { id, ...withoutUndefined({ seed, shards, durable }) })
+  const { id, seed, shards, durable, env, upgrade } = program
+  const run = (): Promise<StartedWorkload> => node.run(module, { id, ...withoutUndefined({ seed, shards, durable, env }) })
   try {
     return await run()
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CORE_OTHER_PROGRAM') || 'shards' in error.details) throw error
     // The node ends with this error, so `dwcp upgrade` would find none.
     if (!upgrade) throw new DwcpError(error.code, `${error.message}; to upgrade it, give the same command with --upgrade`, { cause: error })
-    await node.fleet.upgrade(id, module)
+    await node.fleet.upgrade(id, module, withoutUndefined({ env }))
     return run()
   }
 }

@@ -5,6 +5,7 @@ import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
+import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { findOrderTaker } from './running-node.js'
 import { upgradeLines } from './upgrade-text.js'
@@ -16,7 +17,7 @@ export function addOrderCommands(program: Command): void {
     .argument('<workload>')
     .json()
     .action((workload: string, flags: DirectoryFlags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
-  addDirectoryFlag(program.command('upgrade'))
+  addEnvFlags(addDirectoryFlag(program.command('upgrade')))
     .summary('replace the program of a durable workload')
     .description(
       'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/upgrades.md explains how). If that fails, the old one goes on. For a class, the command prints what was kept, added, dropped and ended.',
@@ -25,7 +26,7 @@ export function addOrderCommands(program: Command): void {
     .argument('<file>', 'the new program: a class in a .ts or .js file, or a .wasm module')
     .option('--dry-run', 'try the new program on a copy of the state, run no effect, and print the report')
     .json()
-    .action((workload: string, source: string, flags: DirectoryFlags & DryRunFlags) => {
+    .action((workload: string, source: string, flags: DirectoryFlags & DryRunFlags & EnvFlags) => {
       const tried = `${workload} could run ${source}; this was a dry run, and nothing was changed`
       return callOwner('upgrade', { workload, source }, flags, flags.dryRun ? tried : `${workload} runs ${source} now`)
     })
@@ -56,12 +57,13 @@ export function addOrderCommands(program: Command): void {
 async function callOwner(
   operation: string,
   { workload, source }: { readonly workload: string; readonly source?: string },
-  { dir, dryRun, json }: DirectoryFlags & DryRunFlags,
+  { dir, dryRun, json, ...flags }: DirectoryFlags & DryRunFlags & EnvFlags,
   success: string,
 ): Promise<void> {
+  const env = await readEnv(flags)
   using taker = await findOrderTaker(operation, workload, dir)
   const { caller, directory } = taker
-  const args = { workload, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
+  const args = { workload, env, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
   const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport; readonly note?: string }>(
     await caller.call(operation, args),
     'id',

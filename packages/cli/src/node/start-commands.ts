@@ -9,12 +9,17 @@ import { parsePairs, parseResources } from '../flag-values.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
 import { reachForStart } from '../machines/reach-machine.js'
 import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
+import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import { addDirectoryFlag, addDurableFlags, addShardsFlag, type DirectoryFlags, type DurableFlags, readDurable } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
 
-interface StartFlags extends DirectoryFlags, DurableFlags, Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
+interface StartFlags
+  extends DirectoryFlags,
+    DurableFlags,
+    EnvFlags,
+    Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly id?: string
   readonly machine?: string
   readonly blankDisks?: boolean
@@ -22,7 +27,7 @@ interface StartFlags extends DirectoryFlags, DurableFlags, Pick<RunOptions, 'sha
 }
 
 export function addStartCommands(program: Command): void {
-  addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))
+  addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start')))))
     .summary('start a program or a virtual machine on a running node')
     .description(
       'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
@@ -50,6 +55,8 @@ export function addStartCommands(program: Command): void {
       if ((source === undefined) === (machine === undefined)) throw usageError('name either a program, or a machine with --machine')
       if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
       if (shards && machine !== undefined) throw usageError('--shards is for classes')
+      const env = await readEnv(flags)
+      if (env && machine !== undefined) throw usageError('--env and --env-file are for classes')
       const useDisks = flags.blankDisks ? 'blank' : flags.forceDisks ? 'force' : undefined
       if (useDisks && machine === undefined) throw usageError(`--${useDisks}-disks is for machines`)
       const findNode = (): Promise<ReachedNode> =>
@@ -60,7 +67,7 @@ export function addStartCommands(program: Command): void {
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
       const given =
         source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
-      const args = { ...given, shards, on, demand, nodeLabels, domain, ...durable }
+      const args = { ...given, env, shards, on, demand, nodeLabels, domain, ...durable }
       const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
       const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
       if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)

@@ -47,12 +47,16 @@ export function addBackupCommand(program: Command): void {
   const choosing = (name: string): Command =>
     reading(name)
       .option('--at <time>', 'take the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
-      .option('--passphrase-file <file>', "the file with the passphrase of the authority's key", parsePath)
+      .option('--passphrase-file <file>', 'the file with the passphrase of the keys of the authority and the secrets', parsePath)
 
   addControlFlags(backup.command('run'))
     .description('Takes a backup while everything runs. If it would lack anything, it fails and says what.')
     .option('--to <place>', `${PLACE} (default: as the backup spec says)`, parsePlace)
-    .option('--passphrase-file <file>', "include the authority's key, encrypted with the first line of this file", parsePath)
+    .option(
+      '--passphrase-file <file>',
+      'include the keys of the authority and the secrets, encrypted with the first line of this file',
+      parsePath,
+    )
     .parsed('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber(1, 999_999))
     .option('--tenant <name>', "take only this tenant's data")
     .option('--jurisdiction <name>', 'where the place is, for rules of residence')
@@ -78,7 +82,8 @@ export function addBackupCommand(program: Command): void {
 async function restore(flags: BackupFlags): Promise<void> {
   const { as, at, from, identity, passphraseFile, workload } = flags
   if (as !== undefined && workload === undefined) throw usageError('--as needs --workload')
-  if (identity === undefined && passphraseFile !== undefined) throw usageError('--passphrase-file needs --identity')
+  if (workload !== undefined && passphraseFile !== undefined)
+    throw usageError('--passphrase-file is for a whole cluster, and excludes --workload')
   if (identity === undefined) {
     await confirmRestore(flags)
     const done = (one: BackupReport): string =>

@@ -20,19 +20,32 @@ const PASSPHRASE_LENGTH_MIN = 12
 export async function sealAuthority(directory: string, passphraseFile: string): Promise<Uint8Array> {
   const files: Record<string, string> = {}
   for (const name of FILES) files[name] = String(await readFileLimited(join(directory, name), LIMIT))
-  const [salt, nonce] = [randomBytes(SALT_BYTES), randomBytes(NONCE_BYTES)]
-  const cipher = createCipheriv('aes-256-gcm', await keyFrom(passphraseFile, salt), nonce)
-  return Buffer.concat([salt, nonce, cipher.update(JSON.stringify(files)), cipher.final(), cipher.getAuthTag()])
+  return seal(files, passphraseFile)
 }
 
-export async function openAuthority(file: string, passphraseFile: string): Promise<Readonly<Record<string, string>>> {
+export const openAuthority = (file: string, passphraseFile: string): Promise<Readonly<Record<string, string>>> =>
+  unseal(file, passphraseFile, Files)
+
+/** The keys that encrypt the secrets of the store. */
+export const sealSecretKeys = (keys: readonly string[], passphraseFile: string): Promise<Uint8Array> => seal(keys, passphraseFile)
+
+export const openSecretKeys = (file: string, passphraseFile: string): Promise<readonly string[]> =>
+  unseal(file, passphraseFile, v.array(v.string()))
+
+async function seal(content: object, passphraseFile: string): Promise<Uint8Array> {
+  const [salt, nonce] = [randomBytes(SALT_BYTES), randomBytes(NONCE_BYTES)]
+  const cipher = createCipheriv('aes-256-gcm', await keyFrom(passphraseFile, salt), nonce)
+  return Buffer.concat([salt, nonce, cipher.update(JSON.stringify(content)), cipher.final(), cipher.getAuthTag()])
+}
+
+async function unseal<Content>(file: string, passphraseFile: string, schema: v.GenericSchema<unknown, Content>): Promise<Content> {
   const sealed = await readFileLimited(file, LIMIT)
   const key = await keyFrom(passphraseFile, sealed.subarray(0, SALT_BYTES))
   const decipher = createDecipheriv('aes-256-gcm', key, sealed.subarray(SALT_BYTES, SALT_BYTES + NONCE_BYTES))
   try {
     decipher.setAuthTag(sealed.subarray(-TAG_BYTES))
     return v.parse(
-      Files,
+      schema,
       parseJson(Buffer.concat([decipher.update(sealed.subarray(SALT_BYTES + NONCE_BYTES, -TAG_BYTES)), decipher.final()])),
     )
   } catch {

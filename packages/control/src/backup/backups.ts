@@ -14,7 +14,7 @@ import { RecordSchema } from '../store/audit-log.js'
 import { createdAt, lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
-import { type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
+import { hasPart, type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
@@ -159,7 +159,8 @@ export class Backups {
         summary:
           'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice.',
         ...local,
-        args: v.object({ ...Source, at: Text, workload: Text, as: Name, isConfirmed: v.literal(true) }),
+        args: v.object({ ...Source, at: Text, workload: Text, as: Name, passphraseFile: Text, isConfirmed: v.literal(true) }),
+        newArguments: ['passphraseFile'],
         result: Report,
         handle: async ({ workload, as = workload, ...args }, call) => {
           if (workload === undefined && as !== undefined) throw backupError(`say which workload is to become ${as}`)
@@ -169,11 +170,18 @@ export class Backups {
             // An empty cluster wants the backup of another.
             await using backup = await place.open(args.at, workload === undefined ? undefined : askerOf(this.#parts))
             const workloads = await (workload === undefined || as === undefined
-              ? restoreCluster(this.#parts, backup, options)
+              ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
               : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
             const flags = Object.entries((workload === undefined && backup.manifest.flags) || {}).map((flag) => flag.join('='))
-            const note = `the fleet has the flags of the backup: ${flags.join(', ')}`
-            return { ...reportOf(backup.manifest, place), workloads, ...(flags.length > 0 && { note }) }
+            const { missingCount = 0 } = workload === undefined ? await this.#parts.node.backups.secretKeys(options.signal) : {}
+            const why = hasPart(backup.manifest, 'secret-keys') ? 'no passphrase was given' : 'the backup lacks their key'
+            const notes = [
+              ...(flags.length > 0 ? [`the fleet has the flags of the backup: ${flags.join(', ')}`] : []),
+              ...(missingCount > 0
+                ? [`the stored secrets cannot be opened, since ${why}: restored classes keep theirs, but set them again`]
+                : []),
+            ]
+            return { ...reportOf(backup.manifest, place), workloads, ...(notes.length > 0 && { note: notes.join('; ') }) }
           })
         },
       }),

@@ -14,7 +14,7 @@ export const tenantOf = (id: string): string | undefined => ID.exec(id)?.[4]
 
 /** One file of a backup. */
 export interface Part {
-  /** `store`, `state`, `trust`, `authority`, or `workload/` and a name. */
+  /** `store`, `state`, `trust`, `authority`, `secret-keys`, or `workload/` and a name. */
   readonly name: string
   /** The length and the digest of the content, also where the file is a delta. */
   readonly bytes: number
@@ -111,6 +111,8 @@ export function openManifest(bytes: Uint8Array, id: string): Manifest {
   if (backup.id !== id) throw new Error(`its manifest is that of ${backup.id}`)
   return backup
 }
+
+export const hasPart = ({ parts }: Manifest, part: string): boolean => parts.some(({ name }) => name === part)
 
 const WORKLOAD = 'workload/'
 export const workloadPart = (workload: string): string => WORKLOAD + workload

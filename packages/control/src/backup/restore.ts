@@ -7,9 +7,9 @@ import type { Parts } from '../loop/parts.js'
 import { AuditLog } from '../store/audit-log.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
-import { LIMIT, openAuthority } from './authority.js'
+import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
 import { damaged, lendPieces, readPieces } from './directory.js'
-import { type Part, workloadsIn } from './manifest.js'
+import { hasPart, type Part, workloadsIn } from './manifest.js'
 import { descendFrom } from './origin.js'
 import type { OpenBackup, Progress } from './place.js'
 import { digestOfStore, type LoneNode, lastingEntries, startLoneNode } from './stored-keys.js'
@@ -34,13 +34,19 @@ const NODE_SPECS = `${SPECS}node/`
  *
  * @returns the names of the workloads
  */
-export async function restoreCluster(parts: Parts, backup: OpenBackup, { onPart, signal }: Progress): Promise<readonly string[]> {
+export async function restoreCluster(
+  parts: Parts,
+  backup: OpenBackup,
+  { onPart, passphraseFile, signal }: Progress & { readonly passphraseFile?: string | undefined },
+): Promise<readonly string[]> {
   const { node, store } = parts
   const { flags = {}, id } = backup.manifest
   const { restoringKey } = node.backups
   const kv = await store.use(signal, async (own) => own)
   await requireEmpty(parts, kv, id, signal)
   for (const { name } of backup.manifest.parts) await backup.file(name)
+  if (passphraseFile !== undefined && hasPart(backup.manifest, 'secret-keys'))
+    await node.backups.addSecretKeys(await openSecretKeys(await backup.file('secret-keys'), passphraseFile), signal)
   await using lone = await startLoneNode(backup.scratch)
   await restoreStore(backup, lone, signal)
   const state = await restoreState(backup, lone, signal)
@@ -190,7 +196,10 @@ export async function drill(backup: OpenBackup, passphraseFile: string | undefin
       throw damaged(id, `${part.name} has another program or memory than the manifest names`)
   }
   for (const { name } of parts) await backup.file(name)
-  if (passphraseFile !== undefined) await openAuthority(await backup.file('authority'), passphraseFile)
+  if (passphraseFile === undefined) return
+  const hasKeys = hasPart(backup.manifest, 'secret-keys')
+  if (hasKeys) await openSecretKeys(await backup.file('secret-keys'), passphraseFile)
+  if (!hasKeys || hasPart(backup.manifest, 'authority')) await openAuthority(await backup.file('authority'), passphraseFile)
 }
 
 /** Restores the store into a node that is alone, and reads it back. */

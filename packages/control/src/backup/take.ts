@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
-import { hasAuthority } from '@dwcp/core'
+import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
@@ -10,7 +10,7 @@ import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
 import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
-import { LIMIT, sealAuthority } from './authority.js'
+import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn } from './directory.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
 import { type Listed, originFor } from './origin.js'
@@ -57,6 +57,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   // The loop compacts the store when it has deleted programs, which may take away the revision that is being read.
   const again = (error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? taking.store() : Promise.reject(error))
   const digests = await taking.need('the store', () => taking.store().catch(again).catch(again))
+  await taking.secretKeys()
   await taking.need('the shared state', () => taking.state())
   await taking.workloads()
   await store.sync(signal)
@@ -173,8 +174,30 @@ class Taking {
         if (backups.credentials() !== undefined)
           this.leftOut.push(`the authority's key, since ${isHolder ? 'no passphrase was given' : `${id} does not hold it`}`)
       } else if (isHolder) this.parts.push(await this.#draft.add('authority', [await sealAuthority(directory, passphraseFile)]))
-      else throw new Error(`${id} does not hold it; back up on a node that does, or without a passphrase`)
+      else if (!(await this.#hasSecrets())) throw new Error(`${id} does not hold it; back up on a node that does, or without a passphrase`)
+      else if (backups.credentials() !== undefined) this.leftOut.push(`the authority's key, since ${id} does not hold it`)
     })
+  }
+
+  /** It comes after the store, so that it has the key of each secret in there. */
+  async secretKeys(): Promise<void> {
+    const { passphraseFile, signal, tenant } = this.#options
+    if (!(await this.#hasSecrets())) return
+    // One key serves all tenants, so no tenant's backup may have it.
+    if (tenant !== undefined) return void this.leftOut.push('the stored secrets, whose key belongs to no tenant')
+    if (passphraseFile === undefined) return void this.leftOut.push('the key of the secrets, since no passphrase was given')
+    await this.need('the key of the secrets', async () => {
+      const { keys, missingCount } = await this.#control.node.backups.secretKeys(signal)
+      if (missingCount > 0) this.leftOut.push(`${missingCount} keys of secrets, which no member that answers has`)
+      this.parts.push(await this.#draft.add('secret-keys', [await sealSecretKeys(keys, passphraseFile)]))
+    })
+  }
+
+  async #hasSecrets(): Promise<boolean> {
+    const { signal, tenant } = this.#options
+    const prefix = SECRETS_PREFIX + (tenant === undefined ? '' : `${tenant}/`)
+    const { entries } = await this.#control.store.use(signal, (kv, within) => kv.range({ prefix }, { ...within, limit: 1, keysOnly: true }))
+    return entries.length > 0
   }
 
   async state(): Promise<void> {

@@ -176,6 +176,19 @@ export function nodeRules(parts: Parts): NodeRules {
       const { machine, nodeLabels = {}, domain = 'trusted' } = declared.spec
       return { machine, nodeLabels, domain, demand: declared.demand }
     },
+    async *envOf(workload, signal) {
+      // The loop may have started the workload for a spec that this member has not heard of yet.
+      await store.sync(signal)
+      using ending = new LinkedAbort(signal, store.closing)
+      let last: string | undefined
+      for await (const _ of store.changes(ending.signal)) {
+        const { spec } = contents.declared.get(workload) ?? {}
+        const declared = spec && { spec: spec.name, settings: spec.env ?? {} }
+        const [former, now] = [last, JSON.stringify(declared ?? null)]
+        last = now
+        if (now !== former) yield declared
+      }
+    },
     withinQuota: quota.within,
   }
 }

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import { isRecord, readAddress, similarWord } from '@dwcp/base'
 import { readCores } from '@dwcp/interface'
+import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
@@ -101,6 +102,16 @@ const Labels = v.pipe(
   ),
   v.check((labels) => Buffer.byteLength(JSON.stringify(labels)) <= LABEL_BYTES_MAX, `has more than ${LABEL_BYTES_MAX} bytes`),
 )
+/** No message repeats a value, which may be a secret in the wrong place. YAML reads `1.10` as 1.1, so a number needs quotes too. */
+const Env = v.pipe(
+  v.custom<Record<string, unknown>>(isRecord, 'must be a mapping such as { GREETING: hello }'),
+  v.rawCheck(({ addIssue, dataset: { typed, value } }) => {
+    const entries = Object.entries(typed ? value : {}).map(([name, one]) => [name, String(one)] as const)
+    const why = entries.map(([name]) => whyNoEnvName(name)).find(Boolean) ?? whyEnvIsTooLarge('settings', entries)
+    if (why !== undefined) addIssue({ message: `cannot be used: ${why}` })
+  }),
+  v.record(v.string(), v.string('must be a text (write it in quotes)')),
+)
 const Usd = numberThat((usd) => usd >= 0 && usd <= 1e6, 'an amount of dollars such as 0.11, without a currency')
 /** These become words of a command line or parts of a URL. */
 const Word = textThat((text) => /^[A-Za-z0-9/][\w./:()-]{0,511}$/.test(text), 'a text of letters, digits and . _ - / : ( )')
@@ -173,6 +184,7 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     replicas: v.optional(integer(0, 8)),
     whenFewer: v.optional(oneOf('go on', 'wait')),
     demand: Resources,
+    env: v.optional(Env),
     nodeLabels: v.optional(Labels),
     domain: v.optional(oneOf('trusted', 'any')),
     jurisdictions: Jurisdictions,
@@ -323,11 +335,13 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
-    ...(machine === undefined ? [] : ['count', 'shards']),
+    ...(machine === undefined ? [] : ['count', 'shards', 'env']),
   ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)
-    .flatMap(([key]) => mistakeAt(key, `"${key}" is only for ${key === 'count' || key === 'shards' ? 'programs' : 'durable programs'}`))
+    .flatMap(([key]) =>
+      mistakeAt(key, `"${key}" is only for ${['count', 'shards', 'env'].includes(key) ? 'programs' : 'durable programs'}`),
+    )
 }
 
 /** Whether each certificate of a card is that of an authority of the cluster which the card names. */

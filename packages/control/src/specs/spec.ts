@@ -26,6 +26,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly whenFewer?: 'go on' | 'wait' | undefined
   /** What it reserves of its node. @defaultValue a tenth of a core and 64 MiB */
   readonly demand?: SpecResources | undefined
+  /** The settings that a class reads as `env`. Every viewer can read a spec, so secrets belong into `dwcp secret set`. */
+  readonly env?: Readonly<Record<string, string>> | undefined
   /** The labels that its node and its keepers must have. */
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
   /** With `any` it may run outside the trusted domain. @defaultValue 'trusted' */
@@ -97,7 +99,7 @@ export interface BackupSpec {
   readonly node?: string | undefined
   /** How many backups are kept, besides those that they build on. @defaultValue all */
   readonly keep?: number | undefined
-  /** The file whose first line encrypts the authority's key. Without it, the key is left out. */
+  /** The file whose first line encrypts the keys of the authority and of the secrets. Without it, those are left out. */
   readonly passphraseFile?: string | undefined
   /** Where the place is, for rules of residence. */
   readonly jurisdiction?: string | undefined

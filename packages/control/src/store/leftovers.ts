@@ -1,4 +1,5 @@
 // What goes with a deleted spec, and what stays.
+import { SECRETS_PREFIX } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { namesOf, type SpecName } from '../specs/spec.js'
@@ -16,7 +17,7 @@ export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[
   if (kind === 'backup') return [deleteLive(outcomeKey('spec', name))]
   if (kind !== 'tenant') return []
   const outcomes = [deleteLive(outcomeKey('backup', name)), deleteLive(outcomeKey('drill', name))]
-  return [...outcomes, { delete: counterKey(name) }, ...deleteProgramsOf(name)]
+  return [...outcomes, { delete: counterKey(name) }, { delete: { prefix: `${SECRETS_PREFIX}${name}/` } }, ...deleteProgramsOf(name)]
 }
 
 /** Says what the deletion of a spec does not reach. */

@@ -29,6 +29,10 @@ const FEATURES = [
   'effect-checks',
   // It takes `isDeclared` with `upgrade`.
   'declared-upgrades',
+  // It gives classes their `env`, and members the keys of secrets.
+  'env',
+  // It keeps the lines that programs log, and gives them to other nodes.
+  'logs',
 ] as const
 
 /** Something that a node understands from some version on. */

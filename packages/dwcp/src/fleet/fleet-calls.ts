@@ -38,6 +38,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['security', 5_000],
   ['disks', 5_000],
   ['rest', 5_000],
+  ['secret-key', 5_000],
+  ['logs', 6_000],
   ['order.console.read', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */

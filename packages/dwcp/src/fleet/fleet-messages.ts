@@ -1,5 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
+import type { EnvChange, LogLevel } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -68,6 +69,8 @@ export interface Origin {
 /** What one node asks of another. The table of operations has the schemas. */
 export type FleetRequest =
   | WorkloadRequest
+  | LogRequest
+  | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
   | { readonly kind: 'security'; readonly workload?: never }
   | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 
@@ -101,9 +104,21 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'disks' | 'rest' }
     | { readonly kind: 'stop'; readonly timeoutMs: number }
     | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
+    | ({ readonly kind: 'env' } & EnvChange)
     /** An order to the driver of the workload, with the arguments of its operation. */
     | { readonly kind: `order.${string}` }
   )
+
+/** Asks for the lines of a program's log from a position on. With `waits`, the node holds the question for a moment if there are none. */
+export interface LogRequest {
+  readonly kind: 'logs'
+  readonly workload: WorkloadId
+  readonly position: number
+  readonly waits: boolean
+  readonly object?: string | undefined
+  readonly level?: LogLevel | undefined
+  readonly sinceMs?: number | undefined
+}
 
 export type RunRequest = Extract<FleetRequest, { kind: 'run' }>
 

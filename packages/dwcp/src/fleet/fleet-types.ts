@@ -159,8 +159,12 @@ export interface NodeFleet {
   end(workload: WorkloadId, options?: FleetOrderOptions & { readonly reason?: string }): Promise<void>
   /** Does `revive` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
   revive(workload: WorkloadId, options?: FleetOrderOptions): Promise<WorkloadStatus>
-  /** Does `upgrade` of a node on the workload's owner. @throws as {@link NodeFleet.end} */
-  upgrade(workload: WorkloadId, module: Uint8Array, options?: FleetOrderOptions & UpgradeOptions): Promise<UpgradedWorkload>
+  /** Does `upgrade` of a node on the workload's owner. The settings of `env` change together with the program. @throws as {@link NodeFleet.end} */
+  upgrade(
+    workload: WorkloadId,
+    module: Uint8Array,
+    options?: FleetOrderOptions & UpgradeOptions & { readonly env?: Readonly<Record<string, string>> },
+  ): Promise<UpgradedWorkload>
   /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
   setDraining(isDraining: boolean): void
 }

@@ -6,6 +6,7 @@ import { DwcpError } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import { asAdministrator } from '../membership/group-members.js'
+import type { Secrets } from '../settings/secrets.js'
 import type { BackupAccess, CheckpointReport } from './backup-types.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -16,7 +17,7 @@ export function backupAccess(
   { options }: NodeContext,
   { durable, ownership }: Runtime,
   fleet: FleetParts,
-  state: SystemState,
+  { secrets, state }: { readonly secrets: Secrets; readonly state: SystemState },
 ): BackupAccess {
   const { dataDirectory, id, membership, tls } = options
   return {
@@ -37,6 +38,8 @@ export function backupAccess(
     },
     inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
     rehearse: async (checkpoint) => reportOf(await (await durable.open()).rehearse(checkpoint)),
+    secretKeys: (signal) => secrets.keysInUse(signal),
+    addSecretKeys: (keys, signal) => secrets.addKeys(keys, signal),
     dumpState: (signal) => state.dump(signal),
     loadState: (dump, signal) => state.load(dump, signal),
   }

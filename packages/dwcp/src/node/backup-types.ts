@@ -38,6 +38,10 @@ export interface BackupAccess {
   inspect(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
+  /** The keys that encrypt the secrets in the store. A backup may have them only under its passphrase. */
+  secretKeys(signal: AbortSignal): Promise<{ readonly keys: readonly string[]; readonly missingCount: number }>
+  /** Stores keys on this member, and gives them to the others. */
+  addSecretKeys(keys: readonly string[], signal: AbortSignal): Promise<void>
   /** The values of the shared state, and the names of the owned maps, whose entries belong to nodes and are left out. */
   dumpState(signal?: AbortSignal): Promise<{ readonly bytes: Uint8Array; readonly ownedMaps: readonly string[] }>
   loadState(dump: Uint8Array, signal?: AbortSignal): Promise<void>

@@ -24,9 +24,11 @@ import type { KindOptions } from '../kinds/kinds.js'
 import type { Program } from '../kinds/programs.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
+import type { LogLine, LogOptions } from '../logs/log-types.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
 import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
 import type { NodeRules } from '../rulebook.js'
+import type { NodeEnv } from '../settings/env-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { FindProblems } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -159,6 +161,8 @@ export interface RunOptions {
    * options. `upgrade` and `end` of `id` reach all of them. The number cannot change later. @defaultValue 1
    */
   readonly shards?: number
+  /** The first settings of a class, which it reads as `env`. They are merged into those of a durable workload that exists. */
+  readonly env?: Readonly<Record<string, string>>
   /** The name of a node of the fleet, or `auto` for the best one. A node that is named "auto" takes precedence. @defaultValue this node */
   readonly on?: NodeId
   /**
@@ -201,6 +205,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly fleet: NodeFleet
   /** All that the command and the dashboard can ask of this node, including its health. */
   readonly operations: NodeOperations
+  /** The settings and secrets of classes (docs/guides/settings.md). */
+  readonly env: NodeEnv
   /** What `@dwcp/control` makes backups of, and restores them with. */
   readonly backups: BackupAccess
   /** What `@dwcp/federation` hands workloads over to other clusters with. */
@@ -259,6 +265,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
    * @throws `ERR_CORE_CLOSED`, `signal.reason`.
    */
   drain(options?: DrainOptions): Promise<DrainReport>
+  /** The lines that a program has logged on any node, oldest first. @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `signal.reason` */
+  logs(workload: WorkloadId, options?: LogOptions): AsyncIterable<LogLine>
   workloads(): readonly WorkloadStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]

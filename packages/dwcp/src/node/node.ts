@@ -17,6 +17,7 @@ import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, chec
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
+import { envAndLogs, type ProgramParts, runWithEnv } from './node-programs.js'
 import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import { ShardOrders } from './shard-orders.js'
@@ -27,6 +28,7 @@ interface NodeParts {
   readonly runtime: Runtime
   readonly fleet: FleetParts
   readonly operations: NodeOperations
+  readonly programs: ProgramParts
   readonly state: State
   readonly backups: DwcpNode['backups']
   readonly close: () => Promise<void>
@@ -87,6 +89,12 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     const movable: Movable = { migrate: (to, options) => migrate(workload, to, options) }
     return found && Object.assign(found, movable)
   }
+  const { env, logs } = envAndLogs(operations, parts.programs)
+  const run: DwcpNode['run'] = async (what, options = {}) => {
+    const count = options.shards ?? 1
+    checkInteger('shards', count, { min: 1, max: MAX_SHARDS })
+    return whileOpen(() => (count > 1 ? shards.run(what, count, options) : scheduler.run(what, options)))
+  }
 
   return {
     id,
@@ -127,10 +135,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async run(what, options = {}) {
       checkRunOptions(options)
-      const count = options.shards ?? 1
-      checkInteger('shards', count, { min: 1, max: MAX_SHARDS })
-      return whileOpen(() => (count > 1 ? shards.run(what, count, options) : scheduler.run(what, options)))
+      return options.env ? runWithEnv(what, options, { env, run }) : run(what, options)
     },
+    env,
+    logs,
     workload: workloadOf,
     migrate,
     request: (workload, payload, options) => whileOpen(() => parts.requester.request(workload, payload, options)),

@@ -23,6 +23,7 @@ import {
   type MigrationPhase,
   type MigrationProgress,
   type Migrator,
+  type WasmDriverOptions,
 } from '@dwcp/migration'
 import { Broadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
@@ -99,7 +100,7 @@ const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
 const CLASSIFY_TIMEOUT_MS = 200
 
 /** Opens the runtime. It accepts migrations from now on. */
-export async function openRuntime(context: NodeContext, journal: Journal): Promise<Runtime> {
+export async function openRuntime(context: NodeContext, journal: Journal, hooks: WasmDriverOptions): Promise<Runtime> {
   const { changes, clock, closing, group, kinds, logger, network, options, own, room, rules, survivors } = context
   const { advisor, links, peers, transport } = network
   const { id, dataDirectory } = options
@@ -113,7 +114,17 @@ export async function openRuntime(context: NodeContext, journal: Journal): Promi
     kind: (workload) => room.needsOf(workload).kind,
   })
   const durable = own(
-    new LazyDurable({ ...common, dataDirectory, options, group, groupNames: options.group, transport, table, room, rules }),
+    new LazyDurable({
+      ...common,
+      dataDirectory,
+      options: { ...options, wasm: { ...hooks, ...options.wasm } },
+      group,
+      groupNames: options.group,
+      transport,
+      table,
+      room,
+      rules,
+    }),
   )
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))

@@ -36,6 +36,7 @@ import { checkNodeOptions, withoutOff } from './node-arguments.js'
 import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
+import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
 import { openRuntime } from './runtime.js'
@@ -99,7 +100,8 @@ async function openParts(
   const changes = new Broadcast<NodeChange>()
   own(disposable(() => changes.close()))
   const rules = new Rulebook(closing)
-  const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf }, own)
+  const { hooks, open: openProgramParts } = prepareProgramParts(options, { clock, logger, own })
+  const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks }, own)
   const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
 
   await mkdir(dataDirectory, { recursive: true })
@@ -174,7 +176,7 @@ async function openParts(
     }),
   )
 
-  const runtime = own(await openRuntime(context, journal))
+  const runtime = own(await openRuntime(context, journal, hooks))
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()
@@ -184,9 +186,20 @@ async function openParts(
   // These two close before the request server, so that clients are answered until the last migration is settled.
   own(runtime)
   own(fleet)
-  const operations = new Dispatcher(() => ({ node, context, runtime, fleet }))
-  const backups = backupAccess(context, runtime, fleet, shared.system)
-  const node: DwcpNode = createNode(context, { backups, requester, router, runtime, fleet, operations, state: shared.state, close })
+  const programs = openProgramParts(context, runtime, fleet)
+  const operations = new Dispatcher(() => ({ node, context, runtime, fleet, programs }))
+  const backups = backupAccess(context, runtime, fleet, { state: shared.system, secrets: programs.secrets })
+  const node: DwcpNode = createNode(context, {
+    backups,
+    requester,
+    router,
+    runtime,
+    fleet,
+    operations,
+    programs,
+    state: shared.state,
+    close,
+  })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),

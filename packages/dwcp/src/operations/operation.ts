@@ -4,6 +4,7 @@ import type { Feature } from '../fleet/features.js'
 import type { FleetRequest } from '../fleet/fleet-messages.js'
 import type { FleetParts } from '../node/node-fleet.js'
 import type { DwcpNode } from '../node/node-options.js'
+import type { ProgramParts } from '../node/node-programs.js'
 import type { AddedOperation, OperationCall, ReadonlyResult } from '../node/operation-types.js'
 import type { NodeContext, Runtime } from '../node/runtime.js'
 import { withDryRun } from './dry-run.js'
@@ -14,6 +15,7 @@ export interface OperationParts {
   readonly context: NodeContext
   readonly runtime: Runtime
   readonly fleet: FleetParts
+  readonly programs: ProgramParts
 }
 
 /** What an operation can use while it runs. */

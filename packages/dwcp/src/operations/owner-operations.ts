@@ -3,15 +3,23 @@ import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } fr
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { isLaterShard } from '../programs/shards.js'
+import { withSettings } from '../settings/module-settings.js'
 import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
 import { DEPLOY, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Base64, Count, Flag, NoResult, Status, Text, UpgradedStatus } from './schemas.js'
+import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './schemas.js'
 import { tryUpgrade } from './upgrade-operations.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
 const Subject = { workload: Text, epoch: v.optional(Count) }
-const Upgrade = v.object({ ...Subject, program: v.optional(Text), module: v.optional(Base64), dryRun: Flag, isDeclared: Flag })
+const Upgrade = v.object({
+  ...Subject,
+  program: v.optional(Text),
+  module: v.optional(Base64),
+  dryRun: Flag,
+  isDeclared: Flag,
+  env: v.optional(EnvValues),
+})
 
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
@@ -65,10 +73,10 @@ export const OWNER_OPERATIONS: Operations = {
 
   upgrade: operation({
     summary:
-      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone.',
+      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. The settings of `env` change together with it. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone.',
     ...DEPLOY,
     args: Upgrade,
-    newArguments: ['dryRun'],
+    newArguments: ['dryRun', 'env'],
     isChange: ({ dryRun }) => !dryRun,
     result: UpgradedStatus,
     forwarding: {
@@ -82,7 +90,8 @@ export const OWNER_OPERATIONS: Operations = {
       },
     },
     async handle(args, context) {
-      const { module } = await loadProgram(args, context)
+      const { module: built } = await loadProgram(args, context)
+      const module = args.env && Object.keys(args.env).length > 0 ? withSettings(args.workload, built, args.env) : built
       if (args.dryRun) return { ...(await tryUpgrade(args.workload, module, context)), isDryRun: true }
       const status = await context.node.upgrade(args.workload, module, { isDeclared: args.isDeclared })
       context.fleet.publisher.publish()

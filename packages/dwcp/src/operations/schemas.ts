@@ -8,6 +8,12 @@ export const Amount: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0))
 export const Count: v.GenericSchema<number> = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
 export const Flag: Maybe<boolean> = v.optional(v.boolean())
 export const Base64: v.GenericSchema<string> = v.pipe(v.string(), v.description('base64'))
+/** Its messages do not repeat a value, which may be a secret. */
+export const EnvValues: v.GenericSchema<Record<string, string>> = v.record(
+  v.string(),
+  v.string('it must be a string'),
+  'it must be an object of names and values',
+)
 export const NoArguments: v.GenericSchema<unknown, object> = v.object({})
 export const NoResult: v.GenericSchema<null> = v.null()
 /** An object whose fields the reference of the SDK describes. */

@@ -1,6 +1,8 @@
+import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from './env-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
+import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
 import { OBJECT_OPERATIONS } from './object-operations.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS, STOP_OPERATIONS } from './off-operations.js'
 import type { Operation } from './operation.js'
@@ -20,6 +22,8 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...OWNER_OPERATIONS,
     ...UPGRADE_OPERATIONS,
     ...OBJECT_OPERATIONS,
+    ...ENV_OPERATIONS,
+    ...LOG_OPERATIONS,
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
@@ -34,7 +38,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 
 /** All that other nodes can call, by its name on the wire. */
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
-  ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS }).map(
+  ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS, ...ENV_PEER_OPERATIONS, ...LOG_PEER_OPERATIONS }).map(
     ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
   ),
   ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS }).map(

@@ -7,7 +7,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Base64, Count, Described, Flag, NoArguments, Status, Text } from './schemas.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Status, Text } from './schemas.js'
 import { startMachine } from './start-machine.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
@@ -30,6 +30,7 @@ const Run = v.object({
   module: v.optional(Base64),
   seed: v.optional(Count),
   shards: v.optional(Count),
+  env: v.optional(EnvValues),
   ...Placement.entries,
 })
 
@@ -74,6 +75,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     summary: 'Starts `program`, which is bundled or a file of this node, or `module`.',
     ...DEPLOY,
     args: Run,
+    newArguments: ['env'],
     result: Status,
     handle: (args, context) => run(args, context),
   }),
@@ -81,6 +83,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   'run-durable': operation({
     summary: 'Starts a durable workload, unless it exists.',
     ...DEPLOY,
+    newArguments: ['env'],
     args: v.object({
       ...Run.entries,
       replicas: v.optional(Count),

@@ -39,6 +39,9 @@ export function shardCountOf(workload: Pick<HostedWorkload, 'module'> | undefine
   return count
 }
 
+/** The name of a program, from that of any of its shards. */
+export const programOfShard = (workload: WorkloadId): WorkloadId => workload.replace(/~\d+$/, '')
+
 export const withCount = (count: number, payload: Uint8Array = new Uint8Array(0)): Uint8Array =>
   Buffer.concat([Uint8Array.of(MARK, count >> 8, count & 0xff), payload])
 

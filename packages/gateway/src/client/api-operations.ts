@@ -7,9 +7,9 @@ export interface ApiOperations {
   /** Describes the node, its workloads, its links, its flags, and what is wrong with it or its group. */
   'status': { args: Record<string, unknown>; result: { id: string; pid: number; address: core.Address; workloads: ReadonlyArray<{ id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus }>; off: ReadonlyArray<core.OffWorkload>; links: ReadonlyArray<core.LinkStatus>; flags: core.FlagsStatus; certificateEndsMs?: number; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Starts `program`, which is bundled or a file of this node, or `module`. */
-  'run': { args: { program?: string; module?: string; seed?: number; shards?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  'run': { args: { program?: string; module?: string; seed?: number; shards?: number; env?: Record<string, string>; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Starts a durable workload, unless it exists. */
-  'run-durable': { args: { program?: string; module?: string; seed?: number; shards?: number; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  'run-durable': { args: { program?: string; module?: string; seed?: number; shards?: number; env?: Record<string, string>; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up. */
   'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; useDisks?: "blank" | "force" }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Moves a workload of this node to a name, an address or `auto`. Events tell the progress. */
@@ -22,14 +22,24 @@ export interface ApiOperations {
   'fleet-migrate': { args: { workload: string; epoch?: number; to: string; downtimeMs?: number; exceedDowntime?: boolean }; result: { workload: string; from: string; to: string; epoch: number; totalMs: number; pausedMs: number; throttled?: { stops: number; totalMs: number }; rawBytes: number; wireBytes: number; isOff?: boolean; condition?: string; placement?: { node: string; reason: string; refused: Record<string, string> } } }
   /** Lets a durable workload go on after its program has failed. */
   'revive': { args: { workload: string; epoch?: number }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone. */
-  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string; dryRun?: boolean; isDeclared?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus; upgrade?: core.UpgradeReport; note?: string; isDryRun?: boolean } }
+  /** Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. The settings of `env` change together with it. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone. */
+  'upgrade': { args: { workload: string; epoch?: number; program?: string; module?: string; dryRun?: boolean; isDeclared?: boolean; env?: Record<string, string> }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus; upgrade?: core.UpgradeReport; note?: string; isDryRun?: boolean } }
   /** Ends a workload at once. The state of a program is deleted, and the disks of a machine stay. */
   'end': { args: { workload: string; epoch?: number; reason?: string; dryRun?: boolean }; result: null }
   /** Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost. */
   'revert': { args: { workload: string; epoch?: number; dryRun?: boolean }; result: { id: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them. */
   'objects': { args: { workload: string; prefix?: string; after?: string; limit?: number }; result: { objects: ReadonlyArray<{ name: string; shard: string }>; count: number; next?: string } }
+  /** Changes `settings` of a running class. Null deletes one, and `replace` deletes those that are not named. */
+  'env.set': { args: { workload: string; settings: Record<string, string | null>; replace?: boolean; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
+  /** Lists the names of the settings and secrets of a workload. It gives no values. */
+  'env.list': { args: { workload: string }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
+  /** Encrypts and stores `secrets` for a workload, which need not run yet. */
+  'secret.set': { args: { workload: string; secrets: Record<string, string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
+  /** Deletes the secrets with these `names`. The result has a note for each that there is not. */
+  'secret.delete': { args: { workload: string; names: ReadonlyArray<string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
+  /** Gives the last `limit` lines that a program has logged on any node. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled. */
+  'logs.read': { args: { workload: string; object?: string; level?: "debug" | "info" | "warn" | "error"; sinceMs?: number; since?: string; limit?: number; follow?: boolean }; result: { lines: ReadonlyArray<{ timeMs: number; level: "debug" | "info" | "warn" | "error"; workload: string; object: string; node: string; text: string }>; notes: ReadonlyArray<string> } }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
   /** Lets a virtual machine go on that is paused or asleep. */
@@ -149,6 +159,9 @@ export interface ApiOperations {
 export type PreviewedOperation =
   | 'end'
   | 'revert'
+  | 'env.set'
+  | 'secret.set'
+  | 'secret.delete'
   | 'delete-disks'
   | 'group.reconfigure'
   | 'group.bury'

@@ -3,10 +3,15 @@
 /** The arguments that nodes of a released version would ignore, by operation. */
 // biome-ignore format: it is generated
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
+  'run': ['env'],
+  'run-durable': ['env'],
   'run-machine': ['useDisks'],
-  'upgrade': ['dryRun'],
+  'upgrade': ['dryRun', 'env'],
   'end': ['dryRun'],
   'revert': ['dryRun'],
+  'env.set': ['dryRun'],
+  'secret.set': ['dryRun'],
+  'secret.delete': ['dryRun'],
   'delete-disks': ['dryRun'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],
@@ -16,6 +21,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'kv.restore': ['dryRun'],
   'state.write': ['dryRun'],
   'backup.run': ['dryRun'],
+  'backup.restore': ['passphraseFile'],
   'spec.delete': ['dryRun'],
   'token.revoke': ['dryRun'],
   'peer.reclaim': ['dryRun'],

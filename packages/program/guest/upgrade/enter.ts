@@ -1,7 +1,8 @@
 import type { UpgradeReport } from '@dwcp/interface'
 import { runAs } from '../calls.js'
-import { log } from '../console.js'
+import { logWarning } from '../console.js'
 import { areAlike, contentsOf } from '../contents.js'
+import { envStatus, takeEnv } from '../env.js'
 import { ANSWER, host, NEXT_PART } from '../host.js'
 import { type Fields, objectNamed, objects } from '../objects.js'
 import { allSchedules, type Schedule } from '../schedules.js'
@@ -10,6 +11,7 @@ import { assign, define, endedTimers, type Key, whenFilled } from './fields.js'
 import {
   AGAIN,
   BIG_INT,
+  type FirstPart,
   type Header,
   HOLES,
   LEAF,
@@ -52,9 +54,13 @@ const NO_SHAPE: Shape = ['Object', '', []]
 
 /** Takes over what the former program's `leave` wrote, and replies with the report. */
 export function enter(): void {
-  const tokens = nextPart()
+  const first = nextPart()
+  const { envChange }: FirstPart = Object(first[0])
+  const tokens = envChange === undefined ? first : nextPart()
   const header: Header = Object(tokens[0])
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
+  takeEnv(header.env, envChange)
+  if (envStatus.isUsed) objectNamed('')
   takeEffects(header)
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
   const { formers, schedules, timerFields, hasChanged } = readState(header, tokens)
@@ -80,7 +86,7 @@ export function enter(): void {
     ...endWork(header),
     ...notedLists(),
   }
-  if (header.timers > 0) log(`the upgrade has ended ${header.timers} timers; schedule() sets one that outlasts upgrades`)
+  if (header.timers > 0) logWarning(`the upgrade has ended ${header.timers} timers; schedule() sets one that outlasts upgrades`)
   host(ANSWER, -1, JSON.stringify({ report, obstacles: obstaclesOf(header) }))
 }
 

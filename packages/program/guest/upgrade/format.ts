@@ -9,6 +9,8 @@
 //
 // Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that.
 import type { UpgradeWork } from '@dwcp/interface'
+import type { EnvChange } from '../../src/messages/env.js'
+import type { StoredEnv } from '../env.js'
 import { host, PRIVATE_KEYS } from '../host.js'
 import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
@@ -72,6 +74,12 @@ export interface Header {
   /** Whether a list of schedules follows the objects, as one value. */
   readonly hasSchedules?: boolean
   readonly work?: Work
+  readonly env?: StoredEnv | undefined
+}
+
+/** The node may put a part with this before those of the former program, so that the constructors find all of `env`. */
+export interface FirstPart {
+  readonly envChange?: EnvChange
 }
 
 /** No export can have this name. */

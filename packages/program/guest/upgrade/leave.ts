@@ -1,4 +1,5 @@
 import { Feed } from '../../src/feed.js'
+import { env, envStatus } from '../env.js'
 import { ANSWER, CLASS_OF, host } from '../host.js'
 import { classes, endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
@@ -145,7 +146,7 @@ export function leave(): void {
 
   function ownKeysOfLeaf(leaf: Fields): readonly Key[] {
     const items = ArrayBuffer.isView(leaf) && !(leaf instanceof DataView) ? Number(leaf['length']) : 0
-    if (listedItems + items > LISTED_ITEMS) return []
+    if (listedItems + items > LISTED_ITEMS || leaf === env) return []
     listedItems += items
     // The first key of a regular expression is `lastIndex`.
     return Reflect.ownKeys(leaf).slice(leaf instanceof RegExp ? 1 : items)
@@ -185,7 +186,7 @@ export function leave(): void {
   const version = schedules.length + work.calls.length + work.effects.length > 0 ? VERSION : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
   const header: Header = { version, incarnation, lastId, objects: objects.size, timers, hasSchedules: schedules.length > 0, work }
-  tokens.push(header)
+  tokens.push({ ...header, env: envStatus.stored } satisfies Header)
   objects.forEach((object, name) => {
     tokens.push(name)
     write(object)

@@ -1,5 +1,6 @@
 // The built-in objects that refer to nothing, but for a view to its buffer. Each is written as the list from which it is made again.
 import type { webcrypto } from 'node:crypto'
+import { ENV_PROTOTYPE, env } from '../env.js'
 import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
 import { urlOf } from '../web/url.js'
@@ -73,6 +74,7 @@ const KINDS: readonly (readonly [name: string, prototype: object, Leaf])[] = [
       make: (workload?: string, object?: string) => (workload === undefined ? effects() : program(workload, object)),
     },
   ],
+  ['Env', ENV_PROTOTYPE, { split: () => [], make: () => env }],
   ...VIEWS.map((Class) => [Class.name, Class.prototype, viewLeaf(Class)] as const),
 ]
 

@@ -69,7 +69,7 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   return writeModule(
     engine,
     await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps }),
-    source,
+    { source, importsEnv: code.includes('$dwcp.importEnv()') },
   )
 }
 

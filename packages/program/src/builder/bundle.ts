@@ -70,6 +70,7 @@ const runtime: Plugin = {
       contents: [
         'export const { Feed, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
         'export const forget = /* @__PURE__ */ $dwcp.importForget()',
+        'export const env = /* @__PURE__ */ $dwcp.importEnv()',
       ].join('\n'),
     }))
   },

@@ -5,8 +5,14 @@ const PROGRAM_EXPORTS = new Set(['memory', 'init', 'step', 'busy', 'leave', 'ent
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16
 
-/** The engine with this memory as its data, with only the exports of a program, and with the section that marks a class. */
-export function writeModule(engine: Uint8Array, memory: Buffer, source: string): Uint8Array {
+interface Description {
+  /** The hash of the user's files. */
+  readonly source: string
+  readonly importsEnv: boolean
+}
+
+/** The engine with this memory as its data, with only the exports of a program, and with the sections that describe a class. */
+export function writeModule(engine: Uint8Array, memory: Buffer, { source, importsEnv }: Description): Uint8Array {
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
   const pages = memory.length / 65_536
@@ -17,8 +23,8 @@ export function writeModule(engine: Uint8Array, memory: Buffer, source: string):
     if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
     else section(id, id === EXPORTS ? programExports(content) : id === DATA ? segments(memory) : content)
   }
-  const name = Buffer.from('dwcp.program')
-  section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), name, Buffer.from(JSON.stringify({ format: 1, source }))]))
+  for (const [name, content] of Object.entries({ 'dwcp.program': { format: 1, source }, 'dwcp.env': { isImported: importsEnv } }))
+    section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
   return module.finish()
 }
 

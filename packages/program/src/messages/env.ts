@@ -48,6 +48,12 @@ const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error']
 // oxlint-disable-next-line no-control-regex -- JSON has no control characters in a string.
 const MARK = /^\[(debug|info|warn|error) ("(?:[^"\\\0-\x1f]|\\["\\bfnrt]|\\u[\da-f]{4})*")\] /
 
+/** Says why a text cannot name a setting or a secret. It does not repeat the text, which may be a value in the wrong place. @public */
+export function whyNoEnvName(name: string): string | undefined {
+  if (!/^[A-Za-z_]\w{0,127}$/.test(name)) return 'a name has up to 128 letters, digits and underscores, and does not begin with a digit'
+  return name in Object.prototype || name === 'prototype' ? `${name} is a property of every object, and cannot be a name` : undefined
+}
+
 /** Says why these are too many or too long, without any value. @public */
 export function whyEnvIsTooLarge(what: string, values: Iterable<readonly [string, string]>): string | undefined {
   const all = [...values]

@@ -1,0 +1,37 @@
+import type { Command } from '../command.js'
+import { usageError } from '../errors.js'
+
+export interface EnvFlags {
+  readonly env?: readonly string[]
+  readonly envFile?: readonly string[]
+}
+
+export function addEnvFlags(command: Command): Command {
+  return addEnvFileFlag(command.repeated('--env <NAME=value>', 'a setting that the class reads as env.NAME; can be repeated'))
+}
+
+export function addEnvFileFlag(command: Command): Command {
+  return command.repeated('--env-file <file>', 'a file with lines NAME=value, such as .env; can be repeated')
+}
+
+/**
+ * Reads the files, and then the flags, of which each hides what came before. A name without a value takes that of this process's
+ * environment. Undefined if there are neither files nor flags. @throws `ERR_CLI_USAGE`
+ */
+export async function readEnv({ env = [], envFile = [] }: EnvFlags): Promise<Record<string, string> | undefined> {
+  if (env.length + envFile.length === 0) return undefined
+  const [{ parseEnvFile, readText }, wire] = await Promise.all([import('./env-file.js'), import('@dwcp/program/wire')])
+  const values = new Map<string, string>()
+  for (const file of envFile) for (const pair of parseEnvFile(await readText(file), file)) values.set(...pair)
+  for (const [index, text] of env.entries()) {
+    const [name = '', ...parts] = text.split('=')
+    const why = wire.whyNoEnvName(name)
+    if (why !== undefined) throw usageError(`setting ${index + 1} is not NAME=value: ${why}`)
+    const value = parts.length > 0 ? parts.join('=') : process.env[name]
+    if (value === undefined) throw usageError(`${name} has no value, and is no variable of this shell: write ${name}=value`)
+    values.set(name, value)
+  }
+  const why = wire.whyEnvIsTooLarge('values', values)
+  if (why !== undefined) throw usageError(why)
+  return Object.fromEntries(values)
+}

@@ -1,0 +1,200 @@
+// Gathers the log of a program from all nodes, since each has only the lines that were logged there.
+import { LinkedAbort, messageOf, Notifier, sleepUntilAborted } from '@dwcp/base'
+import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { LOGGED_NAME_LENGTH } from '@dwcp/program/wire'
+import * as v from 'valibot'
+import type { FleetCalls } from '../fleet/fleet-calls.js'
+import type { LogRequest } from '../fleet/fleet-messages.js'
+import type { FleetView } from '../fleet/fleet-view.js'
+import { isLaterShard } from '../programs/shards.js'
+import { programOfShard } from '../workloads/shard-count.js'
+import type { LogBook } from './log-book.js'
+import type { LogLine, LogOptions } from './log-types.js'
+
+export interface LogParts {
+  readonly self: NodeId
+  readonly book: LogBook
+  readonly calls: FleetCalls
+  readonly view: FleetView
+  /** Whether ownership has a record of a workload, also one that has ended. */
+  readonly isKnown: (workload: WorkloadId) => boolean
+  readonly closing: AbortSignal
+  readonly clock: Clock
+}
+
+interface Page {
+  readonly lines: readonly LogLine[]
+  readonly next: number
+  readonly isAtEnd: boolean
+  readonly hasGap: boolean
+}
+
+export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
+export const MAX_LINES = 10_000
+export const LineSchema: v.GenericSchema<LogLine> = v.object({
+  timeMs: v.pipe(v.number(), v.minValue(0), v.maxValue(8.64e15)),
+  level: v.picklist(LOG_LEVELS),
+  workload: v.string(),
+  object: v.string(),
+  node: v.string(),
+  text: v.string(),
+})
+export const PageSchema: v.GenericSchema<Page> = v.object({
+  lines: v.array(LineSchema),
+  next: v.number(),
+  isAtEnd: v.boolean(),
+  hasGap: v.boolean(),
+})
+
+/** How long a node holds a follower's question. It is less than the silence after which the follower gives that node up. */
+const WAIT_MS = 3000
+/** A follower holds lines back for this long, so that those of a move's source come before those of its target. */
+const REORDER_MS = 100
+const RETRY_MS = 1000
+/** A program may log faster than it is read. The lines so far end after this many pages of a node. */
+const MAX_PAGES = 48
+/** The lines so far are cut to this many characters, so that they fit into one answer. */
+const MAX_LENGTH = 2 << 20
+
+/** Reads one page of this node's part of a log. */
+export async function readPage({ book }: Pick<LogParts, 'book'>, request: LogRequest, signal: AbortSignal): Promise<Page> {
+  const { workload, position, waits, object, level = 'debug', sinceMs = 0 } = request
+  let piece = await book.read(workload, position)
+  if (waits && piece.next === position) {
+    await book.wait(workload, position, WAIT_MS, signal)
+    piece = await book.read(workload, position)
+  }
+  const isWanted = (line: LogLine): boolean =>
+    line.timeMs >= sinceMs &&
+    LOG_LEVELS.indexOf(line.level) >= LOG_LEVELS.indexOf(level) &&
+    (object === undefined || line.object === object.slice(0, LOGGED_NAME_LENGTH)) &&
+    (!isLaterShard(workload) || line.workload === workload)
+  return { ...piece, lines: piece.lines.flatMap(parseLine).filter(isWanted) }
+}
+
+/** Yields the lines so far in one list, and with `follow` each later batch. @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
+export async function* readLogs(parts: LogParts, workload: WorkloadId, options: LogOptions): AsyncGenerator<readonly LogLine[]> {
+  using ending = new LinkedAbort(options.signal, parts.closing)
+  const reading = new Reading(parts, workload, { ...options, signal: ending.signal })
+  try {
+    yield await reading.soFar()
+    if (options.follow) yield* reading.follow()
+  } finally {
+    ending.abort()
+  }
+}
+
+class Reading {
+  readonly #parts: LogParts
+  readonly #workload: WorkloadId
+  readonly #options: LogOptions & { readonly signal: AbortSignal }
+  readonly #positions = new Map<NodeId, number>()
+  readonly #missing = new Set<NodeId>()
+
+  constructor(parts: LogParts, workload: WorkloadId, options: LogOptions & { readonly signal: AbortSignal }) {
+    this.#parts = parts
+    this.#workload = workload
+    this.#options = options
+  }
+
+  async soFar(): Promise<readonly LogLine[]> {
+    const { isKnown, view } = this.#parts
+    const { limit = 1000, signal } = this.#options
+    let lines: readonly LogLine[] = []
+    const gather = async (node: NodeId): Promise<void> => {
+      for (let pages = 0, isAtEnd = false; !isAtEnd && pages < MAX_PAGES; pages++) {
+        const page = await this.#next(node, false)
+        lines = latest(byTime([...lines, ...(page?.lines ?? [])]), limit)
+        isAtEnd = page?.isAtEnd ?? true
+      }
+    }
+    await Promise.all(this.#nodes().map(gather))
+    signal.throwIfAborted()
+    const places = [...view.workloads(), ...view.workloadsOfGone()].filter(
+      ({ id }) => id === this.#workload || programOfShard(id) === this.#workload,
+    )
+    if (places.length === 0 && !isKnown(this.#workload) && [...this.#positions.values()].every((position) => position === 0))
+      throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `no node of the fleet runs ${this.#workload}, or has a log of it`)
+    for (const { id, state } of view.nodes()) if (state !== 'alive' && !this.#positions.has(id)) this.#miss(id, 'it is gone')
+    for (const { node } of places)
+      if (!this.#nodes().includes(node)) this.#miss(node, view.isAlive(node) ? 'its older version keeps none' : 'it is gone')
+    return lines
+  }
+
+  async *follow(): AsyncGenerator<readonly LogLine[]> {
+    const { clock } = this.#parts
+    const { signal } = this.#options
+    const [followed, changed] = [new Set<NodeId>(), new Notifier()]
+    const fresh: LogLine[] = []
+    const followNode = async (node: NodeId): Promise<void> => {
+      followed.add(node)
+      while (!signal.aborted && this.#nodes().includes(node)) {
+        // A slow reader holds up the questions, and is told of a gap if the log moves on meanwhile.
+        const page = fresh.length < 1000 ? await this.#next(node, true) : undefined
+        for (const line of page?.lines ?? []) fresh.push(line)
+        changed.notify()
+        if (page === undefined) await sleepUntilAborted(clock, fresh.length < 1000 ? RETRY_MS : REORDER_MS, signal)
+      }
+      followed.delete(node)
+    }
+    // Ends with the signal.
+    for (;;) {
+      for (const node of this.#nodes()) if (!followed.has(node)) void followNode(node)
+      await changed.until(() => fresh.length > 0, clock, RETRY_MS, signal)
+      if (fresh.length > 0) await sleepUntilAborted(clock, REORDER_MS, signal)
+      signal.throwIfAborted()
+      if (fresh.length > 0) yield byTime(fresh.splice(0))
+    }
+  }
+
+  /** Undefined if the node gives none. */
+  async #next(node: NodeId, waits: boolean): Promise<Page | undefined> {
+    const { calls, self } = this.#parts
+    const { level, object, onWarning, signal, sinceMs } = this.#options
+    const given = Object.entries({ level, object, sinceMs }).filter(([, value]) => value !== undefined)
+    const request = {
+      ...Object.fromEntries(given),
+      kind: 'logs',
+      workload: this.#workload,
+      position: this.#positions.get(node) ?? 0,
+      waits,
+    } as const
+    try {
+      const page =
+        node === self ? await readPage(this.#parts, request, signal) : v.parse(PageSchema, await calls.call(node, request, signal))
+      this.#positions.set(node, page.next)
+      this.#missing.delete(node)
+      if (page.hasGap) onWarning?.(`lines of ${node} are missing, since they came faster than they were read`)
+      return { ...page, lines: page.lines.map((line) => ({ ...line, node })) }
+    } catch (error) {
+      if (!signal.aborted) this.#miss(node, isDwcpError(error, 'ERR_CORE_NO_ANSWER') ? 'it does not answer' : messageOf(error))
+      return undefined
+    }
+  }
+
+  #miss(node: NodeId, why: string): void {
+    if (!this.#missing.has(node)) this.#options.onWarning?.(`any lines that were logged on ${node} are missing: ${why}`)
+    this.#missing.add(node)
+  }
+
+  #nodes(): readonly NodeId[] {
+    const { self, view } = this.#parts
+    return [...new Set([self, ...view.alive().filter((node) => view.supports(node, 'logs'))])]
+  }
+}
+
+const byTime = (lines: LogLine[]): LogLine[] => lines.sort((one, other) => one.timeMs - other.timeMs)
+
+function latest(lines: readonly LogLine[], limit: number): readonly LogLine[] {
+  let [start, length] = [lines.length, 0]
+  while (start > 0 && lines.length - start < limit && length < MAX_LENGTH) length += lines[--start]?.text.length ?? 0
+  return lines.slice(start)
+}
+
+function parseLine(text: string): LogLine[] {
+  try {
+    return [v.parse(LineSchema, JSON.parse(text))]
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,109 @@
+// What a node does for its programs beside running them: it gives them their env, and keeps their logs.
+import { join } from 'node:path'
+import { types } from 'node:util'
+import { checkBoolean, checkFields, checkFunction, checkObject, checkSignal, checkString, integerIn, numberIn, oneOf } from '@dwcp/base'
+import type { Clock, Logger } from '@dwcp/interface'
+import type { WasmDriverOptions } from '@dwcp/migration'
+import type { Runnable } from '../kinds/run-spec.js'
+import { LogBook } from '../logs/log-book.js'
+import { LOG_LEVELS, type LogParts, MAX_LINES, readLogs } from '../logs/read-logs.js'
+import type { Own } from '../owned.js'
+import { ClassEnv } from '../settings/class-env.js'
+import type { EnvReport } from '../settings/env-types.js'
+import { checkEnv, withSettings } from '../settings/module-settings.js'
+import { Secrets } from '../settings/secrets.js'
+import type { FleetParts } from './node-fleet.js'
+import type { DwcpNode, NodeOptions, RunOptions, StartedWorkload } from './node-options.js'
+import type { NodeOperations } from './operation-types.js'
+import type { NodeContext, Runtime } from './runtime.js'
+
+export interface ProgramParts {
+  readonly env: ClassEnv
+  readonly secrets: Secrets
+  readonly logs: LogParts
+}
+
+/** The drivers need their `hooks` before the runtime and the fleet exist, with which `open` makes the rest. */
+export function prepareProgramParts(
+  { id: self, dataDirectory, wasm }: NodeOptions,
+  { clock, logger, own }: { readonly clock: Clock; readonly logger: Logger; readonly own: Own },
+): { readonly hooks: WasmDriverOptions; readonly open: (context: NodeContext, runtime: Runtime, fleet: FleetParts) => ProgramParts } {
+  const book = own(new LogBook({ self, directory: join(dataDirectory, 'logs'), clock, logger }))
+  let env: ClassEnv | undefined
+  return {
+    hooks: {
+      onLog(workload, line) {
+        const text = book.take(workload, line)
+        if (!line.isFailure) (wasm?.logger ?? logger).info({ workload }, text)
+      },
+      firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
+    },
+    open({ changes, closing, group, rules }, { ownership, table }, { calls, view }) {
+      const secrets = new Secrets({ self, dataDirectory, group, calls, view })
+      const complain = (workload: string, text: string): void => void book.take(workload, { text, timeMs: clock.nowMs(), isFailure: true })
+      const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, closing, clock, logger })
+      env = opened
+      own(table.programs.attend((program) => opened.attend(program)))
+      changes.follow((change) => change.kind === 'workload' && opened.review(change.workload))
+      const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
+      return { env: opened, secrets, logs: { self, book, calls, view, isKnown, closing, clock } }
+    },
+  }
+}
+
+/** The typed face of the operations on `env` and logs. */
+export function envAndLogs(operations: NodeOperations, { logs }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
+  /** The dispatcher's handlers give this type. */
+  function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<EnvReport>
+  async function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<unknown> {
+    checkString('workload', workload)
+    checkObject('options', options)
+    logs.closing.throwIfAborted()
+    const { signal, ...others } = options
+    return operations.call(name, { ...others, ...args, workload }, { signal })
+  }
+  return {
+    env: {
+      async set(workload, settings, options = {}) {
+        checkEnv('settings', settings, true)
+        return order('env.set', workload, options, { settings })
+      },
+      async setSecrets(workload, values, options = {}) {
+        checkEnv('secrets', values, true)
+        const names = Object.keys(values).filter((name) => values[name] === null)
+        const secrets = Object.entries(values).filter(([, value]) => value !== null)
+        const deleted = names.length > 0 ? await order('secret.delete', workload, options, { names }) : undefined
+        return deleted && secrets.length === 0 ? deleted : order('secret.set', workload, options, { secrets: Object.fromEntries(secrets) })
+      },
+      list: (workload, options = {}) => order('env.list', workload, options),
+    },
+    async *logs(workload, options = {}) {
+      checkString('workload', workload)
+      const numbers = { sinceMs: numberIn({ min: 0 }), limit: integerIn({ min: 0, max: MAX_LINES }) }
+      checkFields(
+        'options',
+        options,
+        {},
+        { follow: checkBoolean, object: checkString, level: oneOf(LOG_LEVELS), onWarning: checkFunction, ...numbers },
+      )
+      checkSignal(options.signal)
+      for await (const lines of readLogs(logs, workload, options)) yield* lines
+    },
+  }
+}
+
+/** Starts a class with the settings of `options`, or merges them into a durable one that exists. */
+export async function runWithEnv(
+  what: Runnable,
+  { env, ...options }: RunOptions,
+  node: Pick<DwcpNode, 'env' | 'run'>,
+): Promise<StartedWorkload> {
+  checkEnv('settings', env ?? {})
+  if (!env || Object.keys(env).length === 0) return node.run(what, options)
+  const module = types.isAnyArrayBuffer(what) ? new Uint8Array(what) : types.isUint8Array(what) ? what : undefined
+  const started = await node.run(withSettings(options.id ?? 'the workload', module, env), options)
+  // A start script must work while the owner is down or the program has failed.
+  if (started.isNew === false && started.reason === undefined && started.state !== 'waiting')
+    await node.env.set(started.id, env, options.signal ? { signal: options.signal } : {})
+  return started
+}

@@ -1,0 +1,55 @@
+import { readDuration } from '@dwcp/interface'
+import * as v from 'valibot'
+import { LineSchema, LOG_LEVELS, MAX_LINES, PageSchema, readLogs, readPage } from '../logs/read-logs.js'
+import { callAsTenant } from '../rulebook.js'
+import { Name } from '../workloads/message-parser.js'
+import { DEPLOY, type Operations, operation, operationError } from './operation.js'
+import { Amount, Count, Flag, Text } from './schemas.js'
+
+const Filter = {
+  object: v.optional(v.pipe(v.string(), v.maxLength(1024))),
+  level: v.optional(v.picklist(LOG_LEVELS)),
+  sinceMs: v.optional(Amount),
+}
+
+/** The logs of programs. They may have the data of users, so only those who may deploy can read them. */
+export const LOG_OPERATIONS: Operations = {
+  'logs.read': operation({
+    summary:
+      'Gives the last `limit` lines that a program has logged on any node. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled.',
+    ...DEPLOY,
+    isChange: false,
+    tenants: 'confined',
+    args: v.object({
+      workload: Name,
+      ...Filter,
+      since: v.optional(Text),
+      limit: v.optional(v.pipe(Count, v.maxValue(MAX_LINES))),
+      follow: Flag,
+    }),
+    result: v.object({ lines: v.array(LineSchema), notes: v.array(v.string()) }),
+    handle: ({ workload, since, ...options }, { context: { clock }, programs, role, send, signal, tenant }) =>
+      callAsTenant(role && tenant, workload, async () => {
+        const lastMs = since === undefined ? undefined : readDuration(since)
+        if (since !== undefined && lastMs === undefined) throw operationError('"since" must be a duration such as 30s, 10m or 2h')
+        const sinceMs = Math.max(options.sinceMs ?? 0, lastMs === undefined ? 0 : clock.nowMs() - lastMs)
+        const notes: string[] = []
+        const onWarning = (warning: string): void => void (options.follow ? send({ warning }).catch(() => undefined) : notes.push(warning))
+        for await (const lines of readLogs(programs.logs, workload, { ...options, sinceMs, onWarning, signal })) {
+          if (!options.follow) return { lines, notes }
+          for (const line of lines) await send({ line })
+        }
+        return { lines: [], notes }
+      }),
+  }),
+}
+
+export const LOG_PEER_OPERATIONS: Operations = {
+  logs: operation({
+    summary: 'Gives a page of the lines that a program has logged on this node.',
+    right: 'deploy',
+    args: v.object({ workload: Name, position: Count, waits: v.boolean(), ...Filter }),
+    result: PageSchema,
+    handle: (request, { programs, signal }) => readPage(programs.logs, { ...request, kind: 'logs' }, signal),
+  }),
+}

@@ -17,7 +17,8 @@ test('dev upgrades at each kind of save, names each kind of mistake, and keeps t
   const save = (name: string, text: string): Promise<void> => writeFile(join(home, name), text)
   const file = join(home, 'counter.ts')
   await save('counter.ts', counter())
-  let dev = await startIn(home, 'dev', file)
+  await save('settings', '')
+  let dev = await startIn(home, 'dev', file, '--env-file', join(home, 'settings'))
   let count = 0
   const answers = async (text: string): Promise<void> =>
     expect((await dev.dwcp('call', 'counter', 'next')).stdout).toBe(`"${text} ${++count}"\n`)
@@ -54,6 +55,15 @@ test('dev upgrades at each kind of save, names each kind of mistake, and keeps t
   }
   await after(() => mkdir(join(home, 'later')).then(() => save('later/file.ts', '')), /runs the new code/)
   await after(() => save('counter.ts', counter('extra = 1')), /runs the new code.*\n {2}added: extra/)
+  const withEnv = counter('setting() { return env.A ?? "none" }', 'import { env } from "@dwcp/program"')
+  await after(() => save('counter.ts', withEnv), /runs the new code/)
+  for (const [text, value] of [
+    ['A=1', '1'],
+    ['', 'none'],
+  ] as const) {
+    await after(() => save('settings', text), /has the new settings/)
+    expect((await dev.dwcp('call', 'counter', 'setting')).stdout).toBe(`"${value}"\n`)
+  }
   expect(await dev.stop('SIGINT')).toEqual([0, null])
 
   await save('word.ts', word('meanwhile'))

@@ -6,8 +6,9 @@ import { usageError } from '../errors.js'
 import { type NodeFlags, nodeFlags, startForeground } from '../node/commands.js'
 import { addShardsFlag } from '../node/node-flags.js'
 import { defaultName, isClassFile } from '../program-source.js'
+import { addEnvFlags, type EnvFlags } from '../settings/env-flags.js'
 
-interface DevFlags extends NodeFlags {
+interface DevFlags extends NodeFlags, EnvFlags {
   readonly id?: string
   readonly shards?: number
   readonly fresh?: boolean
@@ -19,10 +20,10 @@ const LISTED = /^--(dir|http|feed|objects|socket.*|allow-fetch|log-level|json)$/
 export function addDevCommand(program: Command): void {
   const dev = nodeFlags(program.command('dev'))
   for (const option of dev.options) if (!LISTED.test(option.long ?? '')) option.hideHelp()
-  addShardsFlag(dev)
+  addEnvFlags(addShardsFlag(dev))
     .summary('run a class, and upgrade it at each save')
     .description(
-      'Runs a class as a durable workload, and upgrades it whenever its file, or one that it imports, is saved. The state is kept and the sockets stay open. After a mistake the former code runs on. The other options of "dwcp node" work here too.',
+      'Runs a class as a durable workload, and upgrades it whenever its file, or one that it imports, is saved. The state is kept and the sockets stay open. After a mistake the former code runs on. The settings come from .env, unless --env-file names other files. The other options of "dwcp node" work here too.',
     )
     .argument('<file>', 'a .ts or .js file whose default export is the class')
     .option('--id <name>', 'the name of the workload (default: the name of the file)')
@@ -33,7 +34,7 @@ export function addDevCommand(program: Command): void {
 async function runDev(file: string, flags: DevFlags): Promise<void> {
   if (!isClassFile(file)) throw usageError(`${file}: give the .ts or .js file of a class; "dwcp run" runs other programs`)
   if (!(await stat(file).catch(() => undefined))?.isFile()) throw usageError(`there is no file ${file}; "dwcp init" writes a project`)
-  const { id = defaultName(file), shards, fresh } = flags
+  const { id = defaultName(file), shards, fresh, env, envFile } = flags
   // Each file has a node of its own, so that two projects with a room.ts do not share their state.
   const hash = createHash('sha256')
     .update(`${await realpath(file)}\n${id}`)
@@ -42,6 +43,6 @@ async function runDev(file: string, flags: DevFlags): Promise<void> {
   const { develop } = await import('./develop.js')
   const defaults = { drainTimeout: 0, ...(flags.identity === undefined && { nodeId }), ...(flags.http && { serve: id }) }
   await startForeground({ ...defaults, ...flags }, 0, undefined, (node, log, signal) =>
-    develop(node, { file, id, log, signal, ...withoutUndefined({ shards, isFresh: fresh }) }),
+    develop(node, { file, id, log, signal, ...withoutUndefined({ shards, isFresh: fresh, env, envFile }) }),
   )
 }

@@ -1,14 +1,19 @@
 // The loop of `dwcp dev`: it builds the class, gives it to the node, and waits for the next save.
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { errorRecord, withoutUndefined } from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
-import { isDwcpError } from '@dwcp/interface'
+import { isDwcpError, type UpgradeReport } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import type { LogLevel, NodeLog } from '../node/node-log.js'
 import { upgradeLines } from '../node/upgrade-text.js'
+import { type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { WatchedFiles } from './watched-files.js'
 
-interface DevelopOptions {
+type Settings = Readonly<Record<string, string>>
+
+interface DevelopOptions extends EnvFlags {
   readonly file: string
   readonly id: string
   readonly shards?: number
@@ -18,6 +23,7 @@ interface DevelopOptions {
   readonly signal: AbortSignal
 }
 
+const DEFAULT_ENV_FILE = '.env'
 /** A build may have failed for want of a file or a package, which nobody can watch. So it is repeated, after this time at the least. */
 const RETRY_MS = 1000
 /** The pause after a failed build is this many times as long as the build, so that a slow one does not keep a core busy. */
@@ -46,6 +52,8 @@ class DevLoop {
   /** The message of the last attempt, if that has failed. */
   #failure: string | undefined
   #warnings: readonly string[] = []
+  /** The settings that the workload has got last. */
+  #env: Settings | undefined
   #lines = 0
 
   constructor(node: DwcpNode, options: DevelopOptions) {
@@ -78,12 +86,13 @@ class DevLoop {
     this.#retryMs = Infinity
     files.add(resolve(file))
     try {
+      const env = await this.#readEnv(files)
       module = await buildProgram(file, { signal, onFile: (path) => files.add(path), onWarning: (text) => warnings.push(text) })
       // A file that was half written could lack a field, and the upgrade would drop its data.
       if (files.hasChanged()) return
       for (const text of warnings) if (!this.#warnings.includes(text)) this.#tell('warn', text.split('\n'), { event: 'log', message: text })
       this.#warnings = warnings
-      await this.#deploy(module, startMs)
+      await this.#deploy(module, env, startMs)
       this.#failure = undefined
     } catch (error) {
       if (module === undefined) this.#retryMs = Math.max(RETRY_MS, RETRY_FACTOR * (performance.now() - startMs))
@@ -91,22 +100,47 @@ class DevLoop {
     }
   }
 
-  async #deploy(module: Uint8Array, startMs: number): Promise<void> {
-    const { file, id, shards, signal } = this.#options
-    const tell = (outcome: string, text: string, more: readonly string[] = [], fields: object = {}): void => {
-      const tookMs = Math.round(performance.now() - startMs)
-      this.#tell('info', [`${text} (${tookMs} ms)`, ...more], { event: 'dev', outcome, workload: id, tookMs, ...fields })
-    }
+  async #readEnv(files: WatchedFiles): Promise<Settings> {
+    const { env = [], envFile } = this.#options
+    for (const path of envFile ?? [DEFAULT_ENV_FILE]) files.add(resolve(path))
+    return (await readEnv({ env, envFile: envFile ?? [DEFAULT_ENV_FILE].filter(existsSync) })) ?? {}
+  }
+
+  async #deploy(module: Uint8Array, env: Settings, startMs: number): Promise<void> {
+    const { file, id, signal } = this.#options
+    const { outcome, upgrade } = await this.#runOrUpgrade(module, env)
+    const isOtherEnv = outcome !== 'started' && !isDeepStrictEqual(env, this.#env)
+    if (isOtherEnv) await this.#node.env.set(id, env, { replace: true, signal })
+    const text = {
+      started: `has started from ${file}; save to upgrade it`,
+      unchanged: isOtherEnv && this.#env ? 'has the new settings' : `is up to date with ${file}; save to upgrade it`,
+      upgraded: 'runs the new code, with its state',
+    }[outcome]
+    this.#env = env
+    // What was kept is the same at nearly every save, and would hide what was dropped.
+    const changes = upgradeLines(upgrade && { ...upgrade, kept: [], transient: [], keptSchedules: [] }).slice(1)
+    const tookMs = Math.round(performance.now() - startMs)
+    this.#tell('info', [`${id} ${text} (${tookMs} ms)`, ...changes], { event: 'dev', outcome, workload: id, tookMs, upgrade })
+  }
+
+  async #runOrUpgrade(
+    module: Uint8Array,
+    env: Settings,
+  ): Promise<{ outcome: 'started' | 'unchanged' | 'upgraded'; upgrade?: UpgradeReport | undefined }> {
+    const { id, shards, signal } = this.#options
     try {
-      const { isNew } = await this.#node.run(module, { id, durable: true, signal, ...withoutUndefined({ shards }) })
+      const { isNew } = await this.#node.run(module, {
+        id,
+        durable: true,
+        signal,
+        ...withoutUndefined({ shards }),
+        ...(!this.exists && { env }),
+      })
       if (isNew) await this.#requireMade()
-      tell(isNew ? 'started' : 'unchanged', `${id} ${isNew ? 'has started from' : 'is up to date with'} ${file}; save to upgrade it`)
+      return { outcome: isNew ? 'started' : 'unchanged' }
     } catch (error) {
       if (!isDwcpError(error, 'ERR_CORE_OTHER_PROGRAM') || 'shards' in error.details) throw error
-      const { upgrade } = await this.#node.fleet.upgrade(id, module, { signal })
-      // What was kept is the same at nearly every save, and would hide what was dropped.
-      const changes = upgradeLines(upgrade && { ...upgrade, kept: [], transient: [], keptSchedules: [] }).slice(1)
-      tell('upgraded', `${id} runs the new code, with its state`, changes, { upgrade })
+      return { outcome: 'upgraded', upgrade: (await this.#node.fleet.upgrade(id, module, { env, signal })).upgrade }
     }
   }
 

@@ -47,10 +47,10 @@ function install(folder, ours, foreign) {
   return application
 }
 
-/** Returns the specifiers by which others can import a package. */
+/** Returns the specifiers by which others can import a package. An entry that has only types is not among them. */
 function entriesOf(name, { exports }) {
   const keys = Object.keys(exports)
-  return keys.filter((key) => !key.endsWith('.json')).map((key) => name + key.slice(1))
+  return keys.filter((key) => !key.endsWith('.json') && exports[key].types === undefined).map((key) => name + key.slice(1))
 }
 
 /** Checks that each entry loads by `import` and by `require`, and exports the same names in both. */

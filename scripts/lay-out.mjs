@@ -20,7 +20,9 @@ export function layOut() {
     writeFileSync(join(target, 'package.json'), JSON.stringify({ name, version, license, type, sideEffects, exports, main, types }))
     for (const part of PARTS.filter((path) => existsSync(join(one.directory, path))))
       cpSync(join(one.directory, part), join(target, part), { recursive: true })
-    if (name === FACADE) for (const { specifier } of typedEntries(one)) writeEntry(specifier)
+    if (name !== FACADE) continue
+    for (const { specifier } of typedEntries(one)) writeEntry(specifier)
+    for (const file of ['globals.d.ts', 'globals.d.cts']) cpSync(join(one.directory, 'dist', file), join(folder, file))
   }
 }
 

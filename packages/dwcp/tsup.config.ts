@@ -21,6 +21,7 @@ const entries = [
   'src/program.ts',
   'src/samples.ts',
   'src/security.ts',
+  'src/testing.ts',
   'src/transfer.ts',
   'src/v1.ts',
 ]

@@ -31,7 +31,7 @@ const ORIGIN = 'http://localhost'
 const WITHOUT_BODY: readonly number[] = [204, 205, 304]
 
 /** Makes the part of a client or a node that calls classes. */
-export function createProgramClient(router: ShardRouter, clock: Clock): ProgramClient {
+export function createProgramClient(router: Pick<ShardRouter, 'send'>, clock: Clock): ProgramClient {
   const programs: ProgramCalls = {
     async call(target, method, args, options = {}) {
       checkMember(target, method, options)

@@ -47,7 +47,15 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/itp/trace',
   ],
   '@dwcp/telemetry': [INTERFACE, '@dwcp/core', '@dwcp/core/samples'],
-  '@dwcp/control': [INTERFACE, '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/delta', '@dwcp/core/samples', '@dwcp/program'],
+  '@dwcp/control': [
+    INTERFACE,
+    '@dwcp/core',
+    '@dwcp/core/consensus',
+    '@dwcp/core/delta',
+    '@dwcp/core/samples',
+    '@dwcp/program',
+    '@dwcp/program/wire',
+  ],
   '@dwcp/cloud': [INTERFACE, '@dwcp/control', '@dwcp/core'],
   '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
   '@dwcp/gateway': [

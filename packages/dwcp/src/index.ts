@@ -177,6 +177,7 @@ export type {
   MigrationRound,
   PrefetchOptions,
   PrefetchReport,
+  ProgramLine,
   SliceInput,
   WasmDriverOptions,
   WasmErrorCode,

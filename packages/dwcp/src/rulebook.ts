@@ -18,11 +18,12 @@ export interface DeclaredMachine {
   readonly domain: 'trusted' | 'any'
 }
 
-/** The `env` of a workload's spec. */
+/** What the specs say about the `env` of a workload. */
 export interface DeclaredEnv {
-  /** The name of the spec, whose secrets the workload gets too. */
-  readonly spec: string
-  readonly settings: Readonly<Record<string, string>>
+  /** The names whose stored secrets it gets. */
+  readonly secretsOf: readonly string[]
+  /** Absent if it has no spec. */
+  readonly settings?: Readonly<Record<string, string>> | undefined
 }
 
 /** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
@@ -45,7 +46,7 @@ export interface NodeRules {
   beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
-  /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if it has no spec. */
+  /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if no spec concerns it. */
   envOf?(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined>
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
   withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>

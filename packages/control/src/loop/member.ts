@@ -183,7 +183,12 @@ export function nodeRules(parts: Parts): NodeRules {
       let last: string | undefined
       for await (const _ of store.changes(ending.signal)) {
         const { spec } = contents.declared.get(workload) ?? {}
-        const declared = spec && { spec: spec.name, settings: spec.env ?? {} }
+        const { awayAt, guestOf, open } = contents.handOvers.get(workload) ?? {}
+        // Another cluster has chosen this name, and must not get the secrets that were stored under it.
+        const isGuest = guestOf !== undefined || (open?.step === 'arriving' && awayAt === undefined)
+        const own = spec?.count === undefined ? [] : [workload]
+        const declared =
+          isGuest || spec ? { secretsOf: isGuest || !spec ? [] : [spec.name, ...own], settings: spec && (spec.env ?? {}) } : undefined
         const [former, now] = [last, JSON.stringify(declared ?? null)]
         last = now
         if (now !== former) yield declared

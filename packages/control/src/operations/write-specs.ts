@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { similarWord } from '@dwcp/base'
-import type { OperationCall } from '@dwcp/core'
+import type { FleetMember, OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
@@ -64,6 +64,7 @@ export async function writeSpecs(
   for (const { kind } of checked) requireRole(kind, call)
   const foreign = checked.find(({ name }) => !isOwnName(tenant, name))
   if (foreign !== undefined) throw refusal([`${foreign.name}: the names of the tenant ${tenant} begin with "${tenant}/"`])
+  requireEnvSupport(parts, checked)
   const specs = await withDigests(parts, checked, dryRun, call)
   const written = new Set<string>()
   let report: ApplyReport | undefined
@@ -263,6 +264,17 @@ function changesOf(
     mistakes.push(`at most ${WORKLOADS_MAX} workloads can be declared${tenant ? ' in the group' : `, and these specs would make ${count}`}`)
   if (mistakes.length > 0) throw refusal(mistakes)
   return changes
+}
+
+/** An older member cannot read such a spec. As the leader it would leave the workload alone, and as its node give it no `env`. */
+function requireEnvSupport({ node }: Parts, specs: readonly Spec[]): void {
+  const named = specs.find((spec) => spec.kind === 'workload' && spec.env !== undefined)
+  if (named === undefined) return
+  const { incoming, learners } = node.group.status().members
+  const isOlder = ({ id, state, kinds }: FleetMember): boolean =>
+    state === 'alive' && kinds !== undefined && [...incoming, ...learners].includes(id) && !node.fleet.supports(id, 'env')
+  const older = node.fleet.nodes().find(isOlder)
+  if (older !== undefined) throw refusal([`${named.name}: "env" needs a newer version on all members: upgrade ${older.id} first`])
 }
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { types } from 'node:util'
 import { checkBoolean, checkFields, checkFunction, checkObject, checkSignal, checkString, integerIn, numberIn, oneOf } from '@dwcp/base'
-import type { Clock, Logger } from '@dwcp/interface'
+import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Runnable } from '../kinds/run-spec.js'
 import { LogBook } from '../logs/log-book.js'
@@ -96,10 +96,13 @@ export function envAndLogs(operations: NodeOperations, { logs }: ProgramParts): 
 export async function runWithEnv(
   what: Runnable,
   { env, ...options }: RunOptions,
-  node: Pick<DwcpNode, 'env' | 'run'>,
+  node: Pick<DwcpNode, 'env' | 'run'> & Pick<FleetParts, 'view'>,
 ): Promise<StartedWorkload> {
   checkEnv('settings', env ?? {})
   if (!env || Object.keys(env).length === 0) return node.run(what, options)
+  const { on = '' } = options
+  if (node.view.isAlive(on) && !node.view.supports(on, 'env'))
+    throw new DwcpError('ERR_CORE_OLDER_NODE', `${on} has an older version, which would ignore "env": upgrade it. Nothing was done`)
   const module = types.isAnyArrayBuffer(what) ? new Uint8Array(what) : types.isUint8Array(what) ? what : undefined
   const started = await node.run(withSettings(options.id ?? 'the workload', module, env), options)
   // A start script must work while the owner is down or the program has failed.

@@ -135,7 +135,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async run(what, options = {}) {
       checkRunOptions(options)
-      return options.env ? runWithEnv(what, options, { env, run }) : run(what, options)
+      return options.env ? runWithEnv(what, options, { env, run, view }) : run(what, options)
     },
     env,
     logs,

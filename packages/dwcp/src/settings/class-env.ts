@@ -122,7 +122,7 @@ export class ClassEnv {
       const state = await send()
       // An order for a class that has its env needs no store, and so no majority.
       const isWhole = isImported && (change === undefined || !state.isSet)
-      if (isWhole && !state.isSet) attended.declared = await this.#declaredNow(id, signal)
+      if (isWhole) attended.declared = await this.#declaredNow(id, signal)
       const { declared } = attended
       const known = { ...state.secrets, ...change?.secrets }
       const { secrets, failure } = isWhole ? await this.#newSecrets(id, { declared, known }, signal) : { secrets: {}, failure: undefined }
@@ -140,7 +140,7 @@ export class ClassEnv {
     })
   }
 
-  /** Opens the stored secrets that are newer than those which a class has. The workloads of a spec with `count` also get the spec's. */
+  /** Opens the stored secrets that are newer than those which a class has. */
   async #newSecrets(
     workload: WorkloadId,
     { declared, known }: { readonly declared: DeclaredEnv | undefined; readonly known: Readonly<Record<string, { setMs: number }>> },
@@ -171,10 +171,7 @@ export class ClassEnv {
     attended.watch = new LinkedAbort(program.signal)
     const { signal } = attended.watch
     await this.#persist(program.id, signal, async () => {
-      for await (const declared of this.#parts.rules.envOf(program.id, signal)) {
-        attended.declared = declared
-        void this.#catchUp(attended)
-      }
+      for await (const _ of this.#parts.rules.envOf(program.id, signal)) void this.#catchUp(attended)
     })
   }
 
@@ -236,6 +233,5 @@ export class ClassEnv {
 }
 
 /** The names under which the secrets of a workload are stored. */
-const ownersOf = (workload: WorkloadId, declared: DeclaredEnv | undefined): readonly string[] => [
-  ...new Set([declared?.spec ?? programOfShard(workload), programOfShard(workload)]),
-]
+const ownersOf = (workload: WorkloadId, declared: DeclaredEnv | undefined): readonly string[] =>
+  declared?.secretsOf ?? [programOfShard(workload)]

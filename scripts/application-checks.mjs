@@ -77,6 +77,18 @@ export function checkClass(application, env = toolEnv) {
   return join(application, 'room.wasm')
 }
 
+/** Checks that the projects of `dwcp init` pass their tests and their types without an installation of their own. */
+export function checkProjects(application, templates) {
+  const tsc = join(root, 'node_modules', 'typescript-7', 'bin', 'tsc')
+  for (const template of templates) {
+    const cwd = `${application}-${template}`
+    capture(join(application, 'node_modules', '.bin', 'dwcp'), ['init', cwd, '--template', template])
+    capture(join(cwd, 'node_modules', '.bin', 'dwcp'), ['--version'], { cwd })
+    capture(process.execPath, ['--test'], { cwd, timeout: LONGEST_EXAMPLE_MS })
+    for (const folder of ['.', 'page']) capture(process.execPath, [tsc, '-p', folder], { cwd })
+  }
+}
+
 /** @param {string} module an expression that gives the bytes of the room */
 export function callRoom(application, file, module, env = toolEnv) {
   const core = file.endsWith('.cjs') ? "require('@dwcp/core')" : "(await import('@dwcp/core'))"

@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { callRoom, checkClass, checkImportsOfManual, runExamples, typecheck, write } from './application-checks.mjs'
+import { callRoom, checkClass, checkImportsOfManual, checkProjects, runExamples, typecheck, write } from './application-checks.mjs'
 import { layOut } from './lay-out.mjs'
 import { packAll } from './pack.mjs'
 import { thirdPartyOverrides } from './third-party.mjs'
@@ -22,6 +22,7 @@ try {
   checkAddon(application)
   checkImportsOfManual(application)
   runExamples(application)
+  checkProjects(application, ['chat'])
   checkCoreAlone(packed, foreign, checkClass(application))
   checkRepository(entries, foreign)
   console.log(`check:pack: ${packed.length} packages, ${entries.length} entries: installed offline, imported, required and typechecked`)
@@ -118,6 +119,7 @@ function checkRepository(entries, foreign) {
   checkImportsOfManual(application)
   runExamples(application)
   checkClass(application)
+  checkProjects(application, ['chat'])
 }
 
 /** Checks that an application which installs only the facade gets no builder, and can still run and call a class. */

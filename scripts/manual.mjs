@@ -48,5 +48,6 @@ async function type(language, text, options, place) {
   if (language !== 'sh')
     throw new Error(`${page}: a block of ${language} is neither saved (save=NAME, append=NAME) nor marked as untested:\n${text}`)
   const command = text.replaceAll(/(\S+)…/g, (_, beginning) => machines.printed(beginning))
+  if (options.has('killed')) return machines.another(place).begin(`${command.trimEnd()} || [ $? = 137 ]`)
   return options.has('stays') ? machines.another(place).begin(command) : machines.terminal(place).run(command, LONGEST_BLOCK_MS)
 }

@@ -4,6 +4,7 @@ import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
 import { addDevCommand } from './dev/dev-command.js'
+import { addInitCommand } from './dev/init-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
 import { addFlagsCommand } from './flags/flags-command.js'
@@ -54,6 +55,7 @@ export function createProgram(version: string): Command {
   addDemoCommand(program)
   addDoctorCommand(program)
   program.commandsGroup('Write an application:')
+  addInitCommand(program)
   addDevCommand(program)
   program.commandsGroup('Run workloads:')
   addNodeCommands(program)

@@ -4,6 +4,7 @@ import { usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
 import { addPeer, type Peers } from '../node/node-flags.js'
 import { addSecurityFlags, needsTls, type SecurityFlags } from '../security-flags.js'
+import { shellQuoted } from '../shell-quoted.js'
 import { PBFT_MEMBERS_MAX, PBFT_MEMBERS_MIN, quorumOf } from './group-text.js'
 import { addProtocolFlags, type ProtocolFlags } from './operators.js'
 
@@ -76,5 +77,3 @@ function securityArguments({ identity, plaintext, postQuantum, tlsCa, tlsCert, t
 }
 
 const isLoopback = (host: string): boolean => host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
-
-const shellQuoted = (word: string): string => (/^[\w@%+=:,./[\]-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)

@@ -1,0 +1,19 @@
+import type { Command } from '../command.js'
+import { shellQuoted } from '../shell-quoted.js'
+import { TEMPLATES, type TemplateName } from './templates.js'
+
+export function addInitCommand(program: Command): void {
+  program
+    .command('init')
+    .summary('write a small web application to begin with')
+    .description('Writes a project with a class, its page and a test, which runs at once. It replaces no file.')
+    .argument('<directory>', 'where to write it; the directory is made if it does not exist')
+    .choice('--template <name>', 'the kind of project', Object.keys(TEMPLATES), 'chat')
+    .json()
+    .action(async (directory: string, { template }: { readonly template: TemplateName }, { output }: Command) => {
+      const { files, command } = await (await import('./write-project.js')).writeProject(directory, template)
+      const steps = [`cd ${shellQuoted(directory)}`, `npm run dev   ${output.palette.dim(`# ${command}`)}`]
+      const text = [`${directory} has ${files.join(', ')}`, '', 'Start it, and open http://localhost:8080 in two windows:']
+      output.tell([...text, ...steps.map((step) => `  ${step}`)], { directory, template, files, command })
+    })
+}

@@ -3,7 +3,7 @@ import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
 import { console, logError, speaker, withoutSecrets } from './console.js'
-import { envStatus, useEnv } from './env.js'
+import { env, envStatus, useEnv } from './env.js'
 import { FAIL, host, RANDOM, shared } from './host.js'
 import { fetch, Request, Response } from './http.js'
 import { addClasses, classes, forget, objectNamed } from './objects.js'
@@ -91,6 +91,7 @@ Object.assign(shared, {
     return forget
   },
   importEnv: useEnv,
+  unusedEnv: () => env,
   entry: (event: number, first: never, second: never, third: never) => void handlers[event]?.(first, second, third),
   /** The user's bundle ends in a call of this. */
   serve(exported: object): void {

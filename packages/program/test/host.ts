@@ -1,10 +1,12 @@
 // Runs a built program in this thread, with a clock that the test sets. It has no log, so it cannot go on after a trap.
+
 import { randomFillSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { UpgradeReport } from '@dwcp/interface'
 import { type BuildOptions, buildProgram } from '../src/index.ts'
+import { decodeLogLine } from '../src/messages/env.ts'
 import { decodeResult, encodeCall } from '../src/wire.ts'
 
 interface Exports {
@@ -60,7 +62,7 @@ export class Host {
       hold: () => ++this.#tickets,
       reply: (at: number, length: number) => this.#replies.push(Buffer.from(view(at, length))),
       answer: (ticket: number, at: number, length: number) => this.#answers.set(ticket, Buffer.from(view(at, length))),
-      log: (at: number, length: number) => this.logged.push(view(at, length).toString()),
+      log: (at: number, length: number) => this.logged.push(decodeLogLine(view(at, length).toString()).text),
       fail: (at: number, length: number) => {
         throw new Error(`trap: ${view(at, length).toString()}`)
       },

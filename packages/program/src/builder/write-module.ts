@@ -23,7 +23,7 @@ export function writeModule(engine: Uint8Array, memory: Buffer, { source, import
     if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
     else section(id, id === EXPORTS ? programExports(content) : id === DATA ? segments(memory) : content)
   }
-  for (const [name, content] of Object.entries({ 'dwcp.program': { format: 1, source }, 'dwcp.env': { isImported: importsEnv } }))
+  for (const [name, content] of Object.entries({ 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source } }))
     section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
   return module.finish()
 }

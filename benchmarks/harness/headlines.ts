@@ -94,6 +94,9 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Making and sorting 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
     { what: '3 million steps of integer arithmetic', suite: 'programs', case: 'arithmetic', metric: 'time' },
   ],
+  dev: [
+    { what: 'From a save until the new code answers', suite: 'dev', case: 'a save under dwcp dev', metric: 'until the new code answers' },
+  ],
   machines: [
     { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… put on the link', ...MACHINE, metric: 'first move: bytes' },

@@ -55,9 +55,10 @@ export function addEnvCommands(program: Command): void {
         throw usageError(
           'a value on the command line stays in the history of the shell: give only the name, and type the value or pipe it in',
         )
-      if ((name === undefined) === (flags.envFile === undefined) || (name === undefined && flags.file !== undefined))
+      if ((name === undefined) === ((flags.envFile ?? flags.envFrom) === undefined) || (name === undefined && flags.file !== undefined))
         throw usageError('give either the name of a secret, or a file of secrets with --env-file')
       const secrets = name === undefined ? await readEnv(flags) : { [name]: await readSecret(name, flags.file) }
+      if (Object.keys(secrets ?? {}).length === 0) throw usageError('the file has no line NAME=value')
       await change('secret.set', { workload, secrets }, flags, `stored the secret ${namesOf(secrets)}`)
     })
   subcommand(secret, 'delete', 'delete secrets')

@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -38,6 +40,10 @@ test('flags hide files, and a later file an earlier one, in whichever encoding i
   writeFileSync(envFile[1], '\ufeffB=ü\r\nC=2', 'utf16le')
   expect(await readEnv({ envFile, env: ['C=a=b', 'PATH'] })).toEqual({ A: 'é', B: 'ü', C: 'a=b', PATH: process.env['PATH'] })
   expect(await readEnv({})).toBeUndefined()
+  const pipe = join(folder, 'pipe')
+  execFileSync('mkfifo', [pipe])
+  expect((await Promise.all([readEnv({ envFrom: [pipe] }), writeFile(pipe, 'A=1')]))[0]).toEqual({ A: '1' })
+  await expect(Promise.all([readEnv({ envFile: [pipe] }), writeFile(pipe, '')])).rejects.toThrow('give it to --env-from')
   await expect(readEnv({ env: ['DWCP_NO_SUCH_VARIABLE'] })).rejects.toThrow('has no value')
   await expect(readEnv({ env: Array.from({ length: 129 }, (_, at) => `A${at}=`) })).rejects.toThrow('128 are allowed')
 })

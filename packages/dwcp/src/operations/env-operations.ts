@@ -21,6 +21,8 @@ type Running = EnvState & { readonly isImported: boolean }
 const MAX_ATTEMPTS = 40
 /** How long an order about secrets waits for the store, and as long again for the class. */
 const TIMEOUT_MS = 10_000
+/** In a group the store has the secrets, so a class whose owner is silent is not waited for long. */
+const GROUP_CLASS_TIMEOUT_MS = 4000
 const ACCESS = { ...DEPLOY, tenants: 'confined' } as const
 const Changes = v.record(v.string(), v.nullable(v.string('it must be a string or null')), 'it must be an object of names and values')
 const Entry = v.object({ name: Text, source: v.picklist(['setting', 'spec', 'secret']), setMs: v.optional(Count) })
@@ -159,14 +161,18 @@ async function tellClass(workload: WorkloadId, change: EnvChange, context: Opera
 }
 
 /** Does something with a time limit. */
-async function limited<Result>(context: OperationContext, why: string, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+async function limited<Result>(
+  context: OperationContext,
+  { why, timeoutMs = TIMEOUT_MS }: { readonly why: string; readonly timeoutMs?: number },
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const late = (): DwcpError => new DwcpError('ERR_CORE_NO_ANSWER', why, { retryable: true })
-  using ending = new LinkedAbort(context.signal).abortAfter(context.context.clock, TIMEOUT_MS, late)
+  using ending = new LinkedAbort(context.signal).abortAfter(context.context.clock, timeoutMs, late)
   return await work(ending.signal)
 }
 
 const inStore = <Result>(context: OperationContext, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
-  limited(context, 'the store does not answer, as when the group has no majority', work)
+  limited(context, { why: 'the store does not answer, as when the group has no majority' }, work)
 
 /** Gives what the class says, or else why it says nothing. */
 async function tryClass(
@@ -174,8 +180,10 @@ async function tryClass(
   change: EnvChange,
   context: OperationContext,
 ): Promise<Running | { readonly error: unknown }> {
-  return limited(context, `${workload} does not answer`, (signal) => tellClass(workload, change, { ...context, signal })).catch(
-    (error: unknown) => (context.signal.aborted ? Promise.reject(error) : { error }),
+  const why = `${workload} does not answer`
+  const limit = context.context.group ? { why: `${why}, and gets its secrets when it does`, timeoutMs: GROUP_CLASS_TIMEOUT_MS } : { why }
+  return limited(context, limit, (signal) => tellClass(workload, change, { ...context, signal })).catch((error: unknown) =>
+    context.signal.aborted ? Promise.reject(error) : { error },
   )
 }
 
@@ -207,9 +215,8 @@ async function changeSecrets(
   if (given.length === 0) return { ...before.report, notes }
   const stored = await inStore(context, (signal) => secrets.store(workload, Object.fromEntries(given), signal))
   if (stored.isKeyAlone) notes.push(`no other member has the key yet, so the secrets would be lost with ${context.node.id}`)
-  // In a group the owner also hears of the change from the store, so one that has just been silent is not waited for again.
-  const isSilent = group !== undefined && 'error' in before.running && isDwcpError(before.running.error, 'ERR_CORE_NO_ANSWER')
-  const running = isSilent ? before.running : await tryClass(workload, { secrets: stored.secrets }, context)
+  const running = await tryClass(workload, { secrets: stored.secrets }, context)
+  // In a group the owner also hears of the change from the store.
   if (group === undefined && 'error' in running && isDwcpError(running.error, 'ERR_CORE_NO_ANSWER')) throw running.error
   const report = reportOf(workload, running, await inStore(context, (signal) => secrets.shelf.read(workload, signal)))
   return { names: report.names, notes: [...notes, ...report.notes] }

@@ -195,8 +195,12 @@ test('a follower on another node gets each line once and in order, through a mov
   await say('[error "x"] two', 'info', 'b')
   await b.node.upgrade('room', module)
   await say('three', 'warn', 'b')
-  await expect(lobby.spin()).rejects.toThrow('too long')
-  expected.push('b info lobby before the loop', 'b error  stopped')
+  // The trap undoes the first call too if it has come in the same slice, and that is then run again.
+  await Promise.all([say('beside the loop', 'info', 'b'), expect(lobby.spin()).rejects.toThrow('too long')])
+  await eventually(() =>
+    expect(shown(followed).toSorted()).toEqual([...expected, 'b info lobby before the loop', 'b error  stopped'].toSorted()),
+  )
+  expected.splice(0, Number.POSITIVE_INFINITY, ...shown(followed))
   await c.node.program<Greeter>('room', 'hall').later('four')
   expected.push('b info hall four')
   await eventually(() => expect(shown(followed)).toEqual(expected))
@@ -208,7 +212,7 @@ test('a follower on another node gets each line once and in order, through a mov
   await expect(following).rejects.toThrow('enough')
 
   await c.node.fleet.end('room')
-  await eventually(async () => expect(await linesOf(a.node, 'room')).toEqual(followed))
+  await eventually(async () => expect(await linesOf(a.node, 'room')).toEqual(followed.toSorted((one, other) => one.timeMs - other.timeMs)))
   expect(followed.every(({ timeMs }) => Math.abs(timeMs - beforeMs) < 180_000)).toBe(true)
   const texts = async (options: LogOptions): Promise<string[]> => (await linesOf(a.node, 'room', options)).map(({ text }) => text)
   expect(await texts({ object: 'hall' })).toEqual(['four'])

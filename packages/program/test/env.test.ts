@@ -15,3 +15,22 @@ test.each([
   if (waits) decodeResult(host.ask(encodeEnv({ settings: { A: '1' } })))
   expect(host.call('read')).toBe(waits ? '1' : 'none')
 })
+
+test('calls wait for the first env in their order, and a constructor that has thrown is tried again', async () => {
+  const text =
+    'export default class { all = []; constructor() { if (!api.env.A) throw new Error("no A") } add(one) { return this.all.push(one) } }'
+  const module = await buildText(IMPORT + text)
+  const host = new Host(module)
+  const early = [host.begin('add', 1), host.begin('add', 2)]
+  host.ask(encodeEnv({ settings: { A: '1' } }))
+  expect([host.call('add', 3), ...early.map((result) => result())]).toEqual([3, 1, 2])
+
+  const lacking = new Host(module)
+  const refused = lacking.begin('add', 1)
+  lacking.pass(10_000)
+  expect(refused).toThrow('has not been given its env')
+  lacking.ask(encodeEnv({ settings: {} }))
+  expect(lacking.logged).toEqual([expect.stringContaining('the constructor has thrown: Error: no A')])
+  lacking.ask(encodeEnv({ settings: { A: '1' } }))
+  expect(lacking.call('add', 1)).toBe(1)
+})

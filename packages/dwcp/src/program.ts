@@ -2,6 +2,7 @@
 export {
   type BuildOptions,
   buildProgram,
+  disconnect,
   type Env,
   effects,
   env,

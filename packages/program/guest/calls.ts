@@ -18,6 +18,8 @@ export interface Held {
   object?: object
   /** What has to be done once it is answered. */
   afterAnswer?: (() => void)[]
+  /** Takes the answer of a call that has come over a socket. */
+  readonly onAnswer?: (head: string) => void
 }
 
 /** The named object whose code runs, and the call of it from which that code follows. */
@@ -92,6 +94,7 @@ export function answer(held: Held, head: string, body?: Uint8Array): void {
     if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the answer', lengthBytes)
   }
   held.isAnswered = true
+  held.onAnswer?.(head)
   if (waiting.delete(held)) countUnderWay(-1)
   if (held.afterAnswer !== undefined) for (const run of held.afterAnswer.splice(0)) run()
 }

@@ -1,6 +1,7 @@
 // Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal, refuse } from './calls.js'
+import { passOn } from './sockets/links.js'
 import { addTimer, dropTimer } from './timers.js'
 
 /** A reader that has gone away is forgotten after this time. */
@@ -12,6 +13,7 @@ const readers = new Map<Feed<never>, Set<() => void>>()
 
 // The readers are answered after the code that pushes, so that they get its events together.
 Feed.onPush = (feed) => {
+  passOn(feed)
   const waiting = readers.get(feed)
   if (waiting === undefined) return
   readers.delete(feed)
@@ -50,7 +52,7 @@ export function widenFeed(feed: Feed<never>, keep: number): void {
   Object.assign(feed, { keep, first })
 }
 
-function oldestOf(feed: Feed<never>): number {
+export function oldestOf(feed: Feed<never>): number {
   return Math.max(feed.first ?? 0, feed.next - feed.keep)
 }
 

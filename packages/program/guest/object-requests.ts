@@ -60,7 +60,7 @@ export function listObjects(held: Held, [prefix, after, limit]: unknown[]): void
   answer(held, `J${JSON.stringify({ names: fitting, count: found.length })}`)
 }
 
-function requestOf([, method, url, pairs]: unknown[], body: Uint8Array | undefined): Request {
+export function requestOf([, method, url, pairs]: unknown[], body: Uint8Array | undefined): Request {
   const hasBody = method !== 'GET' && method !== 'HEAD'
   return new Request(url, { method: String(method), body: new Received(Array.isArray(pairs) ? pairs : [], (hasBody && body) || null) })
 }

@@ -1,4 +1,5 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
+import { SOCKETS_METHOD } from '../src/messages/socket-frames.js'
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
@@ -9,6 +10,7 @@ import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
 import { callMethod, feedToRead, objectNamed } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
+import { serveSockets } from './sockets/socket-requests.js'
 import { addTimer, dropTimer } from './timers.js'
 
 /** What the runtime tells itself through a trap, which undoes everything else. */
@@ -42,6 +44,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     if (kind === '!') return serveNode(held, list, body ?? new Uint8Array(0))
     if (kind === 'F') return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
     if (kind === 'N') return listObjects(held, list)
+    if (kind === 'J' && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
     const isHttp = kind === 'H' || kind === 'O'
     held.method = isHttp ? 'fetch' : String(list[1])
     held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method

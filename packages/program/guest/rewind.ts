@@ -2,11 +2,13 @@
 import { Feed } from '../src/feed.js'
 import { objects } from './objects.js'
 import { skipNumbers } from './outbox.js'
+import { endAllSessions } from './sockets/sessions.js'
 
 /** Lets effects and events count on from the time in microseconds. No program makes a million of them in a second, so none had such a number. */
 export function rewind(): void {
   const firstNumber = Date.now() * 1000
   skipNumbers(firstNumber)
+  endAllSessions()
   Feed.firstPosition = firstNumber
   // Other feeds follow at their next use. These follow now, since the class may give their `next` to a client.
   for (const object of objects.values())

@@ -13,6 +13,7 @@ import { type Note, serveRequest } from './requests.js'
 import { rewind } from './rewind.js'
 import { schedule, schedules, unschedule } from './schedules.js'
 import { isUpgrading } from './set-up.js'
+import { disconnect } from './sockets/sessions.js'
 import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { enter } from './upgrade/enter.js'
@@ -84,7 +85,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
 ]
 
 Object.assign(shared, {
-  api: { Feed, effects, program, schedule, schedules, unschedule, isUpgrading },
+  api: { Feed, disconnect, effects, program, schedule, schedules, unschedule, isUpgrading },
   /** A bundle calls this only if it imports `forget`. */
   importForget() {
     followPromises()

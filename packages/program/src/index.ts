@@ -1,4 +1,5 @@
 export { type BuildOptions, buildProgram, isProgramSource } from './builder/build-program.js'
+export { disconnect } from './disconnect.js'
 export { type Env, env } from './env.js'
 export { Feed, type FeedOptions } from './feed.js'
 export { forget } from './forget.js'

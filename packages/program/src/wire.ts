@@ -36,4 +36,5 @@ export {
 } from './messages/frames.js'
 export { encodeNamesRead, type NamesRead } from './messages/object-names.js'
 export { ProgramError } from './messages/program-error.js'
-export { MAX_MESSAGE_BYTES, toJson } from './messages/values.js'
+export { SOCKETS_METHOD, type SocketNotice, type SocketOrder, type SocketRequest } from './messages/socket-frames.js'
+export { MAX_MESSAGE_BYTES, readValue, toJson, writeValue } from './messages/values.js'

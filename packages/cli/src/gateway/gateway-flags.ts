@@ -5,13 +5,19 @@ import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
 import { readText } from '../security/text-files.js'
-import { wholeNumber } from '../units.js'
+import { parseBytes, wholeNumber } from '../units.js'
 
 export interface GatewayFlags {
   readonly http?: Address
   readonly serve?: string
   readonly feed?: readonly string[]
   readonly objects?: string
+  readonly socket?: string
+  readonly socketOrigin?: readonly string[]
+  readonly socketRate?: number
+  readonly socketSize?: number
+  readonly socketBuffer?: number
+  readonly maxSockets?: number
   readonly api?: Address
   readonly apiRate?: number
   readonly oidcIssuer?: string
@@ -33,6 +39,12 @@ const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof Gateway
   serve: ['http'],
   feed: ['http'],
   objects: ['http'],
+  socket: ['http'],
+  socketOrigin: ['socket'],
+  socketRate: ['socket'],
+  socketSize: ['socket'],
+  socketBuffer: ['socket'],
+  maxSockets: ['socket'],
   apiRate: ['api'],
   oidcIssuer: ['api'],
   oidcAudience: ['oidcIssuer'],
@@ -49,6 +61,12 @@ export function addGatewayFlags(command: Command): Command {
     .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
     .repeated('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
     .option('--objects <method>', 'let --http serve named objects at /objects/<name>, to the visitors that this method lets in')
+    .option('--socket <method>', 'let --http serve WebSockets at /sockets/<name>; this method returns the session of each client')
+    .repeated('--socket-origin <origin>', 'another site whose pages may open sockets, or *; can be repeated', names)
+    .parsed('--socket-rate <count>', 'how many messages a second are read from each socket (default: 1000)', wholeNumber(1, 999_999_999))
+    .parsed('--socket-size <size>', 'the largest message of a client, up to 160KiB (default: 128KiB)', parseBytes)
+    .parsed('--socket-buffer <size>', 'how much may wait for a slow reader of a socket (default: 1MiB)', parseBytes)
+    .parsed('--max-sockets <count>', 'how many sockets --http holds (default: 20000)', wholeNumber(1, 9_999_999))
     .parsed('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', parsePort)
     .parsed('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', wholeNumber(1, 999_999_999))
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
@@ -73,9 +91,16 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
     httpsCert && httpsKey ? { cert: await readText(httpsCert, '--https-cert'), key: await readText(httpsKey, '--https-key') } : undefined
   const oidc =
     issuer === undefined ? undefined : { issuer, audience: audience ?? '', ...withoutUndefined({ rolesClaim: flags.oidcRolesClaim }) }
+  const { socket: method, socketOrigin: origins, socketRate: messagesPerSecond, maxSockets } = flags
+  const sizes = { maxMessageBytes: flags.socketSize, maxBufferedBytes: flags.socketBuffer }
+  const sockets = method === undefined ? undefined : { method, ...withoutUndefined({ origins, messagesPerSecond, maxSockets, ...sizes }) }
   const both = { tls, hosts: flags.httpHost }
   return withoutUndefined({
-    http: http && { listen: http, workload: workload ?? '', ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects }) },
+    http: http && {
+      listen: http,
+      workload: workload ?? '',
+      ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects, sockets }),
+    },
     api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
   })
 }

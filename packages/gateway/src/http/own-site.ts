@@ -17,7 +17,7 @@ function nameOf(authority: string): string {
  *
  * @throws `ERR_GATEWAY_FORBIDDEN`
  */
-export function requireOwnSite({ headers, method }: IncomingMessage, hosts: readonly string[]): void {
+export function requireOwnSite({ headers, method }: Pick<IncomingMessage, 'headers' | 'method'>, hosts: readonly string[]): void {
   const { host = 'localhost', origin } = headers
   const name = nameOf(host)
   // What a proxy passes on is public.

@@ -1,7 +1,8 @@
 import { lookup } from 'node:dns/promises'
 import { once, setMaxListeners } from 'node:events'
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
+import { Socket } from 'node:net'
 import { checkFields, checkInteger, checkString, completeLogger, listOf, messageOf, objectOf, withMethods, writeAddress } from '@dwcp/base'
 import { keyExchangeOptions } from '@dwcp/core/transfer'
 import { type Clock, type Logger, systemClock } from '@dwcp/interface'
@@ -46,6 +47,16 @@ export interface Routes {
   readonly answer: (request: IncomingMessage, response: ServerResponse) => Promise<void>
   /** What the caller is told of an error. @defaultValue all of it */
   readonly describe?: (error: unknown) => Failure
+  readonly upgrades?: Upgrades | undefined
+}
+
+/** Takes the requests for WebSockets. It checks their `Origin` itself. */
+export interface Upgrades {
+  readonly maxSockets: number
+  readonly takes: (request: IncomingMessage) => boolean
+  readonly open: (request: IncomingMessage, stream: Socket, head: Buffer) => Promise<void>
+  readonly describe: (error: unknown) => Failure
+  readonly close: () => Promise<void>
 }
 
 const MAX_CONNECTIONS = 10_000
@@ -69,12 +80,15 @@ export async function openServer(
   setMaxListeners(0, closing.signal)
   let openRequests = 0
   let server: Server
+  let upgrades: Upgrades | undefined
   try {
     const { address } = await lookup(host)
     const isLocal = isLoopback(address)
     if (options.needsTls && !isLocal && tls === undefined) throw new Error('beyond loopback the API needs a certificate and its key')
     const isPrivate = isLocal && hosts.length === 0
-    const { answer, describe = failureOf } = routesOf({ clock, logger: completeLogger(options.logger), closing: closing.signal, isPrivate })
+    const routes = routesOf({ clock, logger: completeLogger(options.logger), closing: closing.signal, isPrivate })
+    const { answer, describe = failureOf } = routes
+    upgrades = routes.upgrades
     const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
       try {
         if (++openRequests > MAX_OPEN_REQUESTS) throw gatewayError('ERR_GATEWAY_BUSY', `${MAX_OPEN_REQUESTS} requests are open already`)
@@ -87,9 +101,12 @@ export async function openServer(
       if (closing.signal.aborted) setImmediate(() => server.closeIdleConnections())
     }
     server = tls === undefined ? createServer(TIMES) : createTlsServer(secure)
-    server.on('request', (request, response) => void serve(request, response)).maxConnections = MAX_CONNECTIONS
+    server.on('request', (request, response) => void serve(request, response)).maxConnections =
+      MAX_CONNECTIONS + (upgrades?.maxSockets ?? 0)
+    if (upgrades !== undefined) takeUpgrades(server, upgrades, isLocal ? hosts : undefined)
     await once(server.listen(port, address), 'listening')
   } catch (cause) {
+    await upgrades?.close()
     throw gatewayError('ERR_GATEWAY_LISTEN', `${writeAddress({ host, port })} cannot be served: ${messageOf(cause)}`, cause)
   }
   // A connection that cannot be accepted, as for lack of descriptors, must not end the node.
@@ -98,12 +115,41 @@ export async function openServer(
   const end = async (): Promise<void> => {
     closing.abort(gatewayError('ERR_GATEWAY_BUSY', 'the gateway is closing'))
     using _late = clock.after(CLOSE_MS, () => server.closeAllConnections())
-    await once(server.close(), 'close')
+    await Promise.all([once(server.close(), 'close'), upgrades?.close()])
   }
   const close = (): Promise<void> => (closed ??= end())
   const bound = server.address()
   const url = `${tls ? 'https' : 'http'}://${writeAddress({ host, port: typeof bound === 'object' ? (bound?.port ?? port) : port })}`
   return { url, close, [Symbol.asyncDispose]: close }
+}
+
+/** @param hosts - The further names of a loopback port. */
+function takeUpgrades(server: Server, upgrades: Upgrades, hosts: readonly string[] | undefined): void {
+  const take = async (request: IncomingMessage, stream: Socket, head: Buffer): Promise<void> => {
+    stream.on('error', destroyStream)
+    try {
+      if (hosts !== undefined) requireOwnSite({ headers: { host: request.headers.host } }, hosts)
+      await upgrades.open(request, stream, head)
+    } catch (error) {
+      const response = new ServerResponse(request)
+      response.shouldKeepAlive = false
+      response.assignSocket(stream)
+      sendFailure(response, upgrades.describe(error))
+      stream.destroySoon()
+    }
+  }
+  server.on('upgrade', (request, stream, head) => {
+    if (stream instanceof Socket && upgrades.takes(request)) return void take(request, stream, head)
+    // Any other request is answered as if it had not asked, as one for h2c is. So the server reads it again without that header.
+    const { method, url, httpVersion, rawHeaders } = request
+    const lines = rawHeaders.flatMap((name, at) => (at % 2 === 1 || /^upgrade$/i.test(name) ? [] : `${name}: ${rawHeaders[at + 1]}\r\n`))
+    stream.unshift(Buffer.concat([Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${lines.join('')}\r\n`, 'latin1'), head]))
+    server.emit('encrypted' in stream ? 'secureConnection' : 'connection', stream)
+  })
+}
+
+function destroyStream(this: Socket): void {
+  this.destroy()
 }
 
 function checkOptions(options: GatewayOptions): void {

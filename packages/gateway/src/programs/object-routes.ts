@@ -69,7 +69,7 @@ export class ObjectRoutes {
   }
 }
 
-function decodeName(part: string): string {
+export function decodeName(part: string): string {
   let name: string
   try {
     name = decodeURIComponent(part)

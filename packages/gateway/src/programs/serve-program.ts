@@ -1,14 +1,15 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
-import type { DwcpNode, ProgramClient } from '@dwcp/core'
+import type { DwcpNode, ProgramClient, ProgramRequest } from '@dwcp/core'
 import { gatewayError } from '../errors.js'
-import { type Failure, failureOf } from '../http/answers.js'
+import { type Failure, failureOf, send } from '../http/answers.js'
 import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
 import { sendOn } from '../http/send-on.js'
-import { type Gateway, type GatewayOptions, openServer } from '../http/server.js'
+import { type Gateway, type GatewayOptions, openServer, type Upgrades } from '../http/server.js'
 import { TenantGate } from '../http/tenant-gate.js'
+import { checkSocketOptions, clientScript, type SocketOptions, SocketRoutes } from '../sockets/socket-routes.js'
 import { Feeds } from './feeds.js'
-import { ObjectRoutes } from './object-routes.js'
+import { decodeName, ObjectRoutes } from './object-routes.js'
 
 /** The options of a program's own port. */
 export interface ProgramGatewayOptions extends GatewayOptions {
@@ -21,10 +22,13 @@ export interface ProgramGatewayOptions extends GatewayOptions {
    * @defaultValue every URL reaches the main object
    */
   readonly objects?: string
+  /** Serves WebSockets at `/sockets` and `/sockets/<name>`, and their client at `/sockets.js`. @defaultValue none */
+  readonly sockets?: SocketOptions
 }
 
 /** These describe one connection, and do not pass a proxy (RFC 9110, 7.6.1). */
 const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding', 'upgrade'])
+const SOCKET_PATH = /^\/sockets(?:\/([^/?]*)\/?)?(?:\?|$)/
 const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
 
 /**
@@ -41,7 +45,7 @@ export async function serveProgram(
   checkObject('client', client)
   checkObject('client.programs', client.programs, 'fetch')
   checkString('workload', workload)
-  checkFields('options', options, {}, { feeds: listOf(checkString), objects: checkString })
+  checkFields('options', options, {}, { feeds: listOf(checkString), objects: checkString, sockets: checkSocketOptions })
   const { programs, rules } = client
   const prefix = workload.slice(0, Math.max(0, workload.indexOf('/')))
   const target = { workload }
@@ -55,9 +59,10 @@ export async function serveProgram(
     let hasWarnedOfObject = false
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-      const { method = 'GET', url = '', rawHeaders } = request
-      const { host = 'localhost' } = request.headers
-      if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
+      const { method = 'GET', url = '' } = request
+      const described = headOf(request, scheme)
+      if (options.sockets && method === 'GET' && /^\/sockets\.js(\?|$)/.test(url))
+        return send(response.setHeader('access-control-allow-origin', '*'), 200, await clientScript(), 'text/javascript')
       using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
       const feed = method === 'GET' ? feedsByPath.get(url.split('?', 1)[0] ?? '') : undefined
       if (feed !== undefined) {
@@ -70,13 +75,8 @@ export async function serveProgram(
         }
         return await feeds.stream(request, response, { target, feed })
       }
-      const headers: [string, string][] = []
-      for (let at = 0; at < rawHeaders.length; at += 2) {
-        const name = rawHeaders[at]?.toLowerCase() ?? ''
-        if (!HOP_BY_HOP.has(name)) headers.push([name, rawHeaders[at + 1] ?? ''])
-      }
       const body = await readBody(request, MAX_CALL_BYTES)
-      const sent = { method, url: `${scheme}://${host}${url}`, headers, body }
+      const sent = { ...described, body }
       const [route, traced] = [objects?.find(request), { traceparent: traceOf(request) }]
       const given = await (route === undefined ? programs.fetch(target, sent, traced) : objects?.visit(route, sent, traced))
       if (given === undefined)
@@ -104,7 +104,26 @@ export async function serveProgram(
       return { status, error: { code, message: STATUS_CODES[status] ?? '' } }
     }
 
+    function upgradesTo(sockets: SocketRoutes): Upgrades {
+      return {
+        maxSockets: sockets.maxSockets,
+        takes: ({ method, url = '', headers }) =>
+          method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket' && SOCKET_PATH.test(url),
+        async open(request, stream, head) {
+          const sent = headOf(request, scheme)
+          const [, name = ''] = SOCKET_PATH.exec(request.url ?? '') ?? []
+          // The class must find the same name in its URL, which has no dot segments.
+          if (/^(\.|%2e){1,2}$|[\\#]/i.test(name)) throw gatewayError('ERR_GATEWAY_REQUEST', 'a URL cannot have this name of an object')
+          using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
+          await sockets.open({ request, stream, head }, decodeName(name), sent)
+        },
+        describe: (error) => sockets.describe(error),
+        close: () => sockets.close(),
+      }
+    }
+
     return {
+      upgrades: options.sockets && upgradesTo(new SocketRoutes(programs, options.sockets, { ...parts, workload, describe })),
       answer: (request, response) =>
         answer(request, response).catch((error: unknown) =>
           sendOn(error, client.operations, request.url ?? '', ({ sites }) => sites?.[workload]),
@@ -112,4 +131,18 @@ export async function serveProgram(
       describe,
     }
   })
+}
+
+/** The request as the class gets it, without its body. @throws `ERR_GATEWAY_REQUEST` */
+function headOf(
+  { method = 'GET', url = '', rawHeaders, headers: { host = 'localhost' } }: IncomingMessage,
+  scheme: string,
+): ProgramRequest {
+  if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
+  const headers: [string, string][] = []
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at]?.toLowerCase() ?? ''
+    if (!HOP_BY_HOP.has(name)) headers.push([name, rawHeaders[at + 1] ?? ''])
+  }
+  return { method, url: `${scheme}://${host}${url}`, headers }
 }

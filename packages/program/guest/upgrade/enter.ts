@@ -7,6 +7,7 @@ import { ANSWER, host, NEXT_PART } from '../host.js'
 import { type Fields, objectNamed, objects } from '../objects.js'
 import { allSchedules, type Schedule } from '../schedules.js'
 import { constructing } from '../set-up.js'
+import { type CarriedSessions, takeSessions } from '../sockets/sessions.js'
 import { assign, define, endedTimers, type Key, whenFilled } from './fields.js'
 import {
   AGAIN,
@@ -36,6 +37,7 @@ interface State {
   /** Where the fields of each object went, if not into the object itself. */
   readonly formers: ReadonlyMap<string, Fields>
   readonly schedules: readonly Schedule[]
+  readonly sessions: CarriedSessions | undefined
   /** The fields, other than those of the named objects, that hold the id of a timer which has ended. */
   readonly timerFields: readonly (readonly [Fields, Key])[]
   /** Whether an object differs from what its constructor made. It knows that only if a constructor has begun an effect. */
@@ -63,9 +65,10 @@ export function enter(): void {
   if (envStatus.isUsed) objectNamed('')
   takeEffects(header)
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
-  const { formers, schedules, timerFields, hasChanged } = readState(header, tokens)
+  const { formers, schedules, sessions, timerFields, hasChanged } = readState(header, tokens)
   takeSchedules(schedules, header)
   takePositions(header)
+  if (sessions !== undefined) takeSessions(sessions)
   try {
     for (const finish of whenFilled.splice(0)) finish()
     for (const [name, former] of formers) takeOver(objectNamed(name), former)
@@ -77,7 +80,8 @@ export function enter(): void {
   // `upgraded` has seen these ids. Without them, `this.timer ??= setTimeout(…)` sets a timer again.
   for (const [node, key] of timerFields) if (endedTimers.has(node[key])) node[key] = undefined
   endedTimers.clear()
-  if (hasLost()) refuseLost([...objects, ...schedules.map(({ target }) => ['of a schedule', Object(target)] as const)])
+  const ofSessions = sessions?.sessions.map(({ target }) => ['of a session', target] as const) ?? []
+  if (hasLost()) refuseLost([...objects, ...ofSessions, ...schedules.map(({ target }) => ['of a schedule', Object(target)] as const)])
   checkSchedules()
   checkSetUp(header, hasChanged)
   const report: UpgradeReport = {
@@ -160,6 +164,7 @@ function readState(header: Header, tokens: any[]): State {
   // Nothing says to which object the instances belong that are constructed from here on.
   runAs(undefined)
   const schedules: readonly Schedule[] = header.hasSchedules ? Object(read()) : []
+  const sessions: CarriedSessions | undefined = header.hasSessions ? Object(read()) : undefined
   const timerFields: [Fields, Key][] = []
   for (let index = 0; index < nodes.length; index++) {
     const plan = nodePlans[index]
@@ -179,7 +184,13 @@ function readState(header: Header, tokens: any[]): State {
       }
     }
   }
-  return { formers, schedules, timerFields, hasChanged: () => [...initial].some(([object, data]) => !areAlike(data, dataOf(object))) }
+  return {
+    formers,
+    schedules,
+    sessions,
+    timerFields,
+    hasChanged: () => [...initial].some(([object, data]) => !areAlike(data, dataOf(object))),
+  }
 }
 
 function dataOf(object: Fields): readonly unknown[] {

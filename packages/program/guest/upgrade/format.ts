@@ -7,7 +7,8 @@
 // A value is a string, a truth value or null as itself, or a number that says what follows. The numbers from NODE on mention a new node
 // of that shape. The content of a node is its length and items if it has any, and then the values of its shape's keys.
 //
-// Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that.
+// Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that,
+// and version 3 only if it has sessions.
 import type { UpgradeWork } from '@dwcp/interface'
 import type { EnvChange } from '../../src/messages/env.js'
 import type { StoredEnv } from '../env.js'
@@ -15,7 +16,7 @@ import { host, PRIVATE_KEYS } from '../host.js'
 import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
 
-export const VERSION = 2
+export const VERSION = 3
 
 /** In an array, at its first hole: a count, and as many pairs of an index and a value, in place of the remaining items. */
 export const HOLES = -1
@@ -73,6 +74,8 @@ export interface Header {
   readonly timers: number
   /** Whether a list of schedules follows the objects, as one value. */
   readonly hasSchedules?: boolean
+  /** Whether the sessions follow after that, as one value. */
+  readonly hasSessions?: boolean
   readonly work?: Work
   readonly env?: StoredEnv | undefined
 }

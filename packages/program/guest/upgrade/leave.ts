@@ -4,6 +4,7 @@ import { ANSWER, CLASS_OF, host } from '../host.js'
 import { classes, endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
 import { allSchedules } from '../schedules.js'
+import { sessionsToCarry } from '../sockets/sessions.js'
 import {
   AGAIN,
   BIG_INT,
@@ -183,15 +184,27 @@ export function leave(): void {
   endTrials()
   const { incarnation, lastId } = numbering
   const [work, schedules] = [describeWork(), allSchedules()]
-  const version = schedules.length + work.calls.length + work.effects.length > 0 ? VERSION : 1
+  const sessions = sessionsToCarry()
+  const hasSessions = sessions !== undefined
+  const version = hasSessions ? VERSION : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
-  const header: Header = { version, incarnation, lastId, objects: objects.size, timers, hasSchedules: schedules.length > 0, work }
+  const header: Header = {
+    version,
+    incarnation,
+    lastId,
+    objects: objects.size,
+    timers,
+    hasSchedules: schedules.length > 0,
+    hasSessions,
+    work,
+  }
   tokens.push({ ...header, env: envStatus.stored } satisfies Header)
   objects.forEach((object, name) => {
     tokens.push(name)
     write(object)
   })
   if (header.hasSchedules) write(schedules)
+  if (hasSessions) write(sessions)
   for (let index = 0; index < nodes.length; index++) {
     const node = nodes[index]
     const layout = layouts[index]

@@ -68,7 +68,7 @@ const runtime: Plugin = {
     build.onResolve({ filter: /^(@dwcp\/(core\/)?|dwcp\/)program$/ }, () => ({ path: 'program', namespace: 'dwcp' }))
     build.onLoad({ filter: /./, namespace: 'dwcp' }, () => ({
       contents: [
-        'export const { Feed, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
+        'export const { Feed, disconnect, effects, program, schedule, schedules, unschedule, isUpgrading } = $dwcp.api',
         'export const forget = /* @__PURE__ */ $dwcp.importForget()',
         'export const env = /* @__PURE__ */ $dwcp.importEnv()',
       ].join('\n'),

@@ -1,0 +1,152 @@
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
+import { buildProgram } from '@dwcp/program'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { WebSocket } from 'ws'
+import { type ConnectOptions, connect, disconnect } from '../src/client.js'
+import { type SocketOptions, serveProgram } from '../src/index.js'
+import type Chat from './chat.js'
+import type { Guest } from './chat.js'
+import { startPair, WAIT } from './harness.js'
+
+let pair: Awaited<ReturnType<typeof startPair>>
+beforeAll(async () => {
+  pair = await startPair()
+  await pair.a.run(await buildProgram(join(import.meta.dirname, 'chat.ts'), { maxSteps: 2_000_000 }), { id: 'chat', durable: true })
+}, 60_000)
+afterAll(() => pair.close())
+
+async function serve(options: Partial<SocketOptions> = {}) {
+  const gateway = await serveProgram(pair.b, 'chat', { sockets: { method: 'join', ...options } })
+  onTestFinished(() => gateway.close())
+  return gateway
+}
+
+async function enter(urls: string | string[], options: ConnectOptions = {}) {
+  const guest = await connect<Guest>(urls, { WebSocket, ...options })
+  onTestFinished(() => disconnect(guest))
+  return guest
+}
+
+function read<Event>(feed: AsyncIterable<Event>): Event[] {
+  const events: Event[] = []
+  void (async () => {
+    for await (const event of feed) events.push(event)
+  })().catch((error) => events.push(error.code))
+  return events
+}
+
+async function plain(url: string, headers = {}) {
+  const socket = new WebSocket(url, { headers })
+  const frames: unknown[] = []
+  socket.on('message', (data: Buffer, isBinary) => frames.push(isBinary ? [...data] : String(data)))
+  await once(socket, 'open')
+  onTestFinished(() => socket.terminate())
+  return { socket, frames }
+}
+
+const gone = (room: string) => pair.a.program<Chat>('chat', room).gone()
+
+test('carries calls, errors, and events to all or to one, and tells who has left', async () => {
+  const { url } = await serve()
+  const [ann, bob] = [await enter(`${url}/sockets/a?name=ann`), await enter(`${url}/sockets/a?name=bob`)]
+  expect(await ann.say('one')).toBe(1)
+  const [said, inbox] = [read(bob.said), read(bob.inbox)]
+  await Promise.all(Array.from({ length: 600 }, (_, at) => ann.say(`${at}`)))
+  await vi.waitFor(() => expect(said).toEqual(['ann:one', ...Array.from({ length: 600 }, (_, at) => `ann:${at}`)]), WAIT)
+  expect(inbox).toEqual([{ welcome: 'bob' }])
+  expect(await ann.later(new Map([[1n, new Date(5)]]))).toEqual(new Map([[1n, new Date(5)]]))
+  await expect(ann.fail()).rejects.toMatchObject({ code: 'ERR_PROGRAM_THREW', name: 'RangeError', message: 'no' })
+  for (const name of ['closed', 'room', '_x', '__proto__x'])
+    await expect(Reflect.get(ann, name)()).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
+  await expect(ann.say('x'.repeat(200_000))).rejects.toMatchObject({ code: 'ERR_GATEWAY_TOO_LARGE' })
+  disconnect(ann)
+  expect(await bob.leave()).toBe('bye')
+  await vi.waitFor(async () => expect((await gone('a')).toSorted()).toEqual(['ann', 'bob']), WAIT)
+  await vi.waitFor(() => expect(said.at(-1)).toBe('ERR_GATEWAY_SOCKET_CLOSED'), WAIT)
+})
+
+test('fails only the call that runs without end', async () => {
+  const ann = await enter(`${(await serve()).url}/sockets/spin?name=ann`)
+  const results = await Promise.all([ann.say('a'), ann.spin().catch(({ code }) => code), ann.say('b')])
+  expect(results).toEqual([1, 'ERR_PROGRAM_STOPPED', 2])
+})
+
+test('keeps no object that has refused or was deleted', async () => {
+  const { url } = await serve()
+  await expect(enter(`${url}/sockets/no`)).rejects.toMatchObject({ status: 401, message: 'who are you?' })
+  await expect(plain(`${url}/sockets/no`)).rejects.toThrow('401')
+  const onState = vi.fn<(state: string) => void>()
+  expect(await (await enter(`${url}/sockets/nothing?name=ann`, { onState })).erase()).toBe('erased')
+  await vi.waitFor(() => expect(onState.mock.lastCall?.[0]).toBe('closed'), WAIT)
+  expect(await pair.a.operations.call('objects', { workload: 'chat', prefix: 'no' })).toMatchObject({ objects: [] })
+})
+
+test('serves a plain WebSocket up to the size of a message', async () => {
+  const { socket, frames } = await plain(`${(await serve({ maxMessageBytes: 4 })).url}/sockets/p?name=ann`)
+  socket.send('four')
+  socket.send(Uint8Array.of(0, 255))
+  await vi.waitFor(() => expect(frames).toEqual(['{"welcome":"ann"}', 'ann:four', [0, 255]]), WAIT)
+  socket.send('fives')
+  expect((await once(socket, 'close'))[0]).toBe(1009)
+  await vi.waitFor(async () => expect(await gone('p')).toEqual(['ann']), WAIT)
+})
+
+test('checks the origin and the number of sockets', async () => {
+  const url = `${(await serve({ origins: ['https://Friend.example/'], maxSockets: 2 })).url}/sockets?name=ann`
+  for (const origin of ['https://other.example', 'null', 'http://friend.example'])
+    await expect(plain(url, { origin })).rejects.toThrow('403')
+  for (const origin of ['https://friend.example', 'http://localhost:5173']) await plain(url, { origin })
+  await expect(plain(url)).rejects.toThrow('503')
+})
+
+test('stops reading a socket that is past its rate', async () => {
+  const { socket, frames } = await plain(`${(await serve({ messagesPerSecond: 1 })).url}/sockets/rate?name=ann`)
+  const other = await plain(`${(await serve()).url}/sockets/rate?name=bob`)
+  for (let at = 0; at < 200; at++) socket.send('early')
+  await vi.waitFor(() => expect(frames).toContain('ann:early'), WAIT)
+  socket.send('late')
+  other.socket.send('free')
+  await vi.waitFor(() => expect(frames).toContain('bob:free'), WAIT)
+  expect(frames).not.toContain('ann:late')
+  socket.terminate()
+})
+
+test('drops a reader that takes nothing', async () => {
+  const { url } = await serve({ maxBufferedBytes: 1000 })
+  const { socket } = await plain(`${url}/sockets/slow?name=slow`)
+  socket.pause()
+  const room = await enter(`${url}/sockets/slow?name=ann`)
+  await vi.waitFor(async () => {
+    await Promise.all(Array.from({ length: 5 }, () => room.say('x'.repeat(100_000))))
+    expect(await gone('slow')).toEqual(['slow'])
+  }, WAIT)
+})
+
+test('reads a long backlog in pages, and resumes at another gateway', async () => {
+  const [one, other] = [await serve(), await serve()]
+  const onState = vi.fn<(state: string) => void>()
+  const ann = await enter(
+    [one, other].map(({ url }) => `${url}/sockets/r?name=ann`),
+    { onState },
+  )
+  await ann.flood(20)
+  const inbox = read(ann.inbox)
+  const calls = Promise.all([ann.later(1), ann.say('a')])
+  await one.close()
+  expect([await calls, await ann.say('b')]).toEqual([[1, 1], 2])
+  await vi.waitFor(() => expect(inbox).toHaveLength(21), WAIT)
+  expect(onState.mock.lastCall).toMatchObject(['open', { isNewSession: false }])
+})
+
+test('answers other requests as before, and serves a client of less than 10 KB', async () => {
+  const { url } = await serve()
+  const sent = request(url, { method: 'POST', headers: { connection: 'upgrade', upgrade: 'h2c' }, agent: false }).end('body')
+  expect(await text((await once(sent, 'response'))[0])).toBe('<p>body')
+  const script = await (await fetch(`${url}/sockets.js`)).text()
+  expect(script).not.toContain('node:')
+  expect(gzipSync(script).length).toBeLessThan(10_000)
+})

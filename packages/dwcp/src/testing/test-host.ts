@@ -54,18 +54,23 @@ export class TestHost {
     this.#run()
   }
 
+  /** Gives the answer when the class has come to rest. */
   async request(payload: Uint8Array): Promise<Uint8Array> {
-    if (payload.length > MAX_MESSAGE_BYTES)
-      throw new DwcpError('ERR_WORKLOAD_LIMIT', `a request of ${payload.length} bytes; ${MAX_MESSAGE_BYTES} are allowed`)
-    while (this.#upgrade !== undefined) await this.#upgrade
     try {
-      return await new Promise((resolve, reject) => {
-        this.#tell(payload, { resolve, reject })
-        this.#run()
-      })
+      return await this.ask(payload)
     } finally {
       await this.settle()
     }
+  }
+
+  async ask(payload: Uint8Array): Promise<Uint8Array> {
+    if (payload.length > MAX_MESSAGE_BYTES)
+      throw new DwcpError('ERR_WORKLOAD_LIMIT', `a request of ${payload.length} bytes; ${MAX_MESSAGE_BYTES} are allowed`)
+    while (this.#upgrade !== undefined) await this.#upgrade
+    return new Promise((resolve, reject) => {
+      this.#tell(payload, { resolve, reject })
+      this.#run()
+    })
   }
 
   /** Waits for the stand-ins that need no timer and no I/O, and for what follows from their results. */

@@ -7,7 +7,8 @@ import { decodeFeedEvents, decodeResult, encodeEnv, encodeFeedRead, encodeNamesR
 import { createProgramClient } from '../programs/program-client.js'
 import type { Remote } from '../programs/program-types.js'
 import { TestHost } from './test-host.js'
-import type { TestProgram, TestProgramOptions } from './test-types.js'
+import { connect } from './test-session.js'
+import type { ConnectOptions, TestProgram, TestProgramOptions } from './test-types.js'
 
 const WORKLOAD = 'test'
 const WITHOUT_BODY: readonly number[] = [204, 205, 304]
@@ -55,6 +56,11 @@ export async function testProgram(file: string | URL | Uint8Array, options: Test
       const target = { workload: WORKLOAD, object: isVisit ? decodeURIComponent(name) : '' }
       const answer = await client.programs.fetch(target, { ...sent, visit: isVisit ? { check } : undefined }, { signal })
       return new Response(WITHOUT_BODY.includes(answer.status) ? null : Buffer.from(answer.body), answer)
+    },
+    async connect(method: string, given: ConnectOptions = {}) {
+      checkString('method', method)
+      checkObject('options', given)
+      return connect(host, method, given)
     },
     async advance(ms: number) {
       checkInteger('ms', ms, { min: 0 })

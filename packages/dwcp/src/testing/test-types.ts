@@ -1,5 +1,5 @@
 import type { UpgradeReport } from '@dwcp/interface'
-import type { BuildOptions, Feeds } from '@dwcp/program'
+import type { BuildOptions, Feeds, Methods } from '@dwcp/program'
 import type { EffectContext, Remote } from '../programs/program-types.js'
 
 /** What a stand-in for another workload gets as `this`. */
@@ -37,6 +37,27 @@ export interface TestLogLine {
 /** The names of the fields of a class that are feeds. */
 export type FeedNames<Class> = keyof Feeds<Class> & string
 
+/** The request with which a test joins. */
+export interface ConnectOptions {
+  /** @defaultValue the main object */
+  readonly object?: string
+  /** It may be a path. It is only shown to the class, and chooses no object. @defaultValue `/sockets/<object>` */
+  readonly url?: string
+  readonly headers?: Readonly<Record<string, string>>
+}
+
+/** A client of a class in a test. It stays connected through crashes and upgrades. */
+export interface TestSession<Session> {
+  /** The methods of the session. After its end they throw `ERR_CORE_CLOSED`. */
+  readonly call: Omit<Methods<Session>, 'closed'>
+  /** Why the session has ended, if it has. One that the class ends does so when the clock is next turned. */
+  readonly endReason: string | undefined
+  /** Gives the events that a feed of the session has kept, and waits for no more. */
+  events<Name extends FeedNames<Session>>(feed: Name): Promise<Feeds<Session>[Name][]>
+  /** Leaves, and turns the clock by 1 ms so that `closed()` of the session has run. */
+  close(): Promise<void>
+}
+
 /**
  * A class that runs in a test. Each method resolves when the class has nothing more to do at this time, and has taken the results of the
  * stand-ins that answer at once. It holds no thread, file or timer, so there is nothing to close.
@@ -56,7 +77,12 @@ export interface TestProgram<Class> {
   events<Name extends FeedNames<Class>>(feed: Name, options?: { readonly object?: string }): Promise<Feeds<Class>[Name][]>
   /** Sends a request as the port of `--http` would. The URL may be a path. An error of the class is thrown. */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>
-  /** Turns the clock, and runs each timer and schedule at its time. Nothing else turns it but `crash` and `upgrade`. */
+  /** Joins as a typed client would at a port with `--socket`. It throws what the method throws. */
+  connect<Session = Record<string, (...args: unknown[]) => unknown>>(
+    method: string,
+    options?: ConnectOptions,
+  ): Promise<TestSession<Session>>
+  /** Turns the clock, and runs each timer and schedule at its time. */
   advance(ms: number): Promise<void>
   /** Changes `env`. Null deletes a name. */
   setEnv(changes: Readonly<Record<string, string | null>>): Promise<void>

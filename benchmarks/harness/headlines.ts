@@ -94,6 +94,14 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Making and sorting 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
     { what: '3 million steps of integer arithmetic', suite: 'programs', case: 'arithmetic', metric: 'time' },
   ],
+  sockets: [
+    { what: 'Messages from 100 sockets to one room', case: '100 sockets send', metric: 'messages' },
+    { what: 'An event has reached 1,000 sockets after', case: 'an event to 1,000 sockets', metric: 'last arrival' },
+    { what: 'Memory for each of 10,000 idle sockets', case: '10,000 idle sockets', metric: 'memory for each' },
+  ].flatMap((one) => [
+    { ...one, suite: 'sockets', case: `${one.case}, plain` },
+    { ...one, suite: 'sockets', case: `${one.case}, typed`, what: '… with the typed client' },
+  ]),
   dev: [
     { what: 'From a save until the new code answers', suite: 'dev', case: 'a save under dwcp dev', metric: 'until the new code answers' },
   ],

@@ -32,6 +32,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   machines: () => import('../suites/machines.js'),
   requests: () => import('../suites/requests.js'),
   programs: () => import('../suites/programs.js'),
+  sockets: () => import('../suites/sockets.js'),
   dev: () => import('../suites/dev.js'),
   durable: () => import('../suites/durable.js'),
   telemetry: () => import('../suites/telemetry.js'),

@@ -20,6 +20,10 @@ answerParent({
   },
   run: ({ id, module }: Program) => node.run(module, { id, durable: true }),
   serve: async (id: string) => Number(new URL((await serveProgram(node, id, { listen: { port: 0 } })).url).port),
+  async serveSockets(id: string) {
+    const { url } = await serveProgram(node, id, { listen: { port: 0 }, sockets: { method: 'join' } })
+    return { port: Number(new URL(url).port), pid: process.pid }
+  },
   migrate: (to: string) => node.migrate('store', to),
   async upgrade({ id, module }: Program) {
     const startedMs = performance.now()

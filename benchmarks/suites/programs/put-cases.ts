@@ -1,10 +1,9 @@
-import { CorpusAbsent } from '../../corpora/corpora-folder.js'
 import { entropyBitsPerByte, randomBytes } from '../../harness/data.js'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { Case, Contender, Measurement, OpenCase, SuiteContext } from '../../harness/suite.js'
 import type { Load } from '../requests/load-process.js'
 import { callMany, Stage, storeOf } from './stage.js'
-import { hasWorkerd, startWorkerd, WORKERD_VERSION, workerdProgram } from './workerd.js'
+import { canRunWorkerd, startWorkerd } from './workerd.js'
 
 const SEED = 38
 const VALUE_BYTES = 100
@@ -94,20 +93,6 @@ export const moveCase: Case = {
     }
     return opened(stage, contenders)
   },
-}
-
-/** The short form downloads nothing. */
-async function canRunWorkerd(context: SuiteContext): Promise<boolean> {
-  try {
-    if (context.short && !(await hasWorkerd())) throw new CorpusAbsent('the short form does not download it')
-    await workerdProgram()
-    context.note(`workerd has the version ${WORKERD_VERSION}`)
-    return true
-  } catch (error) {
-    if (!(error instanceof CorpusAbsent)) throw error
-    context.note(`workerd is left out: ${error.message}`)
-    return false
-  }
 }
 
 async function startLoad(stage: Stage, given: Omit<Load, 'values' | 'valueBytes'>): Promise<Peer> {

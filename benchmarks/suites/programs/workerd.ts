@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { CORPORA_FOLDER, corpusFile, isPresent, withScratch } from '../../corpora/corpora-folder.js'
+import { CORPORA_FOLDER, CorpusAbsent, corpusFile, isPresent, withScratch } from '../../corpora/corpora-folder.js'
 import { npmTarball } from '../../corpora/packages.js'
 import { removeAtExit } from '../../harness/cleanup.js'
 import { runProgram } from '../../harness/program.js'
+import type { SuiteContext } from '../../harness/suite.js'
 
-export const WORKERD_VERSION = '1.20261211.1'
+const WORKERD_VERSION = '1.20261211.1'
 const PROGRAM = `programs/workerd-${WORKERD_VERSION}`
 
 const WORKER = `import { DurableObject } from 'cloudflare:workers'
@@ -42,10 +43,10 @@ const config :Workerd.Config = (
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
 );`
 
-export const hasWorkerd = (): Promise<boolean> => isPresent(join(CORPORA_FOLDER, PROGRAM))
+const hasWorkerd = (): Promise<boolean> => isPresent(join(CORPORA_FOLDER, PROGRAM))
 
 /** Returns the path of the program, which is downloaded from npm on first use. It is no dependency, so that nothing else installs it. */
-export function workerdProgram(): Promise<string> {
+function workerdProgram(): Promise<string> {
   return corpusFile(PROGRAM, async (path) => {
     const platform = `${process.platform}-${process.arch === 'x64' ? '64' : process.arch}`
     const tarball = await npmTarball(`@cloudflare/workerd-${platform}`, WORKERD_VERSION)
@@ -56,10 +57,27 @@ export function workerdProgram(): Promise<string> {
   })
 }
 
-/** Starts workerd with its data in `folder`, and waits until it listens. */
-export async function startWorkerd(folder: string): Promise<AsyncDisposable & { readonly port: number }> {
+/** The short form downloads nothing. */
+export async function canRunWorkerd(context: SuiteContext): Promise<boolean> {
+  try {
+    if (context.short && !(await hasWorkerd())) throw new CorpusAbsent('the short form does not download it')
+    await workerdProgram()
+    context.note(`workerd has the version ${WORKERD_VERSION}`)
+    return true
+  } catch (error) {
+    if (!(error instanceof CorpusAbsent)) throw error
+    context.note(`workerd is left out: ${error.message}`)
+    return false
+  }
+}
+
+/** Starts workerd with its data in `folder`, and waits until it listens. `worker` exports the durable class `Store`. */
+export async function startWorkerd(
+  folder: string,
+  worker: string = WORKER,
+): Promise<AsyncDisposable & { readonly port: number; readonly pid: number }> {
   await mkdir(folder)
-  await writeFile(join(folder, 'worker.js'), WORKER)
+  await writeFile(join(folder, 'worker.js'), worker)
   await writeFile(join(folder, 'workerd.capnp'), CONFIGURATION)
   const words = ['serve', 'workerd.capnp', '--control-fd=1']
   const child = spawn(await workerdProgram(), words, { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] })
@@ -70,6 +88,7 @@ export async function startWorkerd(folder: string): Promise<AsyncDisposable & { 
     await exited
     atExit[Symbol.dispose]()
   }
-  for await (const line of createInterface(child.stdout)) return { port: JSON.parse(line).port, [Symbol.asyncDispose]: stop }
+  for await (const line of createInterface(child.stdout))
+    return { port: JSON.parse(line).port, pid: Number(child.pid), [Symbol.asyncDispose]: stop }
   throw new Error('workerd has ended before it listened')
 }

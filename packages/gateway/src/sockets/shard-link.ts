@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { isArrayBuffer, isUint8Array } from 'node:util/types'
 import { codeOf, sleep } from '@dwcp/base'
 import type { ProgramCalls, ProgramTarget } from '@dwcp/core'
 import { type Clock, isDwcpError } from '@dwcp/interface'
@@ -197,9 +198,9 @@ export class ShardLink {
 function plainFrameOf(text: string): Buffer {
   if (text.length > 1 && text[0] === 'J' && text[1] !== '"') return frameOf(text.slice(1))
   const event = readValue(text)
-  if (event instanceof ArrayBuffer) return frameOf(new Uint8Array(event))
+  if (isArrayBuffer(event)) return frameOf(new Uint8Array(event))
   try {
-    return frameOf(typeof event === 'string' || event instanceof Uint8Array ? event : toJson(event))
+    return frameOf(typeof event === 'string' || isUint8Array(event) ? event : toJson(event))
   } catch {
     // JSON cannot hold an event that contains itself.
     return frameOf('null')

@@ -13,6 +13,7 @@ const EXEMPT_FILE = /\.test\.ts$/
 const LIMITED_BY = {
   'the package, which ships the file': [
     'ass/documents/bounded-automerge.ts',
+    'gateway/sockets/socket-routes.ts',
     'migration/wasm/driver/bundled-programs.ts',
     'program/builder/build-program.ts',
   ],

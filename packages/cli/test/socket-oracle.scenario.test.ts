@@ -48,7 +48,9 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
   async function findOwner(): Promise<number> {
     let owner = -1
     const look = async (): Promise<number> => {
-      const lists = await Promise.all(nodes.map((node) => node.dwcp('ps')))
+      // Commands in one process share its output, so they run one by one.
+      const lists = []
+      for (const node of nodes) lists.push(await node.dwcp('ps'))
       return (owner = lists.findIndex(({ stdout }) => /room +running.* 2\/2/.test(stdout)))
     }
     await expect.poll(look, WAIT).toBeGreaterThan(-1)
@@ -113,6 +115,7 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
     await allAreAnswered()
     expect({ fault, kind, sockets: spared.map((client) => client.sockets) }).toEqual({ fault, kind, sockets })
     counts[kind] = (counts[kind] ?? 0) + 1
+    if (fault % 20 === 19) process.stdout.write(`${fault + 1} faults\n`)
   }
 
   isTalking = false

@@ -22,7 +22,7 @@ try {
   checkAddon(application)
   checkImportsOfManual(application)
   runExamples(application)
-  checkProjects(application, ['chat'])
+  checkProjects(application, ['chat', 'board'])
   checkCoreAlone(packed, foreign, checkClass(application))
   checkRepository(entries, foreign)
   console.log(`check:pack: ${packed.length} packages, ${entries.length} entries: installed offline, imported, required and typechecked`)

@@ -7,10 +7,11 @@ import { buildProgram } from '@dwcp/core/program'
 const [directory, port] = process.argv.slice(2)
 process.on('disconnect', () => process.exit())
 
-// An effect whose node dies is carried out again, so the next process must know that it is not meant.
-const effects = { crash: (pid) => pid === process.pid && process.kill(pid, 'SIGKILL') }
-const node = await startNode({ id: 'a', dataDirectory: join(directory, 'node'), listen: { port: Number(port) }, plaintext: true, effects })
-await node.run(await buildProgram(new URL('board.ts', import.meta.url)), { id: 'board', durable: true })
-await node.program('board').runsAs(process.pid)
-console.log(`The node runs. Try: kill -9 ${process.pid}`)
+const node = await startNode({ id: 'a', dataDirectory: join(directory, 'node'), listen: { port: Number(port) }, plaintext: true })
+const module = await buildProgram(new URL('board.ts', import.meta.url))
+await node.run(module, { id: 'board', durable: true, env: { TITLE: 'A board that outlives its node' } }).catch((error) => {
+  if (error.code !== 'ERR_CORE_OTHER_PROGRAM') throw error
+  return node.upgrade('board', module)
+})
+console.log(`The node runs. Press Enter to kill it, or try: kill -9 ${process.pid}`)
 process.send('running')

@@ -15,13 +15,17 @@ const { values: flags } = parseArgs({
   },
 })
 
+let node
+
 /** Starts the node, and starts it again when it is killed, as systemd would. */
 function superviseNode() {
-  const node = fork(join(import.meta.dirname, 'node.mjs'), [flags.dir, flags['node-port']])
+  node = fork(join(import.meta.dirname, 'node.mjs'), [flags.dir, flags['node-port']])
   return node.once('exit', (code) => (code === null ? superviseNode() : process.exit(code)))
 }
 
 await once(superviseNode(), 'message')
 const client = await connectClient({ nodes: [`127.0.0.1:${flags['node-port']}`], plaintext: true })
-const { url } = await serveProgram(client, 'board', { listen: { port: Number(flags.port) }, feeds: ['news'] })
+const listen = { port: Number(flags.port) }
+const { url } = await serveProgram(client, 'board', { listen, sockets: { method: 'join' }, objects: 'admit' })
+process.stdin.on('data', () => node.kill('SIGKILL'))
 console.log(`Open ${url} in two windows. Ctrl-C stops the board; it stays in ${flags.dir}`)

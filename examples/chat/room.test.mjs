@@ -7,12 +7,13 @@ const ROOM = new URL('room.ts', import.meta.url)
 
 await test('a line outlives a crash', async () => {
   const room = await testProgram(ROOM)
-  await room.fetch('/lines', { method: 'POST', body: 'name=ann&text=OK' })
+  const guest = await room.connect('join', { url: 'http://localhost/sockets?name=ann' })
+  await guest.call.say('OK')
   await room.crash()
   assert.deepEqual(await room.events('said'), [{ name: 'ann', text: 'OK' }])
 })
 
-await test('nobody speaks without a name', async () => {
+await test('a long line is refused', async () => {
   const room = await testProgram(ROOM)
-  assert.equal((await room.fetch('/lines', { method: 'POST', body: 'text=hello' })).status, 400)
+  await assert.rejects(room.main.say('ann', 'a'.repeat(501)), /at most 500/)
 })

@@ -2,27 +2,50 @@
 import { env, Feed } from '@dwcp/core/program'
 import page from './page/index.html'
 
-export type Line = { name: string; text: string }
-
 export default class Room {
-  /** `--feed said` serves this at /feeds/said. */
-  said = new Feed<Line>()
+  said = new Feed<{ name: string; text: string }>()
 
   /** Answers the requests of `--http`. */
-  async fetch(request: Request) {
-    const route = `${request.method} ${new URL(request.url).pathname}`
-    if (route === 'GET /') return new Response(page, { headers: { 'content-type': 'text/html; charset=utf-8' } })
-    if (route === 'GET /greeting') return new Response(env['GREETING'] ?? 'Hello')
-    if (route !== 'POST /lines') return new Response('Not found', { status: 404 })
-    const form = new URLSearchParams(await request.text())
-    const [name, text] = [form.get('name'), form.get('text')]
-    if (!name || !text || name.length > 24 || text.length > 500) return new Response('Give a short name and a line', { status: 400 })
-    this.say(name, text)
-    return new Response(null, { status: 204 })
+  fetch() {
+    return new Response(page, { headers: { 'content-type': 'text/html; charset=utf-8' } })
+  }
+
+  /** Answers each socket of `--socket join`. It throws to refuse one. */
+  join(request: Request) {
+    const name = new URL(request.url).searchParams.get('name')
+    if (!name || name.length > 24) throw new Error('a name has 1 to 24 characters')
+    console.log(`${name} has joined`)
+    return new Guest(this, name)
   }
 
   say(name: string, text: string) {
-    console.log(`${name} has said something`)
+    // A browser can send anything, whatever the types say.
+    if (typeof text !== 'string' || text.length > 500) throw new Error('a line has at most 500 characters')
     this.said.push({ name, text })
+  }
+}
+
+/** One visitor. The browser reaches the methods and feeds of this class, and nothing else. */
+export class Guest {
+  room: Room
+  name: string
+  said: Room['said']
+
+  constructor(room: Room, name: string) {
+    this.room = room
+    this.name = name
+    this.said = room.said
+  }
+
+  greeting() {
+    return `${env['GREETING'] ?? 'Hello'}, ${this.name}`
+  }
+
+  say(text: string) {
+    this.room.say(this.name, text)
+  }
+
+  closed() {
+    console.log(`${this.name} has left`)
   }
 }

@@ -9,7 +9,7 @@ const notices = inlined
 /** The projects of `dwcp init` are the examples, without what only a clone of the repository needs. */
 async function copyTemplates(): Promise<void> {
   const filter = (path: string): boolean => !/[\\/](\.[^\\/]*|data|README\.md|node\.mjs|start\.mjs)$/.test(path)
-  for (const name of ['chat']) cpSync(`../../examples/${name}`, `dist/templates/${name}`, { recursive: true, filter })
+  for (const name of ['chat', 'board']) cpSync(`../../examples/${name}`, `dist/templates/${name}`, { recursive: true, filter })
 }
 
 export default [

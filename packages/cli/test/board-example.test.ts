@@ -13,7 +13,7 @@ const WAIT = { timeout: 60_000 }
 test.skipIf(!hasChromium)('the page of the example goes on after kill -9 of its node', { timeout: 180_000 }, async () => {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-board-'))
   const example = spawn(process.execPath, [START, '--dir', directory, '--node-port', String(await reservePort())], {
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['pipe', 'pipe', 'inherit'],
     env: { ...process.env, DWCP_COVERAGE_DIRECTORY: undefined },
   })
   // The node has inherited the pipe, so it closes when both have ended.
@@ -33,21 +33,21 @@ test.skipIf(!hasChromium)('the page of the example goes on after kill -9 of its 
   await page.goto(/http\S+/.exec(printed)?.[0] ?? '')
   const cell = (index: number) => page.locator(`[aria-label="cell ${index}"]`)
 
+  await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('0')
   await cell(40).click()
   await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('1')
-  const before = await page.textContent('#status')
   process.kill(Number(/kill -9 (\d+)/.exec(printed)?.[1]), 'SIGKILL')
   await cell(300).click()
   await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('2')
-  // The stroke may be answered before the new process has told its number.
-  const processOr = async (former: string | null) => /process \d+/.exec(String(await page.textContent('#status')))?.input ?? former
-  await expect.poll(() => processOr(before), WAIT).not.toBe(before)
-  const restarted = await page.textContent('#status')
-  await page.click('#kill')
-  await expect.poll(() => processOr(restarted), WAIT).not.toBe(restarted)
+  const startsAre = (count: number) => expect.poll(() => printed.match(/The node runs/g), WAIT).toHaveLength(count)
+  await startsAre(2)
+  example.stdin.write('\n')
+  await startsAre(3)
   await page.reload()
   await expect.poll(() => page.textContent('#strokes'), WAIT).toBe('2')
-  const [first, second, empty] = await Promise.all([40, 300, 0].map((index) => cell(index).getAttribute('style')))
+  const [first, second, empty] = await Promise.all(
+    [40, 300, 0].map((index) => cell(index).evaluate(({ style }) => style.getPropertyValue('--shade'))),
+  )
   expect(first).toBe(second)
   expect(first).not.toBe(empty)
 })

@@ -8,7 +8,7 @@ export function addInitCommand(program: Command): void {
     .summary('write a small web application to begin with')
     .description('Writes a project with a class, its page and a test, which runs at once. It replaces no file.')
     .argument('<directory>', 'where to write it; the directory is made if it does not exist')
-    .choice('--template <name>', 'the kind of project', Object.keys(TEMPLATES), 'chat')
+    .choice('--template <name>', 'a chat room, or a board on which everybody paints', Object.keys(TEMPLATES), 'chat')
     .json()
     .action(async (directory: string, { template }: { readonly template: TemplateName }, { output }: Command) => {
       const { files, command } = await (await import('./write-project.js')).writeProject(directory, template)

@@ -8,8 +8,9 @@ interface Template {
   readonly env: string
 }
 
-export type TemplateName = 'chat'
+export type TemplateName = 'chat' | 'board'
 
 export const TEMPLATES: Readonly<Record<TemplateName, Template>> = {
-  chat: { main: 'room', flags: '--feed said', env: 'GREETING=Welcome\n' },
+  chat: { main: 'room', flags: '--socket join', env: 'GREETING=Welcome\n' },
+  board: { main: 'board', flags: '--socket join --objects admit', env: 'TITLE=A board that outlives its node\n' },
 }

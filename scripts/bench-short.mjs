@@ -19,6 +19,7 @@ const SLOW = [
   'control',
   'backup',
   'handover',
+  'sockets',
 ]
 
 const benchmarks = join(root, 'benchmarks')

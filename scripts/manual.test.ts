@@ -6,7 +6,8 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { root } from './workspace.mjs'
 
-const LONGEST_PAGE_MS = 110_000
+/** This only ends a page that hangs. The longest one takes minutes while other pages share a slow host with it. */
+const LONGEST_PAGE_MS = 480_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
@@ -17,9 +18,10 @@ const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (UNTY
 const pages = ['README.md', 'docs/start.md', 'docs/operations.md', ...guides]
 const canBeApart = spawnSync('unshare', [...APART, 'ip', 'link', 'set', 'lo', 'up']).status === 0
 
-test.skipIf(!canBeApart).concurrent.each(pages)('%s does what it says', async (page) => {
+test.skipIf(!canBeApart).concurrent.each(pages)('%s does what it says', { timeout: LONGEST_PAGE_MS + 10_000 }, async (page) => {
   // The shell is the first process of its machine, so it has to reap the processes that the page's commands leave behind.
   const words = [...APART, 'sh', '-c', '"$0" "$@"; exit $?', process.execPath, join(root, 'scripts', 'manual.mjs'), page]
-  const { stdout } = await promisify(execFile)('unshare', words, { cwd: root, timeout: LONGEST_PAGE_MS })
+  // unshare ignores SIGTERM while it waits for its child.
+  const { stdout } = await promisify(execFile)('unshare', words, { cwd: root, timeout: LONGEST_PAGE_MS, killSignal: 'SIGKILL' })
   expect(stdout).toContain(`${page}: `)
 })

@@ -72,6 +72,15 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 120_000 }, ()
         await qemuImg('convert', '-U', join(site.directory, `${name}.qcow2`), join(site.definitions, 'raw'))
         return (await readFile(join(site.definitions, 'raw'))).toString('latin1')
       }
+      // During a command the flash shows its status at e0000 in place of its content, and QEMU does not migrate that view.
+      const pauseOutsideFlashCommand = async (site: Site) => {
+        for (;;) {
+          await site.node.operations.call('pause', { workload: 'vm' })
+          const regions = await site.monitor('human-monitor-command', { 'command-line': 'info mtree -f' })
+          if (!String(regions).includes('i/o): system.flash0')) return
+          await site.node.operations.call('resume', { workload: 'vm' })
+        }
+      }
       for (const site of [a, b]) await define(site, [{ size: '1MiB' }])
       await expect(a.run()).rejects.toThrow(/user\.yaml for cloud-init, which cannot be read/)
       await writeFile(join(a.definitions, 'user.yaml'), '#cloud-config\nruncmd: [first]\n')
@@ -83,14 +92,14 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 120_000 }, ()
       const variable = Buffer.from('PlatformLang', 'utf16le').toString('latin1')
       const hasVariable = async (site: Site) => (await contentOf(site, 'firmware')).slice(0, 256 << 10).includes(variable)
       await expect.poll(() => hasVariable(a), { timeout: 90_000, interval: 500 }).toBe(true)
-      await a.node.operations.call('pause', { workload: 'vm' })
+      await pauseOutsideFlashCommand(a)
       const firmware = await contentOf(a, 'firmware')
       await moveChecked(a, b)
       await b.node.end('vm')
       expect([(await contentOf(b, 'firmware')) === firmware, (await contentOf(b, 'cloud-init')) === seed]).toEqual([true, true])
       for (const site of [a, b]) await define(site, [{ size: '1MiB' }, { size: '2MiB' }])
       await b.run()
-      await b.node.operations.call('pause', { workload: 'vm' })
+      await pauseOutsideFlashCommand(b)
       await moveChecked(b, a)
       expect([await hasVariable(a), (await contentOf(a, 'cloud-init')) === seed]).toEqual([true, true])
     },

@@ -6,6 +6,7 @@ import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest } from '@dwcp/migration/durable'
 import * as v from 'valibot'
+import { splitHead } from '../stream-head.js'
 import type { DurableParts } from './durable-parts.js'
 
 /** Describes the checkpoint that a workload had when it was upgraded. */
@@ -182,21 +183,11 @@ export class FormerStates implements Disposable {
   async #receive(from: Principal, stream: AsyncIterable<Uint8Array>): Promise<void> {
     const { loaded, peers, self } = this.#parts
     peers.authorize(from)
-    const pieces = stream[Symbol.asyncIterator]()
-    let head = Buffer.alloc(0)
-    while (head.length < HEAD_BYTES) {
-      const { done, value } = await pieces.next()
-      if (done) break
-      head = Buffer.concat([head, value])
-    }
+    const { head, rest } = await splitHead(stream, HEAD_BYTES)
     const state = parseHead(head)
     if (state === undefined || loaded(state.workload)?.position?.life !== state.life)
       throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${self} does not run the workload to which this state belongs`)
-    const checkpoint = async function* (): AsyncGenerator<Uint8Array> {
-      yield head.subarray(HEAD_BYTES)
-      yield* { [Symbol.asyncIterator]: () => pieces }
-    }
-    await this.#write(this.#newPath(), state, checkpoint())
+    await this.#write(this.#newPath(), state, rest)
   }
 }
 
@@ -210,6 +201,6 @@ async function readHead(path: string): Promise<FormerState | undefined> {
 }
 
 function parseHead(bytes: Uint8Array): FormerState | undefined {
-  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), StateSchema), new TextDecoder().decode(bytes.subarray(0, HEAD_BYTES)))
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), StateSchema), new TextDecoder().decode(bytes))
   return read.success ? read.output : undefined
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { LinkedAbort } from '@dwcp/base'
 import { type Clock, DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
@@ -26,18 +27,12 @@ export class Checkpoints implements Disposable {
   constructor(parts: CheckpointParts) {
     this.#parts = parts
     this.#receiver = parts.transport.receiveObject(CHANNEL, async (from, { stream }) => {
-      const pieces = stream[Symbol.asyncIterator]()
-      let head = Buffer.alloc(0)
-      while (head.length < TICKET_BYTES) {
-        const { done, value } = await pieces.next()
-        if (done) break
-        head = Buffer.concat([head, value])
-      }
-      const key = `${head.toString('latin1', 0, TICKET_BYTES)} ${from.nodeId}`
+      const { head, rest } = await splitHead(stream, TICKET_BYTES)
+      const key = `${head.toString('latin1')} ${from.nodeId}`
       const sink = this.#awaited.get(key)
       if (sink === undefined) throw new DwcpError('ERR_CORE_DENIED', `${parts.transport.self} has not asked for this checkpoint`)
       this.#awaited.delete(key)
-      await sink(joined(head.subarray(TICKET_BYTES), { [Symbol.asyncIterator]: () => pieces }))
+      await sink(rest)
     })
   }
 
@@ -64,7 +59,7 @@ export class Checkpoints implements Disposable {
     const sink: CheckpointSink = async (bytes) => {
       // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
       const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
-      const stream = joined(Buffer.from(ticket), bytes)
+      const stream = withHead(Buffer.from(ticket), bytes)
       await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
     }
     await durable.copy(workload, sink, ending.signal)
@@ -73,9 +68,4 @@ export class Checkpoints implements Disposable {
   [Symbol.dispose](): void {
     this.#receiver[Symbol.dispose]()
   }
-}
-
-async function* joined(first: Uint8Array, rest: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  yield first
-  yield* rest
 }

@@ -4,7 +4,7 @@ import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dw
 import type { NodeFleet } from '../fleet/fleet-types.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { ShardRouter } from '../programs/shard-router.js'
-import { isLaterShard, shardName } from '../programs/shards.js'
+import { isLaterShard, laterShards } from '../programs/shards.js'
 import { shardedModule } from '../workloads/shard-count.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
 import type { Scheduler } from './scheduler.js'
@@ -84,9 +84,6 @@ export class ShardOrders {
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workloads: away } })
   }
 }
-
-const laterShards = (workload: WorkloadId, count: number): readonly WorkloadId[] =>
-  Array.from({ length: count - 1 }, (_, at) => shardName(workload, at + 1))
 
 function explained(cause: unknown, what: string, remedy: string): unknown {
   if (!isDwcpError(cause)) return cause

@@ -1,7 +1,7 @@
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DurableWorkloads } from '../durable/durable-workloads.js'
-import { isLaterShard, shardName } from '../programs/shards.js'
+import { laterShards } from '../programs/shards.js'
 import { joinReports, type UpgradedWorkload } from '../programs/upgrade-reports.js'
 import { shardedModule } from '../workloads/shard-count.js'
 import { DryRunSchema } from './dry-run.js'
@@ -80,6 +80,3 @@ async function shardsToRevert(
 
 const countOf = (workload: WorkloadId, { node }: OperationContext): number =>
   node.workloads().find(({ id }) => id === workload)?.shards ?? 1
-
-const laterShards = (workload: WorkloadId, count: number): readonly WorkloadId[] =>
-  Array.from({ length: isLaterShard(workload) ? 0 : count - 1 }, (_, at) => shardName(workload, at + 1))

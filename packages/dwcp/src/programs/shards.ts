@@ -9,6 +9,10 @@ export const shardName = (workload: WorkloadId, index: number): WorkloadId => (i
 
 export const isLaterShard = (workload: WorkloadId): boolean => /~\d+$/.test(workload)
 
+/** The shards that follow the first. A later shard has none. */
+export const laterShards = (workload: WorkloadId, count: number): readonly WorkloadId[] =>
+  Array.from({ length: isLaterShard(workload) ? 0 : count - 1 }, (_, at) => shardName(workload, at + 1))
+
 /** The shard of a named object. It must never change, since stored objects depend on it. */
 export const shardOf = (object: string, count: number): number =>
   count === 1 ? 0 : createHash('sha256').update(object).digest().readUInt32BE() % count

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
-const source = (more: string): string => `import { Feed, program } from '@dwcp/program'
+const source = (more: string): string => `import { Feed, program, schedule } from '@dwcp/program'
 export default class Room {
   said = new Feed<unknown>()
   calls = 0
@@ -15,6 +15,10 @@ export default class Room {
   count() { return this.calls }
   async slow() { this.calls++; while (this.said.next === 0) await new Promise((done) => setTimeout(done, 10)); return this.calls }
   order() { void program<Room>('other').slow().then((calls) => { this.calls += calls }) }
+  ticks = 0
+  plan() { schedule(this, 'tick', { afterMs: 100, everyMs: 100 }) }
+  tick() { this.ticks++ }
+  ticked() { return this.ticks }
   ${more}
 }`
 
@@ -40,6 +44,7 @@ test('a class is built, run in shards, called, upgraded and ended, and its call 
   expect((await call('room', 'load', `http://${listen}/`)).stderr).toContain(`--allow-fetch ${listen}`)
   expect((await first.dwcp('ps')).stdout).toMatch(/room~1 +running .* one of 2 shards/)
 
+  await call('room', 'plan')
   await call('room', 'order')
   await expect.poll(async () => (await call('other', 'count')).stdout, WAIT).toBe('1\n')
   await first.stop('SIGKILL')
@@ -47,6 +52,8 @@ test('a class is built, run in shards, called, upgraded and ended, and its call 
   await call('other', 'say')
   await expect.poll(async () => (await call('room', 'count')).stdout, WAIT).toBe('1\n')
   expect((await call('other', 'count')).stdout).toBe('1\n')
+  const ticks = async () => Number((await call('room', 'ticked')).stdout)
+  await expect.poll(ticks, WAIT).toBeGreaterThan(await ticks())
 
   await writeFile(file, source('version() { return 2 }'))
   expect(await a.dwcp('upgrade', 'room', file)).toMatchObject({ status: 0 })

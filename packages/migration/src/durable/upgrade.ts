@@ -100,7 +100,11 @@ const canRewind = ({ module, suspect }: Instance): boolean => suspect === undefi
 const hasExport = (module: Uint8Array, name: string): boolean => readModule(module).exports.has(name)
 
 /** Loads the new program for `use`, and closes it if that fails. */
-async function withNew<Result>(former: Instance, options: NewProgram, use: (next: Instance, firstPart: Uint8Array | undefined) => Promise<Result>): Promise<Result> {
+async function withNew<Result>(
+  former: Instance,
+  options: NewProgram,
+  use: (next: Instance, firstPart: Uint8Array | undefined) => Promise<Result>,
+): Promise<Result> {
   const { runtime, profile } = options
   const { id } = former.workload
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)

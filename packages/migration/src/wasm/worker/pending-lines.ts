@@ -28,7 +28,8 @@ export class PendingLines {
   endSlice(): void {
     const [first] = this.#ofSlice
     if (first === undefined) return
-    if (this.#droppedCount > 0) this.#finished.push({ ...first, text: `${this.#droppedCount} lines were left out, since they came at once` })
+    if (this.#droppedCount > 0)
+      this.#finished.push({ ...first, text: `${this.#droppedCount} lines were left out, since they came at once` })
     for (const line of this.#ofSlice) this.#finished.push(line)
     this.#ofSlice = []
     this.#workStart = this.#droppedCount = 0

@@ -77,13 +77,14 @@ test('no command writes past the output', () => {
   const writers = sources.filter((file) =>
     /^[^*\n]*(std(out|err)\.write|console\.\w+)\(/m.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   )
-  // The others write bytes and messages for programs, such as those of --raw.
+  // The others write bytes and messages for programs, such as those of --raw, or the prompt for a secret.
   expect(writers.sort()).toEqual([
     'delta/delta.ts',
     'group/kv-command.ts',
     'machines/console.ts',
     'node/client-commands.ts',
     'output.ts',
+    'settings/env-commands.ts',
     'telemetry-command.ts',
     'transfer/ssh/agent.ts',
   ])

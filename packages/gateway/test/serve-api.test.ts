@@ -62,7 +62,9 @@ test('each operation of the table refuses a stranger and each role below its own
   const operations = a.operations.list()
   for (const { name, role, right } of operations) {
     expect([name, (await post(`${api.url}/v1/${name}`, `${tokens.admin}x`)).status]).toEqual([name, expect.toBeOneOf([401, 429])])
-    if (role !== undefined) expect([name, role]).toEqual([name, right === 'view' ? 'viewer' : right === 'deploy' ? 'deployer' : 'admin'])
+    // The names of a program's objects are its data, which is for those who may call it.
+    const due = name === 'objects' ? 'caller' : right === 'view' ? 'viewer' : right === 'deploy' ? 'deployer' : 'admin'
+    if (role !== undefined) expect([name, role]).toEqual([name, due])
     for (const caller of ROLES) {
       const isAllowed = role !== undefined && ROLES.indexOf(caller) >= ROLES.indexOf(role)
       if (isAllowed && (name === 'fleet-watch' || name === 'kv.export')) continue

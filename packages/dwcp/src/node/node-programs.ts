@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { types } from 'node:util'
 import { checkBoolean, checkFields, checkFunction, checkObject, checkSignal, checkString, integerIn, numberIn, oneOf } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
-import type { WasmDriverOptions } from '@dwcp/migration'
+import { type ProgramHooks, programLogger } from '../kinds/program-hooks.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import { LogBook } from '../logs/log-book.js'
 import { LOG_LEVELS, type LogParts, MAX_LINES, readLogs } from '../logs/read-logs.js'
@@ -25,16 +25,17 @@ export interface ProgramParts {
 
 /** The drivers need their `hooks` before the runtime and the fleet exist, with which `open` makes the rest. */
 export function prepareProgramParts(
-  { id: self, dataDirectory, wasm }: NodeOptions,
+  options: NodeOptions,
   { clock, logger, own }: { readonly clock: Clock; readonly logger: Logger; readonly own: Own },
-): { readonly hooks: WasmDriverOptions; readonly open: (context: NodeContext, runtime: Runtime, fleet: FleetParts) => ProgramParts } {
+): { readonly hooks: ProgramHooks; readonly open: (context: NodeContext, runtime: Runtime, fleet: FleetParts) => ProgramParts } {
+  const { id: self, dataDirectory } = options
   const book = own(new LogBook({ self, directory: join(dataDirectory, 'logs'), clock, logger }))
   let env: ClassEnv | undefined
   return {
     hooks: {
       onLog(workload, line) {
         const text = book.take(workload, line)
-        if (!line.isFailure) (wasm?.logger ?? logger).info({ workload }, text)
+        if (!line.isFailure) (programLogger(options) ?? logger).info({ workload }, text)
       },
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
     },

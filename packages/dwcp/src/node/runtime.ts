@@ -23,7 +23,6 @@ import {
   type MigrationPhase,
   type MigrationProgress,
   type Migrator,
-  type WasmDriverOptions,
 } from '@dwcp/migration'
 import { Broadcast } from '../broadcast.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
@@ -33,6 +32,7 @@ import type { Rights } from '../fleet/rights.js'
 import { noRoom, type Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
 import { openRelay, type Relay } from '../kinds/machines.js'
+import { type ProgramHooks, withHooks } from '../kinds/program-hooks.js'
 import { linkEncoding } from '../links/link-encoding.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
@@ -100,7 +100,7 @@ const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
 const CLASSIFY_TIMEOUT_MS = 200
 
 /** Opens the runtime. It accepts migrations from now on. */
-export async function openRuntime(context: NodeContext, journal: Journal, hooks: WasmDriverOptions): Promise<Runtime> {
+export async function openRuntime(context: NodeContext, journal: Journal, hooks: ProgramHooks): Promise<Runtime> {
   const { changes, clock, closing, group, kinds, logger, network, options, own, room, rules, survivors } = context
   const { advisor, links, peers, transport } = network
   const { id, dataDirectory } = options
@@ -117,7 +117,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     new LazyDurable({
       ...common,
       dataDirectory,
-      options: { ...options, wasm: { ...hooks, ...options.wasm } },
+      options: withHooks(options, hooks),
       group,
       groupNames: options.group,
       transport,

@@ -1,0 +1,17 @@
+import type { Logger } from '@dwcp/interface'
+import type { WasmDriverOptions } from '@dwcp/migration'
+
+/** What a node adds to the drivers of programs, to give them their env and take their logs. */
+export type ProgramHooks = WasmDriverOptions
+
+interface WithPrograms {
+  readonly wasm?: WasmDriverOptions | undefined
+}
+
+/** The user's own options for programs win over the hooks. */
+export function withHooks<Options extends WithPrograms>(options: Options, hooks: ProgramHooks): Options {
+  return { ...options, wasm: { ...hooks, ...options.wasm } }
+}
+
+/** The logger that the user has given to programs, if any. */
+export const programLogger = ({ wasm }: WithPrograms): Logger | undefined => wasm?.logger

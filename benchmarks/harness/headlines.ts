@@ -13,6 +13,7 @@ interface Headline {
 const COPY = { suite: 'migration', case: 'there and back' } as const
 const BUSY = { suite: 'migration', case: 'loopback' } as const
 const MACHINE = { suite: 'machines', case: '512 MiB there and back, 100 Mbit/s and 40 ms' } as const
+const MACHINE_LAN = { suite: 'machines', case: '512 MiB there and back, 1 Gbit/s and 0.5 ms' } as const
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
@@ -43,7 +44,9 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… its client waits for', ...MACHINE, metric: 'first move: longest wait' },
     { what: '… and it comes back in', ...MACHINE, metric: 'way back: time' },
     { what: 'The same machine with 1 GiB of files on its disk', ...MACHINE_DISK },
-    { what: 'The same machine without a disk, over loopback', ...MACHINE_LOOPBACK },
+    { what: 'The same machine without a disk, over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
+    { what: '… and it comes back in', ...MACHINE_LAN, metric: 'way back: time' },
+    { what: 'The same over loopback', ...MACHINE_LOOPBACK },
     { what: 'Sending over 500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY, metric: 'goodput' },
     { what: 'Sending over loopback, four streams', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'Writes to a store on three nodes, by 64 clients', ...WRITES, metric: 'commits' },
@@ -54,6 +57,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
     { what: '… and back', ...COPY, metric: 'back' },
+    { what: '… the first way back between nodes that have just started', ...COPY, case: 'between new nodes', metric: 'back' },
     { what: '1 GiB moves through shared memory', suite: 'migration', case: '1 GiB on one host', metric: 'total' },
     { what: '256 MiB move: a client waits for', ...BUSY, metric: 'downtime p50' },
     {
@@ -118,8 +122,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: '2 GiB with program files, 100 Mbit/s and 40 ms',
     },
     { what: "512 MiB and a disk with 1 GiB of a Debian system's files, on that link", ...MACHINE_DISK },
+    { what: '512 MiB over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
+    { what: 'The way back, 10 s later', ...MACHINE_LAN, metric: 'way back: time' },
+    { what: "… of the first move's time", ...MACHINE_LAN, metric: 'way back, of the first move: time' },
+    { what: '… and of its bytes', ...MACHINE_LAN, metric: 'way back, of the first move: bytes' },
     { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
     { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
+    { what: 'The pause of 128 MiB with a thin disk of 8 TiB', suite: 'machines', case: 'thin disk of 8 TiB', metric: 'first move: pause' },
     { what: 'The most memory that a node holds for the 512 MiB on the slow link', ...MACHINE, metric: 'memory of a node' },
     { what: 'The same for 128 MiB and a disk with 10 GiB of data, over loopback', ...LARGE_DISK, metric: 'memory of a node' },
   ],
@@ -263,7 +272,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {

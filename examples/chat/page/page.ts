@@ -21,10 +21,19 @@ async function chat() {
     input.value = ''
   })
 
-  for await (const line of guest.said) {
-    const item = create('li', '', line.name === name ? 'own' : '')
-    item.append(create('small', line.name), create('p', line.text))
-    element('lines').appendChild(item).scrollIntoView()
+  // Repeats until the connection is closed for good.
+  for (;;) {
+    try {
+      for await (const line of guest.said) {
+        const item = create('li', '', line.name === name ? 'own' : '')
+        item.append(create('small', line.name), create('p', line.text))
+        element('lines').appendChild(item).scrollIntoView()
+      }
+    } catch (error) {
+      // The room no longer has the next line, as after a long absence or a revert. So the page begins again with what it has.
+      if (Object(error).code !== 'ERR_PROGRAM_FEED_GAP') throw error
+      element('lines').replaceChildren()
+    }
   }
 }
 

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { startNode } from '@dwcp/core'
 import { buildProgram } from '@dwcp/program'
@@ -12,7 +13,10 @@ import { statusOf, WAIT } from './harness.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 const entryOf = (name: string): string => join(RELEASED, 'packages', name, 'dist/index.js')
-const SOURCE = `export default class Room {
+const SOURCE = `import { Feed } from '@dwcp/program'
+export default class Room {
+  said = new Feed()
+  say(text) { this.said.push(text) }
   admit(request) { return request.headers.has('x-member') }
   fetch() { return new Response() }
 }`
@@ -38,7 +42,18 @@ test.skipIf(RELEASED === '' || !existsSync(entryOf('program')))(
     expect(await visit('first', { 'x-member': '1' })).toBeGreaterThanOrEqual(400)
     await expect(list()).rejects.toThrow('built by an older DWCP')
 
+    // The released class knows no request that readers share, so this one asks alone until the upgrade.
+    const events = node.programs.follow({ workload: 'room' }, 'said', { from: 0 })[Symbol.asyncIterator]()
+    async function hear(text: string): Promise<unknown> {
+      const next = events.next()
+      await sleep(200)
+      await older.program('room').say(text)
+      return (await next).value
+    }
+    expect(await hear('before')).toEqual({ position: 0, event: 'before' })
+
     await older.upgrade('room', await buildProgram(file))
+    expect(await hear('after')).toEqual({ position: 1, event: 'after' })
     expect([await visit('member', { 'x-member': '1' }), await visit('stranger')]).toEqual([200, 403])
     expect(await list()).toMatchObject({ objects: [{ name: 'early' }, { name: 'member' }] })
   },

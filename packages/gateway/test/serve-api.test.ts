@@ -142,6 +142,7 @@ test('a call with an idempotency key counts once, at whichever gateway', async (
   for (const client of [here, here, there])
     await expect(client.invoke('shop/room', 'fail', [], { idempotencyKey: 'k' })).rejects.toMatchObject({
       code: 'ERR_PROGRAM_THREW',
+      stack: expect.stringContaining('room.ts'),
       details: { name: 'RangeError', stack: expect.stringContaining('room.ts') },
     })
   // These callers make the workload forget the first, whose answer its gateway still has.

@@ -1,5 +1,8 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { request } from 'node:http'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
@@ -101,6 +104,67 @@ test('checks the origin and the number of sockets', async () => {
     await expect(plain(url, { origin })).rejects.toThrow('403')
   for (const origin of ['https://friend.example', 'http://localhost:5173']) await plain(url, { origin })
   await expect(plain(url)).rejects.toThrow('503')
+})
+
+test.each([
+  ['/sockets/100%', 400],
+  ['/sockets/%ff', 400],
+  [`/sockets/${'n'.repeat(1025)}`, 400],
+  ['/sockets/r', 401],
+])('tells the typed client at once why it is refused (%#)', async (path, status) => {
+  await expect(enter((await serve()).url + path, { timeoutMs: Infinity })).rejects.toMatchObject({ status })
+})
+
+test('tells a reader that the workload of its name is a new one', async () => {
+  const module = await buildProgram(join(import.meta.dirname, 'chat.ts'))
+  const open = (port = 0) => serveProgram(pair.b, 'again', { sockets: { method: 'join' }, listen: { port } })
+  await pair.a.run(module, { id: 'again' })
+  const [first, other] = [await open(), await open()]
+  onTestFinished(() => other.close())
+  const ann = await enter(`${first.url}/sockets/r?name=ann`)
+  const said = read(ann.said)
+  await ann.say('old')
+  await vi.waitFor(() => expect(said).toHaveLength(1), WAIT)
+  await first.close()
+  await pair.a.operations.call('end', { workload: 'again' })
+  await pair.a.run(module, { id: 'again' })
+  const bob = await enter(`${other.url}/sockets/r?name=bob`)
+  for (const line of ['a', 'b']) await bob.say(line)
+  const back = await open(Number(new URL(first.url).port))
+  onTestFinished(() => back.close())
+  await vi.waitFor(() => expect(said.slice(1)).toEqual(['ERR_PROGRAM_FEED_GAP']), WAIT)
+})
+
+test('publishes how many sockets are open', async () => {
+  const counts: unknown[] = []
+  const { url } = await serve()
+  const { socket } = await plain(`${url}/sockets?name=ann`)
+  const hear = (event: unknown) => void counts.push(event)
+  subscribe('dwcp:sockets', hear)
+  onTestFinished(() => void unsubscribe('dwcp:sockets', hear))
+  await enter(`${url}/sockets?name=bob`)
+  expect(counts.at(-1)).toMatchObject({ node: 'b', open: 2 })
+  socket.close()
+  await vi.waitFor(() => expect(counts.at(-1)).toMatchObject({ node: 'b', open: 1 }), WAIT)
+})
+
+test('names the session that an upgrade cannot carry, and says why a revert closes a plain socket', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'dwcp-sockets-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  async function build(name: string) {
+    await writeFile(join(folder, 'room.ts'), `export class ${name} {}\nexport default class Room { join() { return new ${name}() } }`)
+    return buildProgram(join(folder, 'room.ts'))
+  }
+  const module = await build('Guest')
+  await pair.a.run(module, { id: 'renamed', durable: true })
+  await using gateway = await serveProgram(pair.a, 'renamed', { sockets: { method: 'join' } })
+  const closed = once((await plain(`${gateway.url}/sockets`)).socket, 'close')
+  await expect(pair.a.upgrade('renamed', await build('Visitor'))).rejects.toThrow(
+    /the session of a socket is an instance of Guest, which an upgrade cannot carry; export the class as Guest .*, or upgrade when its client has left/,
+  )
+  await pair.a.upgrade('renamed', module)
+  await pair.a.operations.call('revert', { workload: 'renamed' })
+  expect((await closed).map(String)).toEqual(['1012', 'the program no longer knows this socket, as after a revert'])
 })
 
 test('stops reading a socket that is past its rate', async () => {

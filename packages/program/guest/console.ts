@@ -18,18 +18,32 @@ const MARKS: Readonly<Record<string, (value: unknown) => unknown>> = {
 
 /** A shorter secret is not hidden, since it would be found in much that has nothing to do with it. */
 const SHORTEST_HIDDEN = 8
+/** Escaping a longer secret would take too many steps for one turn. */
+const LONGEST_IN_URL = 1024
 
 /** Gives the name of the object whose code runs. The runtime sets it. */
 export const speaker = { name: (): string => '' }
 
 let hidden: readonly (readonly [text: string, name: string])[] = []
 
-/** Names the secrets that {@link withoutSecrets} hides, as they are and as JSON writes them. */
+/** Names the secrets that {@link withoutSecrets} hides, as they are and as JSON or a URL writes them. */
 export function hideFromLog(secrets: readonly (readonly [name: string, value: string])[]): void {
   hidden = secrets
     .filter(([, value]) => value.length >= SHORTEST_HIDDEN)
-    .flatMap(([name, value]) => [...new Set([value, JSON.stringify(value).slice(1, -1)])].map((text) => [text, name] as const))
+    .flatMap(([name, value]) =>
+      [...new Set([value, JSON.stringify(value).slice(1, -1), ...inUrls(value)])].map((text) => [text, name] as const),
+    )
     .toSorted(([one], [other]) => other.length - one.length)
+}
+
+/** How `encodeURIComponent`, `URLSearchParams` and the query of a `URL` write a text. */
+function inUrls(text: string): string[] {
+  if (text.length > LONGEST_IN_URL || /\p{Cs}/u.test(text)) return []
+  const escape = (one: string): string =>
+    /[!'()~]/.test(one) ? `%${one.charCodeAt(0).toString(16).toUpperCase()}` : encodeURIComponent(one)
+  const inQuery = text.replaceAll(/[\t\n\r]/g, '').replaceAll(/[^!-~]|["'<>]/gu, escape)
+  const all = [encodeURIComponent(text), text.replaceAll(/[^\w*.-]/gu, escape).replaceAll('%20', '+'), inQuery]
+  return all.filter((one) => one.length >= SHORTEST_HIDDEN)
 }
 
 export const withoutSecrets = (text: string): string => hidden.reduce((rest, [one, name]) => rest.replaceAll(one, `[secret ${name}]`), text)

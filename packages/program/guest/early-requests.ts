@@ -28,7 +28,8 @@ export function waitsForEnv(held: Held, serve: () => void): boolean {
     for (const one of early) release(one)
     return false
   }
-  const refusal = new Refusal('ERR_PROGRAM_BAD_REQUEST', NO_ENV)
+  // As for a program that is full, the caller may ask again.
+  const refusal = new Refusal('ERR_PROGRAM_BAD_REQUEST', NO_ENV, { isFull: true })
   if (held.ticket === -1) refuse(held, refusal)
   else later({ held, serve }, WAIT_MS, () => refuse(held, refusal))
   return true

@@ -5,15 +5,17 @@ import { passOn } from './sockets/links.js'
 import { addTimer, dropTimer } from './timers.js'
 
 /** A reader that has gone away is forgotten after this time. */
-const LONGEST_WAIT_MS = 20_000
+export const LONGEST_WAIT_MS = 20_000
 /** With escapes and UTF-8, a character takes at most three bytes. */
-const MAX_ANSWER_LENGTH = 300_000
+export const MAX_ANSWER_LENGTH = 300_000
 
+export const onPush: ((feed: Feed<never>) => void)[] = []
 const readers = new Map<Feed<never>, Set<() => void>>()
 
 // The readers are answered after the code that pushes, so that they get its events together.
 Feed.onPush = (feed) => {
   passOn(feed)
+  for (const hear of onPush) hear(feed)
   const waiting = readers.get(feed)
   if (waiting === undefined) return
   readers.delete(feed)
@@ -63,12 +65,17 @@ function send(held: Held, feed: Feed<never>, from: number): void {
       from < oldest ? `the reader has fallen behind, and the oldest is ${oldest} (keep: ${feed.keep})` : `the next will be ${next}`
     return refuse(held, new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: ${why}`, { oldest, next }))
   }
+  answer(held, `F${JSON.stringify([from, textsFrom(feed, from)])}`)
+}
+
+/** As many events as one answer holds. */
+export function textsFrom(feed: Feed<never>, from: number): string[] {
   const texts: string[] = []
-  for (let number = from, length = 0; number < next; number++) {
+  for (let number = from, length = 0; number < feed.next; number++) {
     const text = feed.texts[number % feed.keep] ?? 'J'
     length += text.length + 1
     if (length > MAX_ANSWER_LENGTH) break
     texts.push(text)
   }
-  answer(held, `F${JSON.stringify([from, texts])}`)
+  return texts
 }

@@ -99,6 +99,7 @@ export function continueNumbering(incarnation: string, lastId: number, carried: 
 /** Lets the effects of a rewound heap count on from `lastId`. Those that it had begun keep their keys, and are sent again. */
 export function skipNumbers(lastId: number): void {
   numbering.lastId = Math.max(numbering.lastId, lastId)
+  if (poll !== undefined) answer(poll.held, `X["${numbering.incarnation}",[]]`)
   poll = undefined
   isRewound = true
 }

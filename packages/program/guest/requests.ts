@@ -5,6 +5,7 @@ import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
 import { logError } from './console.js'
 import { mayHaveToWait, serveEnv, waitsForEnv } from './early-requests.js'
+import { waitForFeeds } from './feed-waits.js'
 import { dismissReader, readFeed } from './feeds.js'
 import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
@@ -36,13 +37,14 @@ export function serveRequest(ticket: number, head: string, body?: Uint8Array): v
 function serve(held: Held, head: string, body: Uint8Array | undefined): void {
   const { ticket = 0 } = held
   const kind = head[0]
-  turn.call = kind === 'F' || kind === '!' ? undefined : held
+  turn.call = kind === 'F' || kind === 'W' || kind === '!' ? undefined : held
   turn.cause = undefined
   runAs(undefined)
   try {
     const list = listOf(head)
     if (kind === '!') return serveNode(held, list, body ?? new Uint8Array(0))
     if (kind === 'F') return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
+    if (kind === 'W') return waitForFeeds(held, Object(list))
     if (kind === 'N') return listObjects(held, list)
     if (kind === 'J' && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
     const isHttp = kind === 'H' || kind === 'O'
@@ -85,7 +87,7 @@ function answerInThisTurn(held: Held): void {
 
 function listOf(head: string): unknown[] {
   try {
-    const list = 'JPDFHNO!'.includes(head.charAt(0)) ? readValue(head) : undefined
+    const list = 'JPDFWHNO!'.includes(head.charAt(0)) ? readValue(head) : undefined
     if (Array.isArray(list)) return list
   } catch {
     // It is refused below.

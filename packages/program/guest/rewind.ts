@@ -1,4 +1,4 @@
-// A heap from before an upgrade goes on in place of a later one, which has used numbers that this heap knows nothing of.
+// A heap from before an upgrade, or from a backup, goes on in place of a later one, which has used numbers that this heap knows nothing of.
 import { Feed } from '../src/feed.js'
 import { objects } from './objects.js'
 import { skipNumbers } from './outbox.js'

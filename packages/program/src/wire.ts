@@ -14,10 +14,12 @@ export {
   whyNoEnvName,
 } from './messages/env.js'
 export type { ProgramErrorCode } from './messages/failure.js'
+export type { FeedWaits } from './messages/feed-waits.js'
 export {
   type Call,
   decodeEffects,
   decodeFeedEvents,
+  decodeFeedWaits,
   decodeHttpResponse,
   decodeResult,
   type Effect,
@@ -26,6 +28,7 @@ export {
   encodeEffectsPoll,
   encodeError,
   encodeFeedRead,
+  encodeFeedWaits,
   encodeHttpRequest,
   encodeHttpResponse,
   encodeResult,

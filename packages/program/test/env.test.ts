@@ -29,8 +29,23 @@ test('calls wait for the first env in their order, and a constructor that has th
   const refused = lacking.begin('add', 1)
   lacking.pass(10_000)
   expect(refused).toThrow('has not been given its env')
+  expect(refused).toThrow(expect.objectContaining({ details: { isFull: true } }))
   lacking.ask(encodeEnv({ settings: {} }))
   expect(lacking.logged).toEqual([expect.stringContaining('the constructor has thrown: Error: no A')])
   lacking.ask(encodeEnv({ settings: { A: '1' } }))
   expect(lacking.call('add', 1)).toBe(1)
+})
+
+test('a secret is hidden in the log however JSON or a URL writes it, and however long it is', async () => {
+  const text = `export default class { show() {
+    const { KEY, LONG } = api.env
+    const query = new URLSearchParams({ k: KEY })
+    for (const one of [KEY, JSON.stringify(KEY), encodeURIComponent(KEY), new URL('http://a/?k=' + KEY), query, LONG]) console.log(String(one))
+  } }`
+  const host = new Host(await buildText(IMPORT + text))
+  const secretOf = (value: string) => ({ value, setMs: 1 })
+  host.ask(encodeEnv({ settings: {}, secrets: { KEY: secretOf('ZEBRA"quo\\te\tw+ö(d $&'), LONG: secretOf('a/+\n'.repeat(8000)) } }))
+  host.call('show')
+  const shown = ['[secret KEY]', '"[secret KEY]"', '[secret KEY]', 'http://a/?k=[secret KEY]', 'k=[secret KEY]', '[secret LONG]']
+  expect(host.logged).toEqual(shown)
 })

@@ -9,7 +9,9 @@ export interface EnvFlags {
 }
 
 export function addEnvFlags(command: Command): Command {
-  return addEnvFileFlag(command.repeated('--env <NAME=value>', 'a setting that the class reads as env.NAME; can be repeated'))
+  return addEnvFileFlag(
+    command.repeated('--env <NAME=value>', 'a setting: env.NAME of a class, or a variable of an image; can be repeated'),
+  )
 }
 
 /** Node reads the file of `--env-file` itself, wherever that flag stands, and so empties a pipe. It leaves `--env-from` alone. */

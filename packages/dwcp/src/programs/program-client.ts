@@ -23,6 +23,7 @@ import { checkName } from '../client/requester.js'
 import { RETRY_MS } from '../limits.js'
 import type { FeedEntry, FeedOptions, ProgramCalls, ProgramClient, ProgramTarget, Remote, RemoteOptions } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
+import { SharedWaits } from './shared-waits.js'
 
 /** `await` and `JSON.stringify` look for these, and must not call the program. */
 const NO_MEMBERS: readonly string[] = ['then', 'toJSON']
@@ -31,7 +32,8 @@ const ORIGIN = 'http://localhost'
 const WITHOUT_BODY: readonly number[] = [204, 205, 304]
 
 /** Makes the part of a client or a node that calls classes. */
-export function createProgramClient(router: Pick<ShardRouter, 'send'>, clock: Clock): ProgramClient {
+export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownShardOf'>, clock: Clock): ProgramClient {
+  const waits = new SharedWaits(router)
   const programs: ProgramCalls = {
     async call(target, method, args, options = {}) {
       checkMember(target, method, options)
@@ -71,9 +73,10 @@ export function createProgramClient(router: Pick<ShardRouter, 'send'>, clock: Cl
     let position = from
     // Ends when the reader stops, or with an error.
     for (;;) {
-      const read = encodeFeedRead({ object: target.object, feed, from: position })
       const given: FeedEvents | undefined =
-        typeof position === 'number' ? await awaitEvents(target, read, signal) : decodeFeedEvents(await router.send(target, read, options))
+        typeof position === 'number'
+          ? await awaitEvents(target, { feed, from: position }, signal)
+          : decodeFeedEvents(await router.send(target, encodeFeedRead({ object: target.object, feed, from: position }), options))
       if (given === undefined) continue
       const { from: first, events } = given
       position = first
@@ -85,9 +88,15 @@ export function createProgramClient(router: Pick<ShardRouter, 'send'>, clock: Cl
   }
 
   /** Gives nothing if the reader should ask again, as after an upgrade. Reading changes nothing, so it outlasts a program's troubles. */
-  async function awaitEvents(target: ProgramTarget, read: Uint8Array, signal: AbortSignal): Promise<FeedEvents | undefined> {
+  async function awaitEvents(
+    target: ProgramTarget,
+    read: { feed: string; from: number },
+    signal: AbortSignal,
+  ): Promise<FeedEvents | undefined> {
     try {
-      const answer = await router.send(target, read, { signal, timeoutMs: Infinity })
+      const events = await waits.wait(target, read, signal)
+      if (events !== undefined) return { from: read.from, events }
+      const answer = await router.send(target, encodeFeedRead({ ...read, object: target.object }), { signal, timeoutMs: Infinity })
       return answer.length === 0 ? undefined : decodeFeedEvents(answer)
     } catch (error) {
       if (!isDwcpError(error) || !(error.retryable || error.code.startsWith('ERR_WORKLOAD_') || error.details['isFull'] === true))

@@ -38,6 +38,11 @@ export class ShardRouter {
     })
   }
 
+  /** The shard of an object, as far as earlier requests have told. */
+  knownShardOf({ workload, object = '' }: ProgramTarget): WorkloadId {
+    return object === '' ? workload : shardName(workload, shardOf(object, this.#counts.get(workload) ?? 1))
+  }
+
   /** Asks a program how many shards it has. */
   async count(workload: WorkloadId, { caller: _caller, ...options }: WorkloadRequestOptions): Promise<number> {
     const count = countIn((await this.#requester.request(workload, withCount(UNKNOWN_COUNT), options)).payload)

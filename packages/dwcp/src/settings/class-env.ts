@@ -1,10 +1,11 @@
 import type { Kv } from '@dwcp/acp'
-import { KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
+import { disposable, KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { decodeResult, type EnvChange, type EnvSecret, type EnvState, encodeEnv } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { asAdministrator } from '../membership/group-members.js'
 import type { DeclaredEnv, Rulebook } from '../rulebook.js'
+import type { ReportedProblem } from '../workloads/health-types.js'
 import type { OwnedProgram } from '../workloads/owned-programs.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
@@ -21,7 +22,6 @@ interface ClassEnvParts {
   readonly complain: (workload: WorkloadId, text: string) => void
   readonly closing: AbortSignal
   readonly clock: Clock
-  readonly logger: Logger
 }
 
 /** A class of this node. */
@@ -36,13 +36,21 @@ interface Attended {
   isBehind?: boolean
 }
 
+/** What a workload says of its env. `needsReboot` is set by the machine of an image that has taken a change. */
+export type RunningEnv = EnvState & { readonly isImported: boolean; readonly needsReboot?: boolean | undefined }
+
 const Names = v.array(v.string())
-export const EnvStateSchema: v.GenericSchema<EnvState> = v.object({
+const EnvStateSchema: v.GenericSchema<EnvState> = v.object({
   isSet: v.boolean(),
   settings: Names,
   declared: Names,
   secrets: v.record(v.string(), v.object({ setMs: v.number(), isDeleted: v.boolean() })),
 })
+
+export const RunningEnvSchema: v.GenericSchema<RunningEnv> = v.intersect([
+  EnvStateSchema,
+  v.object({ isImported: v.boolean(), needsReboot: v.optional(v.boolean()) }),
+])
 
 const [FIRST_RETRY_MS, LAST_RETRY_MS] = [250, 10_000]
 /** How long an order waits for the class, and an upgrade for the store. */
@@ -56,6 +64,8 @@ export class ClassEnv {
   readonly #parts: ClassEnvParts
   readonly #classes = new Map<WorkloadId, Attended>()
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
+  /** Each attempt that keeps failing has one. */
+  readonly problems: Map<unknown, ReportedProblem> = new Map()
 
   constructor(parts: ClassEnvParts) {
     this.#parts = parts
@@ -82,9 +92,17 @@ export class ClassEnv {
   }
 
   /** Carries out an order for a class of this node. @throws `ERR_WORKLOAD_MOVED` if it is not loaded here at this moment. */
-  async change(workload: WorkloadId, change: EnvChange, cancel: AbortSignal): Promise<EnvState & { readonly isImported: boolean }> {
+  async change(workload: WorkloadId, change: EnvChange, cancel: AbortSignal): Promise<RunningEnv> {
     const { clock, table } = this.#parts
     const [found, attended] = [table.find(workload), this.#classes.get(workload)]
+    const order = found?.orders?.['env']
+    if (order !== undefined) {
+      const state = await order({ ...change }, cancel).catch((cause: unknown) => {
+        // The caller repeats an order that has met a move or another order.
+        throw isDwcpError(cause) && cause.retryable ? new DwcpError('ERR_WORKLOAD_MOVED', cause.message, { retryable: true, cause }) : cause
+      })
+      return v.parse(RunningEnvSchema, state)
+    }
     const marks = envOfModule(found?.module)
     if (found !== undefined && marks === undefined) throw hasNoEnv(workload)
     if (attended === undefined || marks === undefined)
@@ -93,6 +111,16 @@ export class ClassEnv {
       new DwcpError('ERR_CORE_NO_ANSWER', `${workload} does not answer, as when it has failed; it may still take the change later`)
     using ending = new LinkedAbort(cancel).abortAfter(clock, TIMEOUT_MS, late)
     return { ...(await unlessAborted(ending.signal, this.#update(attended, change))), isImported: marks.isImported }
+  }
+
+  /** The stored secrets that are newer than those which the machine of an image has. It does not start with a part of them. */
+  async secretsFor(workload: WorkloadId, known: PlainSecrets): Promise<PlainSecrets> {
+    const late = (): DwcpError =>
+      new DwcpError('ERR_CORE_NO_ANSWER', `the secrets of ${workload} cannot be read without a majority of the group`)
+    using ending = new LinkedAbort(this.#parts.closing).abortAfter(this.#parts.clock, TIMEOUT_MS, late)
+    const { secrets, failure } = await this.#newSecrets(workload, { declared: undefined, known }, ending.signal)
+    if (failure !== undefined) throw failure
+    return secrets
   }
 
   /** What the new program of an upgrade needs beyond that which the former one hands over. */
@@ -212,7 +240,8 @@ export class ClassEnv {
 
   /** Repeats `work` until it succeeds or the signal aborts. The log of `workload` gets each new reason why it has not. */
   async #persist(workload: WorkloadId | undefined, signal: AbortSignal, work: () => Promise<unknown>): Promise<void> {
-    const { clock, closing, complain, logger } = this.#parts
+    const { clock, closing, complain } = this.#parts
+    using _problem = disposable(() => void this.problems.delete(work))
     let lastMessage = ''
     for (let pauseMs = FIRST_RETRY_MS; !signal.aborted && !closing.aborted; pauseMs = Math.min(2 * pauseMs, LAST_RETRY_MS)) {
       try {
@@ -224,7 +253,7 @@ export class ClassEnv {
         if (isNews && pauseMs > 2 * FIRST_RETRY_MS && !signal.aborted && !closing.aborted) {
           lastMessage = message
           complain(workload, message)
-          logger.warn({ workload }, message)
+          this.problems.set(work, { kind: 'env', workload, message: `the env of ${workload} is not up to date: ${messageOf(error)}` })
         }
       }
       await sleepUntilAborted(clock, pauseMs, signal)

@@ -1,5 +1,5 @@
 // Does for one class what its node would: it passes requests, runs effects, undoes traps and upgrades. Its clock stands still.
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import timers from 'node:timers/promises'
 import { unlessAborted } from '@dwcp/base'
 import { DwcpError, type UpgradeReport } from '@dwcp/interface'
 import {
@@ -14,6 +14,9 @@ import {
 import { Engine, type Outcome, type Ticketed } from './engine.js'
 import { carryOut } from './stand-ins.js'
 import type { TestLogLine, TestProgramOptions } from './test-types.js'
+
+// They are taken now, since a test may mock the module's timers later.
+const { setImmediate: nextTurn, setTimeout: sleep } = timers
 
 interface Asker {
   resolve(answer: Uint8Array): void

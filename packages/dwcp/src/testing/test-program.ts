@@ -35,7 +35,10 @@ export function testProgram<Class = Record<string, (...args: unknown[]) => unkno
 export async function testProgram(file: string | URL | Uint8Array, options: TestProgramOptions = {}): Promise<object> {
   checkOptions(options)
   const host = new TestHost(await moduleOf(file, options), options, encodeEnv({ settings: options.env ?? {} }))
-  const client = createProgramClient({ send: (_target, payload, { signal }) => unlessAborted(signal, host.request(payload)) }, systemClock)
+  const client = createProgramClient(
+    { send: (_target, payload, { signal }) => unlessAborted(signal, host.request(payload)), knownShardOf: ({ workload }) => workload },
+    systemClock,
+  )
   const object = (name: string): Remote<object> => client.program<object>(WORKLOAD, name)
   await host.settle()
   return {

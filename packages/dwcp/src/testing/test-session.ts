@@ -54,7 +54,11 @@ class Session {
   }
 
   async join(method: string, { url, headers }: Request): Promise<void> {
-    await this.#ask(['join', this.#id, method, false, url, [...headers]])
+    await this.#ask(['join', this.#id, method, false, url, [...headers]]).catch((error: unknown) => {
+      if (!isDwcpError(error, 'ERR_PROGRAM_THREW')) throw error
+      const { status }: Record<string, unknown> = Object(error.details['thrown'])
+      throw Object.assign(error, { status: typeof status === 'number' && status >= 400 && status < 500 ? status : 403 })
+    })
     await this.#send(['attach', SLOT, this.#id])
     this.#poll().catch((error: unknown) => this.#end(String(error)))
     await this.#host.settle()

@@ -170,6 +170,34 @@ test('a class that is restored under another name calls as itself, and not befor
   await expect.poll(async () => (await seller.look()).count, WAIT).toBe(2)
 })
 
+test('a restored class repeats no position of a feed and no key of an effect, also after a restart', async () => {
+  const keys: string[] = []
+  function ask(this: EffectContext): void {
+    keys.push(this.idempotencyKey)
+  }
+  const stage = openStage()
+  let node = await stage.node('a', { effects: { ask } })
+  await node.run(module, { id: 'shop', durable: true })
+  await node.program<Shop>('shop').sell('kept')
+  const waiting = node.program<Shop>('shop').queue()
+  await node.program<Shop>('shop').look()
+  const pieces: Uint8Array[] = []
+  await node.backups.copy('shop', async (bytes) => {
+    for await (const piece of bytes) pieces.push(new Uint8Array(piece))
+  })
+  await node.program<Shop>('shop').open()
+  await waiting
+  await node.run({ kind: 'wasm', image: Buffer.concat(pieces), isCheckpoint: true }, { id: 'copy', durable: true })
+  for (const id of ['shop', 'copy']) await Promise.all([node.program<Shop>(id).sell(id), node.program<Shop>(id).use('ask')])
+  expect(new Set(keys).size).toBe(2)
+  await node.close()
+  node = await stage.node('a')
+  const read = (from: number | 'oldest') => node.program<Shop>('copy').sold.entries({ from })[Symbol.asyncIterator]().next()
+  await expect(read(1)).rejects.toMatchObject({ code: 'ERR_PROGRAM_FEED_GAP' })
+  expect((await read('oldest')).value.event.item).toBe('kept')
+  expect((await node.program<Shop>('copy').look()).count).toBe(3)
+})
+
 test('a caller that restarts before the workload which it has called waits for that one, and gets its answer', async () => {
   const stage = openStage()
   const b = await stage.node('b')

@@ -1,9 +1,12 @@
 // No amount of waiting work blocks a class for good, neither its calls nor its upgrade.
+import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { buildProgram } from '@dwcp/program'
-import { describe, expect, test } from 'vitest'
+import { decodeFeedEvents, encodeFeedRead } from '@dwcp/program/wire'
+import { describe, expect, test, vi } from 'vitest'
 import type { NodeOptions, Remote } from '../../src/index.ts'
+import { ShardRouter } from '../../src/programs/shard-router.ts'
 import { openStage } from '../client/stage.ts'
 import type Worker from './worker.ts'
 
@@ -54,18 +57,62 @@ describe('while no more requests can wait', LONG, () => {
     expect(await calls[0]).toBe('done')
   })
 
-  test('readers of a feed make room for a call, and miss no event', async () => {
-    const { worker } = await start({ wasm: { maxClients: MAX_CLIENTS } })
+  test('readers that ask alone, as those of former versions do, make room for a call, and miss no event', async () => {
+    const { node, worker } = await start({ wasm: { maxClients: MAX_CLIENTS } })
+    async function readAlone(): Promise<unknown> {
+      for (;;) {
+        const { payload } = await node.request('w', encodeFeedRead({ feed: 'news', from: 0 }), { timeoutMs: 120_000 })
+        const events = await Promise.resolve(payload)
+          .then(decodeFeedEvents)
+          .catch((error) => (error.details.isFull ? sleep(20) : Promise.reject(error)))
+        if (events?.events.length) return events.events[0]
+      }
+    }
     const readers: Promise<unknown>[] = []
     while (readers.length <= MAX_HELD + 1) {
-      const events = worker.news.entries({ from: 0 })[Symbol.asyncIterator]()
-      readers.push(events.next().then(({ value }) => value.event))
+      readers.push(readAlone())
       for (let turn = 0; turn < 3; turn++) await worker.ping()
     }
     await worker.sleep(1)
     await worker.tell('news')
     expect(new Set(await Promise.all(readers))).toEqual(new Set(['news']))
   })
+})
+
+test('the readers of many feeds hold one request, and get each event once through an upgrade', LONG, async () => {
+  const { node, worker } = await start({ wasm: { maxClients: MAX_CLIENTS } })
+  const rooms = Array.from({ length: 4 * MAX_HELD }, (_, index) => node.program<Worker>('w', `room ${index}`))
+  const stop = new AbortController()
+  setMaxListeners(rooms.length, stop.signal)
+  const got = rooms.map((): string[] => [])
+  const loops = rooms.map(async (room, index) => {
+    for await (const { event } of room.news.entries({ signal: stop.signal })) got[index]?.push(event)
+  })
+  /** The largest event fills an answer, so that the others have to follow in further ones. */
+  const textOf = (round: number, index: number): string => `${round} ${index}`.padEnd(index < 3 ? 200_000 : 0)
+  async function tellAll(round: number): Promise<void> {
+    await Promise.all(rooms.map((room, index) => room.tell(textOf(round, index))))
+    await expect.poll(() => got.filter((events) => events.length > round).length, WAIT).toBe(rooms.length)
+  }
+  await tellAll(0)
+
+  // Readers with requests of their own would have no room now, and would ask again and again.
+  const calls: Promise<void>[] = []
+  while (calls.length < MAX_HELD - 4) calls.push(worker.wait())
+  const request = vi.spyOn(ShardRouter.prototype, 'send')
+  await worker.ping()
+  await sleep(500)
+  expect(request.mock.calls.length).toBeLessThan(10)
+  request.mockRestore()
+  await tellAll(1)
+  expect(await worker.release()).toBe(calls.length)
+  await Promise.all(calls)
+
+  await node.upgrade('w', module)
+  await tellAll(2)
+  stop.abort()
+  await Promise.allSettled(loops)
+  expect(got).toEqual(rooms.map((_, index) => [0, 1, 2].map((round) => textOf(round, index))))
 })
 
 describe('an upgrade', LONG, () => {

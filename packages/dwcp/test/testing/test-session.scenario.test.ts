@@ -26,7 +26,7 @@ test('sessions outlast a crash, an upgrade, an endless loop and an idle hour', a
 
 test('a refused join leaves nothing, and a session that the class has ended says why', async () => {
   const chat = await testProgram<Chat>(module)
-  await expect(chat.connect('join', { object: 'lobby' })).rejects.toThrow('who are you?')
+  await expect(chat.connect('join', { object: 'lobby' })).rejects.toMatchObject({ message: 'who are you?', status: 403 })
   expect(await chat.objects()).toEqual([])
   for (const [method, reason, objects] of [
     ['misbehave', 'out you go', ['lobby']],

@@ -146,7 +146,13 @@ const isUnknownRoute = (error: unknown): boolean =>
 
 function errorOf(text: string): Error {
   const { code, message, retryable, ...details } = JSON.parse(text).error
-  return typeof code === 'string' ? new DwcpError(code, message, { retryable, details }) : new Error('its answer is not one of this API')
+  if (typeof code !== 'string') return new Error('its answer is not one of this API')
+  // The stack of what a class has thrown has the lines of its source, which say more than ours.
+  const { stack } = details
+  return Object.assign(
+    new DwcpError(code, message, { retryable, details }),
+    code === 'ERR_PROGRAM_THREW' && typeof stack === 'string' && { stack },
+  )
 }
 
 /** Reads events as the gateway writes them, each with one line of data, and throws one that is an error. */

@@ -81,6 +81,7 @@ export class Connection {
   #state: SocketState = 'connecting'
   #wire: Wire | undefined
   #session: string | undefined
+  #life: string | undefined
   #error: Error | undefined
   #maxBytes = 0
   #lastCall = 0
@@ -224,11 +225,16 @@ export class Connection {
       give(reader, from, text === '' ? [] : text.split('\n'))
       reader.watch = watch
       if (watch === 0) this.#send('follow', number, reader.feed, reader.next)
-    } else if (kind === 'hello') this.#begin(first, Number(text))
+    } else if (kind === 'hello') this.#begin(first, Number(text), String(number))
     else if (kind === 'refused') this.#error = Object.assign(new Error(), first)
   }
 
-  #begin(session: string, maxBytes: number): void {
+  #begin(session: string, maxBytes: number, life: string): void {
+    // The feeds of a new workload count from 0 again, so a position would name another event.
+    if ((this.#life ?? life) !== life)
+      for (const [id, { next }] of this.#readers)
+        if (typeof next === 'number') this.#endReader(id, errorOf('ERR_PROGRAM_FEED_GAP', 'the workload has been started anew'))
+    this.#life = life
     const isNewSession = session !== this.#session
     this.#session = session
     this.#maxBytes = maxBytes

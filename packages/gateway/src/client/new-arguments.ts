@@ -5,7 +5,7 @@
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env'],
   'run-durable': ['env'],
-  'run-machine': ['useDisks'],
+  'run-machine': ['durable', 'useDisks'],
   'upgrade': ['dryRun', 'env'],
   'end': ['dryRun'],
   'revert': ['dryRun'],

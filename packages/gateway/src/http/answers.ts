@@ -29,6 +29,8 @@ export function failureOf(thrown: unknown): Failure {
     return { status: 307, error: { code: thrown.code, message, retryable: false, ...thrown.details } }
   // An operation refuses an argument with these two.
   const code = !isDwcpError(thrown) && (name === 'TypeError' || name === 'RangeError') ? 'ERR_GATEWAY_REQUEST' : codeOf(thrown)
+  // The program has not carried the request out, and can take it later.
+  if (isDwcpError(thrown) && thrown.details['isFull'] === true) return { status: 503, error: { code, message, retryable: true } }
   const retryable = isDwcpError(thrown) && thrown.retryable
   const status = Object.entries(STATUSES).find(([, codes]) => codes.test(code))?.[0] ?? (retryable ? 503 : isDwcpError(thrown) ? 409 : 500)
   const ofProgram = code.endsWith('_PROGRAM_THREW') && { name, stack: asError(thrown).stack }

@@ -11,7 +11,7 @@ import type { ServerParts } from '../http/server.js'
 const MAX_RECENT_BYTES = 2 ** 20
 const MAX_RECENT_EVENTS = 1000
 
-/** The one held request of a feed, and the events that it has brought last. */
+/** The one reader of a feed at its program, and the events that it has brought last. */
 class SharedFeed {
   readonly changed: Notifier = new Notifier()
   readonly stop: AbortController = new AbortController()
@@ -41,7 +41,7 @@ class SharedFeed {
   }
 }
 
-/** Serves feeds as server-sent events. Each has one request open at its program, however many read it. */
+/** Serves feeds as server-sent events. Each is read once from its program, however many read it here. */
 export class Feeds {
   readonly #shared = new Map<string, SharedFeed>()
   readonly #programs: ProgramCalls

@@ -7,7 +7,7 @@ import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
 import { sendOn } from '../http/send-on.js'
 import { type Gateway, type GatewayOptions, openServer, type Upgrades } from '../http/server.js'
 import { TenantGate } from '../http/tenant-gate.js'
-import { checkSocketOptions, clientScript, type SocketOptions, SocketRoutes } from '../sockets/socket-routes.js'
+import { checkSocketOptions, clientScript, type SocketOptions, SocketRoutes, type Upgrade } from '../sockets/socket-routes.js'
 import { Feeds } from './feeds.js'
 import { decodeName, ObjectRoutes } from './object-routes.js'
 
@@ -38,7 +38,7 @@ const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
  * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
  */
 export async function serveProgram(
-  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'operations' | 'rules'>>,
+  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'id' | 'operations' | 'rules'>>,
   workload: string,
   options: ProgramGatewayOptions = {},
 ): Promise<Gateway> {
@@ -105,17 +105,21 @@ export async function serveProgram(
     }
 
     function upgradesTo(sockets: SocketRoutes): Upgrades {
+      async function open(upgrade: Upgrade): Promise<void> {
+        const sent = headOf(upgrade.request, scheme)
+        const [, name = ''] = SOCKET_PATH.exec(upgrade.request.url ?? '') ?? []
+        // The class must find the same name in its URL, which has no dot segments.
+        if (/^(\.|%2e){1,2}$|[\\#]/i.test(name)) throw gatewayError('ERR_GATEWAY_REQUEST', 'a URL cannot have this name of an object')
+        using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
+        await sockets.open(upgrade, decodeName(name), sent)
+      }
       return {
         maxSockets: sockets.maxSockets,
         takes: ({ method, url = '', headers }) =>
           method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket' && SOCKET_PATH.test(url),
-        async open(request, stream, head) {
-          const sent = headOf(request, scheme)
-          const [, name = ''] = SOCKET_PATH.exec(request.url ?? '') ?? []
-          // The class must find the same name in its URL, which has no dot segments.
-          if (/^(\.|%2e){1,2}$|[\\#]/i.test(name)) throw gatewayError('ERR_GATEWAY_REQUEST', 'a URL cannot have this name of an object')
-          using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
-          await sockets.open({ request, stream, head }, decodeName(name), sent)
+        open(request, stream, head) {
+          const upgrade = { request, stream, head }
+          return open(upgrade).catch((error: unknown) => sockets.refuse(upgrade, error))
         },
         describe: (error) => sockets.describe(error),
         close: () => sockets.close(),
@@ -123,7 +127,8 @@ export async function serveProgram(
     }
 
     return {
-      upgrades: options.sockets && upgradesTo(new SocketRoutes(programs, options.sockets, { ...parts, workload, describe })),
+      upgrades:
+        options.sockets && upgradesTo(new SocketRoutes(programs, options.sockets, { ...parts, node: client.id, workload, describe })),
       answer: (request, response) =>
         answer(request, response).catch((error: unknown) =>
           sendOn(error, client.operations, request.url ?? '', ({ sites }) => sites?.[workload]),

@@ -18,6 +18,7 @@ const MAX_BATCH_BYTES = 512 << 10
 const MAX_BATCH_ORDERS = 256
 const ORDER_BYTES = 64
 const RETRY_MS = 100
+const UNREACHABLE = 'the program cannot be reached'
 /** With these codes a client says that it has left. After any other it may resume. */
 const hasLeft = (code: number): boolean => code !== 1006 && code !== RESTART && code !== RESUMING
 const IS_OVER = /^ERR_(CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER|CLOSED|DENIED|OTHER_PROGRAM)|PROGRAM_NO_MEMBER)$/
@@ -60,11 +61,11 @@ export class ShardLink {
     this.destroy()
   }
 
-  destroy(): void {
+  destroy(reason = 'the program no longer knows this socket, as after a revert'): void {
     if (this.#stop.signal.aborted) return
     this.#stop.abort()
     for (const { socket, bytes } of this.#queue.splice(0)) socket.countQueued(-bytes)
-    for (const socket of this.#sockets.values()) socket.close(RESTART, 'the program cannot be reached')
+    for (const socket of this.#sockets.values()) socket.close(RESTART, reason)
     this.#sockets.clear()
     this.#parts.onEnd()
   }
@@ -102,7 +103,7 @@ export class ShardLink {
     const bytes = textBytes + ORDER_BYTES
     socket.countQueued(bytes)
     this.#queue.push({ order, socket, bytes })
-    this.#sending ??= this.#send().catch(() => this.destroy())
+    this.#sending ??= this.#send().catch(() => this.destroy(UNREACHABLE))
   }
 
   async #send(): Promise<void> {
@@ -131,7 +132,7 @@ export class ShardLink {
       }
       suspects = first.order[0] === 'fail' ? 0 : suspects - 1
       for (const { socket, bytes } of this.#queue.splice(0, orders.length)) socket.countQueued(-bytes)
-      if (++this.#lastBatch === 1) this.#poll().catch(() => this.destroy())
+      if (++this.#lastBatch === 1) this.#poll().catch(() => this.destroy(UNREACHABLE))
     } while (this.#queue.length > 0)
     this.#sending = undefined
   }
@@ -164,6 +165,7 @@ export class ShardLink {
         await sleep(clock, error.code === 'ERR_PROGRAM_BAD_ANSWER' ? 1 : RETRY_MS, signal)
       }
     }
+    this.destroy(UNREACHABLE)
     return null
   }
 

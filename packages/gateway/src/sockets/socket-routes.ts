@@ -1,4 +1,5 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes, randomUUID } from 'node:crypto'
+import { channel } from 'node:diagnostics_channel'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { createRequire } from 'node:module'
@@ -67,9 +68,18 @@ export function clientScript(): Promise<Buffer> {
   return (script ??= readFile(join(dirname(createRequire(import.meta.url).resolve('@dwcp/gateway/package.json')), 'dist', 'sockets.js')))
 }
 
+const counts = channel('dwcp:sockets')
+const WARNING_MS = 60_000
+
+const protocolsOf = ({ request }: Upgrade): string[] => String(request.headers['sec-websocket-protocol']).split(/\s*,\s*/)
+
+/** Tells a workload from a former one of its name. The shard's id itself is a part of the keys of effects, which clients must not know. */
+const lifeOf = (shard: string): string => createHash('sha256').update(shard).digest('base64url').slice(0, 12)
+
 /** Takes the WebSockets of a port, asks the class who may join, and hands each to the link of its shard. */
 export class SocketRoutes {
   readonly maxSockets: number
+  readonly #id = randomUUID()
   readonly #programs: ProgramCalls
   readonly #parts
   readonly #options
@@ -78,13 +88,14 @@ export class SocketRoutes {
   readonly #links = new Map<string, ShardLink>()
   readonly #sockets = new Set<Socket>()
   #joining = 0
+  #quietUntilMs = 0
   #knowsSockets = false
   #beat: Disposable
 
   constructor(
     programs: ProgramCalls,
     options: SocketOptions,
-    parts: ServerParts & { readonly workload: string; readonly describe: (error: unknown) => Failure },
+    parts: ServerParts & { readonly node: string | undefined; readonly workload: string; readonly describe: (error: unknown) => Failure },
   ) {
     this.#programs = programs
     this.#parts = parts
@@ -100,40 +111,41 @@ export class SocketRoutes {
     this.#beat = parts.clock.after(0, () => this.#sendBeats())
   }
 
-  /** Joins or resumes. @throws what a plain socket is refused with. Our client is told in a message, since a browser hides the status. */
+  /** Joins or resumes. */
   async open(upgrade: Upgrade, object: string, sent: ProgramRequest): Promise<void> {
-    const offered = String(upgrade.request.headers['sec-websocket-protocol']).split(/\s*,\s*/)
+    const offered = protocolsOf(upgrade)
     const isPlain = !offered.includes(PROTOCOL)
     const former = isPlain ? undefined : offered.find((one) => one.startsWith(RESUME))?.slice(RESUME.length)
     this.#checkOrigin(upgrade.request)
     if (!/^[+/\dA-Za-z]{22}==$/.test(upgrade.request.headers['sec-websocket-key'] ?? ''))
       throw gatewayError('ERR_GATEWAY_REQUEST', 'the request has no proper Sec-WebSocket-Key')
+    this.#checkRoom()
     this.#joining++
     try {
-      if (this.#sockets.size + this.#joining > this.maxSockets)
-        throw gatewayError('ERR_GATEWAY_BUSY', `${this.maxSockets} sockets are open already`)
       // A class of an older build would make an object of any name that it is asked for.
       if (!this.#knowsSockets) await this.#ask('', ['find', ''])
       this.#knowsSockets = true
       const found = former === undefined ? null : await this.#ask(object, ['find', former])
       const session = found === null || former === undefined ? randomBytes(18).toString('base64url') : former
-      const shard = found ?? (await this.#ask(object, ['join', session, this.#options.method, isPlain, sent.url, sent.headers]))
+      const shard = String(found ?? (await this.#ask(object, ['join', session, this.#options.method, isPlain, sent.url, sent.headers])))
       this.#parts.closing.throwIfAborted()
       this.#accept(upgrade, (socket) => {
-        if (!isPlain) socket.webSocket.send(JSON.stringify(['hello', session, this.#options.maxMessageBytes]))
-        this.#linkTo(String(shard), object).add(socket, session)
-      })
-    } catch (thrown) {
-      if (isPlain) throw thrown
-      const { status, error } = this.describe(thrown)
-      const isFinal = status < 500 && status !== 429
-      this.#accept(upgrade, (socket) => {
-        socket.webSocket.send(JSON.stringify(['refused', { ...error, status }]))
-        socket.close(isFinal ? ENDED : RESTART, '')
+        if (!isPlain) socket.webSocket.send(JSON.stringify(['hello', session, this.#options.maxMessageBytes, lifeOf(shard)]))
+        this.#linkTo(shard, object).add(socket, session)
       })
     } finally {
       this.#joining--
     }
+  }
+
+  /** Tells our client of a refusal in a message, since a browser hides the status. @throws the error if the socket is a plain one. */
+  refuse(upgrade: Upgrade, thrown: unknown): void {
+    if (!protocolsOf(upgrade).includes(PROTOCOL)) throw thrown
+    const { status, error } = this.describe(thrown)
+    this.#accept(upgrade, (socket) => {
+      socket.webSocket.send(JSON.stringify(['refused', { ...error, status }]))
+      socket.close(status < 500 && status !== 429 ? ENDED : RESTART, '')
+    })
   }
 
   /** What a client is told of an error. What the class has thrown is its refusal. */
@@ -143,7 +155,6 @@ export class SocketRoutes {
       const why = thrown.message.includes(SOCKETS_METHOD) ? 'it was built by an older DWCP, so upgrade it to a new build' : thrown.message
       logger.warn({ workload }, `no socket can join ${workload}: ${why}`)
     }
-    if (isDwcpError(thrown) && thrown.details['isFull'] === true) return describe(gatewayError('ERR_GATEWAY_BUSY', thrown.message))
     if (!isDwcpError(thrown, 'ERR_PROGRAM_THREW')) return describe(thrown)
     const { status }: Record<string, unknown> = Object(thrown.details['thrown'])
     const isMeant = typeof status === 'number' && status >= 400 && status < 500
@@ -161,6 +172,16 @@ export class SocketRoutes {
     })
     const closed = [...this.#sockets].map(({ webSocket }) => new Promise((resolve) => webSocket.once('close', resolve)))
     await Promise.all([...closed, ...[...this.#links.values()].map((link) => link.close())])
+  }
+
+  #checkRoom(): void {
+    if (this.#sockets.size + this.#joining < this.maxSockets) return
+    const { clock, logger, workload } = this.#parts
+    if (clock.monotonicMs() >= this.#quietUntilMs) {
+      this.#quietUntilMs = clock.monotonicMs() + WARNING_MS
+      logger.warn({ workload }, `the port of ${workload} refuses sockets, since ${this.maxSockets} are open: raise --max-sockets`)
+    }
+    throw gatewayError('ERR_GATEWAY_BUSY', `${this.maxSockets} sockets are open already`)
   }
 
   #ask(object: string, request: SocketRequest): Promise<unknown> {
@@ -183,13 +204,19 @@ export class SocketRoutes {
   /** It is a method of its own, so that the listeners do not keep the request in memory. */
   #register(socket: Socket): Socket {
     this.#sockets.add(socket)
+    this.#publish()
     // After an error `ws` closes the socket with a code that says why.
     socket.webSocket.on('error', ignore).on('pong', () => (socket.hasBeenHeard = true))
     socket.webSocket.on('close', () => {
       this.#sockets.delete(socket)
+      this.#publish()
       socket.stopTimer()
     })
     return socket
+  }
+
+  #publish(): void {
+    if (counts.hasSubscribers) counts.publish({ node: this.#parts.node, gateway: this.#id, open: this.#sockets.size })
   }
 
   #sendBeats(): void {

@@ -80,8 +80,10 @@ export function enter(): void {
   // `upgraded` has seen these ids. Without them, `this.timer ??= setTimeout(…)` sets a timer again.
   for (const [node, key] of timerFields) if (endedTimers.has(node[key])) node[key] = undefined
   endedTimers.clear()
-  const ofSessions = sessions?.sessions.map(({ target }) => ['of a session', target] as const) ?? []
-  if (hasLost()) refuseLost([...objects, ...ofSessions, ...schedules.map(({ target }) => ['of a schedule', Object(target)] as const)])
+  const session = { what: 'the session of a socket', remedy: 'upgrade when its client has left' }
+  const schedule = { what: 'the target of a schedule', remedy: 'unschedule it before the upgrade' }
+  const ofSessions = sessions?.sessions.map(({ target }) => [session, target] as const) ?? []
+  if (hasLost()) refuseLost([...objects, ...ofSessions, ...schedules.map(({ target }) => [schedule, Object(target)] as const)])
   checkSchedules()
   checkSetUp(header, hasChanged)
   const report: UpgradeReport = {

@@ -9,7 +9,12 @@ export class Lost {
 /** Code has looked into a {@link Lost}. */
 export class UseOfLost extends Error {}
 
-const reasons = new Map<unknown, { readonly what: string; readonly remedy: string }>()
+interface Reason {
+  readonly what: string
+  readonly remedy: string
+}
+
+const reasons = new Map<unknown, Reason>()
 
 /** The views that have properties of their own, and an object with those. Listing the keys of a view would list all its indexes. */
 export const propertiesOfViews: WeakMap<object, object> = new WeakMap()
@@ -27,19 +32,23 @@ export function hasLost(): boolean {
   return reasons.size > 0
 }
 
+/** What holds data beside the objects, and how to get rid of it. No field of the class leads to it, so `transient` cannot drop it. */
+type Holder = Reason
+
 interface Step {
   readonly value: unknown
-  readonly key: string
+  /** The first step has the name of an object here, or what else holds the value. */
+  readonly key: string | Holder
   readonly parent: Step | undefined
 }
 
 const MOST_NAMED = 3
 
 /** Throws if a {@link Lost} can be reached from the fields of an object, and names the way to it. */
-export function refuseLost(fieldsByObject: Iterable<readonly [string, Fields]>): void {
+export function refuseLost(fieldsByObject: Iterable<readonly [string | Holder, Fields]>): void {
   const steps: Step[] = []
   const seen = new Set<unknown>()
-  const reach = (value: unknown, key: string, parent?: Step): void => {
+  const reach = (value: unknown, key: Step['key'], parent?: Step): void => {
     if (typeof value !== 'object' || value === null || seen.has(value)) return
     seen.add(value)
     steps.push({ value, key, parent })
@@ -50,10 +59,9 @@ export function refuseLost(fieldsByObject: Iterable<readonly [string, Fields]>):
     const { value } = step
     const reason = reasons.get(value)
     if (reason !== undefined) {
-      const [object, field = '', ...rest] = pathOf(step)
-      const place = `this${field}${rest.join('')}${object === '' ? '' : ` of the object ${JSON.stringify(object)}`}`
-      const remedy = `${reason.remedy}remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${field.slice(1)}']\``
-      if (!found.has(field)) found.set(field, `${place} is ${reason.what}, which an upgrade cannot carry; in the new class, ${remedy}`)
+      const { holder, keys } = pathOf(step)
+      const [field = ''] = keys
+      if (!found.has(field)) found.set(field, explain(holder, keys, reason))
       if (found.size === MOST_NAMED) break
     } else if (ArrayBuffer.isView(value)) {
       for (const key of Object.getOwnPropertyNames(propertiesOfViews.get(value) ?? {})) reach(Reflect.get(value, key), `.${key}`, step)
@@ -76,8 +84,17 @@ function* childrenOf(value: Fields): Iterable<readonly [string, unknown]> {
   for (const key of privateKeysOf(value)) yield [`.${key.description}`, value[key]]
 }
 
-function pathOf(last: Step): string[] {
+function pathOf(last: Step): { holder: Step['key']; keys: string[] } {
   const keys: string[] = []
-  for (let step: Step | undefined = last; step !== undefined; step = step.parent) keys.push(step.key)
-  return keys.toReversed().slice(0, 12)
+  let step = last
+  for (; step.parent !== undefined; step = step.parent) if (typeof step.key === 'string') keys.push(step.key)
+  return { holder: step.key, keys: keys.toReversed().slice(0, 11) }
+}
+
+function explain(holder: Step['key'], keys: readonly string[], { what, remedy }: Reason): string {
+  const [path, fault] = [`this${keys.join('')}`, `is ${what}, which an upgrade cannot carry`]
+  if (typeof holder !== 'string') return `${keys.length > 0 ? `${path} of ` : ''}${holder.what} ${fault}; ${remedy}${holder.remedy}`
+  const place = holder === '' ? path : `${path} of the object ${JSON.stringify(holder)}`
+  const drop = `remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${keys[0]?.slice(1) ?? ''}']\``
+  return `${place} ${fault}; in the new class, ${remedy}${drop}`
 }

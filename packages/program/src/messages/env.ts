@@ -50,7 +50,7 @@ const MARK = /^\[(debug|info|warn|error) ("(?:[^"\\\0-\x1f]|\\["\\bfnrt]|\\u[\da
 
 /** Says why a text cannot name a setting or a secret. It does not repeat the text, which may be a value in the wrong place. @public */
 export function whyNoEnvName(name: string): string | undefined {
-  if (!/^[A-Za-z_]\w{0,127}$/.test(name)) return 'a name has up to 128 letters, digits and underscores, and does not begin with a digit'
+  if (!/^[A-Za-z_][\w.-]{0,127}$/.test(name)) return 'a name has up to 128 letters, digits and . _ -, and begins with a letter or _'
   return name in Object.prototype || name === 'prototype' ? `${name} is a property of every object, and cannot be a name` : undefined
 }
 

@@ -1,6 +1,7 @@
 // The host's side of the messages. Each is one letter and UTF-8 text, which a zero byte and a raw body may follow.
 import { DwcpError } from '@dwcp/interface'
 import { type Failure, failureOf } from './failure.js'
+import type { FeedWaits } from './feed-waits.js'
 import { ProgramError } from './program-error.js'
 import { readValue, toJson, writeValue } from './values.js'
 
@@ -87,6 +88,24 @@ export function decodeFeedEvents(answer: Uint8Array): FeedEvents {
   return decode(answer, 'F', (head) => {
     const [from, texts]: [number, string[]] = JSON.parse(head.slice(1))
     return { from, events: texts.map(readValue) }
+  })
+}
+
+/** The request with which all readers of a client wait at a shard. Builds of former versions refuse it. @public */
+export function encodeFeedWaits(request: FeedWaits): Uint8Array {
+  return frame(`W${JSON.stringify(request)}`)
+}
+
+/**
+ * The events for each read that is over, or nothing for one that must be sent alone. Null says that all reads must be sent again.
+ *
+ * @public
+ * @throws {@link ProgramError} if the answer is an error.
+ */
+export function decodeFeedWaits(answer: Uint8Array): Map<number, unknown[] | undefined> | null {
+  return decode(answer, 'W', (head) => {
+    const ended: [number, string[]?][] | null = JSON.parse(head.slice(1))
+    return ended && new Map(ended.map(([read, texts]) => [read, texts?.map(readValue)]))
   })
 }
 

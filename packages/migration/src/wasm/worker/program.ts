@@ -224,10 +224,16 @@ export class Program {
     const { secret: laterSecret, ...later } = present
     const secret = saved.secret && (laterSecret ?? saved.secret)
     this.restore({ ...later, begun, finished, globals, memoryPages, ...(secret && { secret }), wakeMs: undefined, more: true })
-    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + present.sinceMs, Date.now())
+    if (this.hasTimeOfDay) this.nowMs += present.sinceMs
     // The memory still has the tickets of requests that were answered long ago. No new request may get one of those.
     this.#clientRequests.dropHeld(saved.mailbox.held?.nextTicket)
-    if (!begun || !this.isClass) return
+    this.tellRewound(begun)
+  }
+
+  /** Tells a class that later states of it have used numbers of events and effects, which it must not use again. */
+  tellRewound(hasBegun: boolean): void {
+    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs, Date.now())
+    if (!hasBegun || !this.isClass) return
     this.#entering = []
     this.#guarded(() => this.#call('rewind'), 'rewind')
     this.#entering = undefined

@@ -257,6 +257,11 @@ export class WorkerWorkload {
       program.rewind(saved, present)
       this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : present.sinceMs)
     },
+    tellRewound: (hasBegun: boolean): void => {
+      const program = this.#require(this.#program)
+      program.tellRewound(hasBegun)
+      this.#loop = this.#newLoop(program, 1, 0)
+    },
     enter: ({ host, parts }: LeftState): Uint8Array | undefined => {
       const program = this.#require(this.#program)
       const reply = program.enter(host, parts)

@@ -13,6 +13,7 @@ const SLOW = [
   'consensus',
   'migration',
   'machines',
+  'keepers',
   'soak',
   'flags',
   'upgrade',
@@ -20,6 +21,8 @@ const SLOW = [
   'backup',
   'handover',
   'sockets',
+  'ports',
+  'images',
 ]
 
 const benchmarks = join(root, 'benchmarks')

@@ -41,6 +41,7 @@ export { type ReplaceFileOptions, replaceFile, syncDirectory, type UntilRoomOpti
 export { asError, codeOf, ignoring, isAddressInUse, isSystemError, messageOf } from './error-text.js'
 export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { credentialsOf, credentialWarnings } from './host/credential-warnings.js'
+export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { isRecord } from './is-record.js'
 export { parseJsonText } from './json-text.js'
 export { LatestQueue } from './latest-queue.js'

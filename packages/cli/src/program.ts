@@ -15,6 +15,7 @@ import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
 import { addGuestCommands } from './machines/guest-commands.js'
+import { addKernelCommand } from './machines/start-image.js'
 import { addStopCommands } from './machines/stop-commands.js'
 import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
@@ -69,6 +70,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Operate virtual machines:')
   addStopCommands(program)
   addGuestCommands(program)
+  addKernelCommand(program)
   program.commandsGroup('Move workloads:')
   addMoveCommands(program)
   addDrainCommand(program)

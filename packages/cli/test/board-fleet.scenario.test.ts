@@ -74,7 +74,15 @@ test.skipIf(!hasChromium)('three browsers draw while the board moves, is upgrade
     for (const page of pages) await expect.poll(async () => Number(await page.textContent('#strokes')), WAIT).toBeGreaterThan(wanted)
   }
   await drawsOn()
-  expect(await a.dwcp('migrate', 'board', '--to', 'b')).toMatchObject({ status: 0 })
+  // Three browsers keep the host busy, so the default budget for the pause may be too small.
+  const move = () => a.dwcp('migrate', 'board', '--to', 'b', '--downtime', '10s')
+  let moved = await move()
+  // A keeper that is slow for a second is replaced, and then asks for another try. The strokes must survive that too.
+  for (let tries = 1; tries < 4 && moved.stderr.includes('has stopped keeping'); tries++) {
+    await drawsOn()
+    moved = await move()
+  }
+  expect(moved.status, moved.stderr).toBe(0)
   await drawsOn()
   await writeFile(file, (await readFile(file, 'utf8')).replace('has left', 'has gone home'))
   expect(await b.dwcp('upgrade', 'board', file)).toMatchObject(done)

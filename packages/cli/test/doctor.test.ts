@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { checkRdma } from '../src/doctor/addon-checks.ts'
 import { runCheck } from '../src/doctor/check.ts'
 import { hasEverythingNeeded } from '../src/doctor/doctor.ts'
-import { checkKvm, checkQemu, checkStorage } from '../src/doctor/host-checks.ts'
+import { checkKernel, checkKvm, checkQemu, checkStorage } from '../src/doctor/host-checks.ts'
 import { lastObject, run } from './command-line.ts'
 
 const IDS = [
@@ -26,6 +26,7 @@ const IDS = [
   'compiler',
   'qemu',
   'kvm',
+  'kernel',
   'storage',
 ]
 
@@ -75,6 +76,17 @@ test('says what a host lacks for machines, and warns of a QEMU that corrupts mem
   expect(checkQemu({ ...withKvm, problem: 'qemu-img is missing' })).toMatchObject({ status: 'missing', detail: 'qemu-img is missing' })
   expect(checkKvm(emulating)).toMatchObject({ status: 'missing', detail: 'there is no /dev/kvm' })
   expect([checkQemu(withKvm).status, checkKvm(withKvm).status]).toEqual(['ok', 'ok'])
+})
+
+test('says where the kernel for images comes from, and how a system that is not Debian gets it', () => {
+  const lacking = { folder: '/cache/kernel', isPresent: false, isGiven: false, debianPackage: 'linux-image' }
+  expect(checkKernel(lacking, true).remedy).toContain('builds it from linux-image')
+  expect(checkKernel(lacking, false).remedy).toMatch(/: run "dwcp kernel" on Debian.* DWCP_KERNEL$/)
+  expect(checkKernel({ ...lacking, isGiven: true }, true).detail).toContain('DWCP_KERNEL is /cache/kernel, which lacks')
+  expect(checkKernel({ ...lacking, isPresent: true }, true)).toEqual({
+    status: 'ok',
+    detail: '/cache/kernel, built from Debian’s linux-image',
+  })
 })
 
 test('RDMA is ok only where sessions can use it, and each obstacle has its remedy', () => {

@@ -70,6 +70,8 @@ describe('wrong usage ends with 2 and says what to write', () => {
     [['demo', '--workload', 'kv', '--dirty-rate', '1MiB/s'], '--dirty-rate: kv'],
     [['migrate', 'w'], "required option '--to"],
     [['run'], 'missing required argument'],
+    [['run', 'kv', 'more'], 'too many arguments'],
+    [['start', 'kv', '--port', '80'], 'are for --image'],
     [['run', '/nowhere.wasm', '--node-id', 'n'], 'one of hash-chain, kv, simulation'],
     [['run', 'kv', '--seed', '-1'], '--seed -1'],
     [['node', '--node-id', '../escape'], '--node-id ../escape'],

@@ -168,8 +168,11 @@ test('the key of the secrets enters a backup only under its passphrase', LONG, a
   expect(((await keyless.operations.call('backup.restore', order)) as BackupReport).note).toContain('no passphrase was given')
   await keyless.run(module, { id: 'room' })
   await eventually(async () => expect((await linesOf(keyless, 'room'))[0]?.text).toContain('y cannot open the secret KEY of room'))
+  const problems = async () => ((await keyless.operations.call('status', {})) as { problems: object[] }).problems
+  await eventually(async () => expect(await problems()).toContainEqual(expect.objectContaining({ kind: 'env', workload: 'room' })))
   await keyless.env.setSecrets('room', { KEY: 'new' })
   expect(await keyless.program<Greeter>('room').atStart()).toEqual({ KEY: 'new' })
+  await eventually(async () => expect(await problems()).not.toContainEqual(expect.objectContaining({ kind: 'env' })))
 })
 
 test('a follower on another node gets each line once and in order, through a move, an upgrade, a trap and a replay', LONG, async () => {

@@ -47,6 +47,8 @@ test.for<[string, string]>([
   [`${CART}replicas:`, ':4: "replicas" must be a whole number from 0 to 8, but is empty'],
   [`${CART}nodeLabels:\n  zone: 1`, ':5: "nodeLabels.zone" must be a text (write it in quotes)'],
   [`${CART}durable: false\nreplicas: 1`, ':5: "replicas" is only for durable programs'],
+  ['kind: workload\nname: db\nmachine: db\nreplicas: 1', ':4: "replicas" is only for durable machines'],
+  ['kind: workload\nname: db\nmachine: db\ndurable: true\nupgradePause: 1s', ':5: "upgradePause" is only for durable programs'],
   [`${CART}machine: db`, ':4: give "program" or "machine", not both'],
   [`${CART}---\n${CART}`, ':6: the workload cart is declared twice'],
   [`${CART}count: 2\n---\n${CART.replace('cart', 'cart-1')}`, ':7: the workload cart-1 is declared twice'],

@@ -110,6 +110,12 @@ export {
 export type {
   Action,
   Address,
+  ArchiveChain,
+  ArchiveOptions,
+  ArchiveReport,
+  ArchiveRestoreOptions,
+  ArchiveSink,
+  ArchiveStore,
   ByteSource,
   ClassOptions,
   Clock,
@@ -118,6 +124,7 @@ export type {
   Decision,
   Digest,
   DiskStore,
+  DoorStatus,
   DriverCapabilities,
   EncoderStats,
   EndCause,
@@ -126,6 +133,9 @@ export type {
   ExportSteering,
   Grant,
   GrantChange,
+  GuestNetwork,
+  GuestNetworkSite,
+  GuestPorts,
   HostedEnd,
   HostedWorkload,
   HostingDriver,
@@ -146,6 +156,7 @@ export type {
   PageCopy,
   PeerChange,
   PeerTrust,
+  PlacedGuest,
   Principal,
   Quantiles,
   Region,
@@ -297,14 +308,14 @@ export type {
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
 export type { KindOptions } from './kinds/kinds.js'
-export type { MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
+export type { ImageSpec, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export type { LogLine, LogOptions } from './logs/log-types.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { MembershipTransport } from './membership/membership-transport.js'
-export type { BackupAccess, CheckpointReport } from './node/backup-types.js'
+export type { BackupAccess, CheckpointReport, MachineBackups } from './node/backup-types.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './node/hand-over-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'

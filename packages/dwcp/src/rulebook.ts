@@ -16,6 +16,8 @@ export interface DeclaredMachine {
   readonly demand: { readonly cpuMilli: number; readonly memoryBytes: number }
   readonly nodeLabels: Readonly<Record<string, string>>
   readonly domain: 'trusted' | 'any'
+  /** As the option of `run`. Absent if the spec does not say. */
+  readonly durable?: false | { readonly replicas?: number; readonly whenFewer?: 'wait' | 'go on' }
 }
 
 /** What the specs say about the `env` of a workload. */

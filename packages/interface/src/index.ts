@@ -1,4 +1,5 @@
 export { readBytes, readCores, readDuration } from './amounts.js'
+export type { ArchiveChain, ArchiveOptions, ArchiveReport, ArchiveRestoreOptions, ArchiveSink, ArchiveStore } from './archives.js'
 export { decodeBounded } from './bounded-msgpack.js'
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'
@@ -21,6 +22,7 @@ export type {
   Topology,
 } from './fleet.js'
 export { POOL_LABEL, SPOT_LABEL } from './fleet.js'
+export type { DoorStatus, GuestNetwork, GuestNetworkSite, GuestPorts, PlacedGuest } from './guest-network.js'
 export type {
   Action,
   ClusterId,

@@ -1,5 +1,7 @@
+import type { ArchiveOptions, ArchiveSink, ArchiveStore } from './archives.js'
 import type { DiskStore } from './disks.js'
 import type { DwcpError } from './errors.js'
+import type { GuestNetwork, GuestNetworkSite, GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
 
@@ -228,6 +230,10 @@ export interface HostedWorkload extends Workload {
   readonly condition?: { readonly name: string; readonly problem?: string } | undefined
   /** Takes the one function that is called whenever `condition` has changed. */
   onCondition?(listener: () => void): void
+  /** Present if its network ends in its node. The fleet is told this. */
+  readonly network?: GuestPorts | undefined
+  /** Gives `sink` an archive of its disks for a backup, while it runs on. Present if its driver has `archives`. */
+  archive?(sink: ArchiveSink, options: ArchiveOptions): Promise<void>
   /** Set for one that never runs, and is here only so that its disks can change hands. */
   readonly isOff?: boolean
   /** The WebAssembly module that it runs, if it runs one. It must not be changed. */
@@ -284,6 +290,10 @@ export interface HostingDriver extends WorkloadDriver {
   inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
   /** Present if its workloads exist while they are off. The fleet then starts one only where its newest disks are. */
   readonly disks?: DiskStore<HostedWorkload>
+  /** Present if the driver carries the frames of its workloads between nodes. The node calls it once, and closes the result. */
+  openNetwork?(site: GuestNetworkSite): GuestNetwork
+  /** Present if backups can hold its workloads. Today they take only machines. */
+  readonly archives?: ArchiveStore
   /**
    * Returns the workloads that have outlived an earlier process of this node, untouched. The node then calls `resume` on those that
    * it still owns, which also cancels what is left of a migration. It calls `release` on those that have moved, and `close` on the others.

@@ -17,3 +17,4 @@ export type {
 export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'
 export type { KeepersOptions } from './keepers/context.js'
 export { Keepers, type KeepersStatus } from './keepers/keepers.js'
+export type { CopyStore, Keeping, KeptHostedWorkload, Replica, ReplicatedWorkload } from './keepers/keeping.js'

@@ -2,7 +2,10 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { disposable } from '@dwcp/base'
 import type { AnswerEvent, ArrivalEvent, MigrationTrace, OperationTrace } from '@dwcp/core'
 
-type Events = { 'dwcp:answer': AnswerEvent; 'dwcp:arrival': ArrivalEvent } & Record<Traced<'migration'>, MigrationTrace> &
+type Events = { 'dwcp:answer': AnswerEvent; 'dwcp:arrival': ArrivalEvent; 'dwcp:sockets': { gateway: string; open: number } } & Record<
+  Traced<'migration'>,
+  MigrationTrace
+> &
   Record<Traced<'operation'>, OperationTrace>
 type Traced<Name extends string> = `tracing:dwcp:${Name}:${'start' | 'asyncEnd'}`
 

@@ -170,6 +170,13 @@ export const METRICS: readonly Metric[] = [
     panel: graph('Reserved capacity', 'dwcp_reserved_ratio{$nodes}', 'instance resource', 'percentunit'),
   },
   {
+    name: 'dwcp_open_sockets',
+    type: 'gauge',
+    help: 'The WebSockets that are open at this node’s gateways. `--max-sockets` limits them.',
+    read: ({ tally }) => [...tally.sockets.values()].reduce((sum, open) => sum + open, 0),
+    panel: graph('Open sockets', 'dwcp_open_sockets{$nodes}', 'instance'),
+  },
+  {
     name: 'dwcp_requests_total',
     type: 'counter',
     help: 'The requests that the workloads of this node have answered or failed. `threw` counts the calls that a class has answered with an error, or with a status from 500 on.',

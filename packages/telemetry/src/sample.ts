@@ -41,6 +41,8 @@ export class Tally implements Disposable {
   readonly migrationEnds = { done: 0, failed: 0, cancelled: 0 }
   readonly migratedBytes = { raw: 0, wire: 0 }
   readonly requestEnds = { answered: 0, threw: 0, failed: 0 }
+  /** The open sockets of each gateway that has any. */
+  readonly sockets: Map<string, number> = new Map()
   readonly #listeners: readonly Disposable[]
 
   constructor(node: string) {
@@ -49,6 +51,11 @@ export class Tally implements Disposable {
         this.requests.observe(durationMs / 1000)
         this.requestEnds[hasFailed ? 'failed' : hasThrown ? 'threw' : 'answered']++
       }),
+      listen(
+        'dwcp:sockets',
+        node,
+        ({ gateway, open }) => void (open === 0 ? this.sockets.delete(gateway) : this.sockets.set(gateway, open)),
+      ),
       listen('tracing:dwcp:migration:asyncEnd', node, ({ result, signal }) => {
         this.migrationEnds[result ? 'done' : signal?.aborted ? 'cancelled' : 'failed']++
         if (result === undefined) return

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel'
 import { kv, loadWorkload } from '@dwcp/core/samples'
 import { expect, test, vi } from 'vitest'
 import { type Monitor, openMonitor } from '../src/index.ts'
@@ -35,6 +36,21 @@ test('counts the requests and migrations of its own node, and not those of anoth
   const sum = (await linesOf(here)).find((line) => line.startsWith('dwcp_request_duration_seconds_sum'))
   expect(Number(sum?.split(' ')[1])).toBeGreaterThan(0)
   expect(await linesOf(there)).toEqual(expect.arrayContaining(['dwcp_requests_total{outcome="answered"} 0', 'dwcp_workloads 1']))
+})
+
+test('adds up the open sockets of its own node’s gateways', async () => {
+  const node = await start('a')
+  using monitor = openMonitor(node)
+  const events = [
+    ['a', 'one', 1],
+    ['a', 'one', 2],
+    ['a', 'other', 5],
+    ['b', 'far', 7],
+    ['a', 'closed', 1],
+    ['a', 'closed', 0],
+  ] as const
+  for (const [id, gateway, open] of events) channel('dwcp:sockets').publish({ node: id, gateway, open })
+  expect(await linesOf(monitor)).toContain('dwcp_open_sockets 7')
 })
 
 test('keeps a name with quotes and line breaks inside its label, and shows the loop’s figures', async () => {

@@ -1,4 +1,4 @@
-// What the demos share: cleaning up, and two nodes between which workloads move.
+// What the demos share: cleaning up, and the nodes between which workloads move.
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessAborted, writeAddress } from '@dwcp/base'
@@ -22,7 +22,9 @@ export interface Stage {
   readonly network: DemoNetwork
   readonly a: StagedNode
   readonly b: StagedNode
-  /** Both nodes, as a report names them. */
+  /** The third member of a group. */
+  readonly c?: StagedNode
+  /** All nodes, as a report names them. */
   readonly nodes: readonly DemoNode[]
 }
 
@@ -32,6 +34,8 @@ interface StageOptions {
   readonly signal: AbortSignal
   /** Further flags of `dwcp node`. */
   readonly flags?: readonly string[]
+  /** Whether a third node runs beside the first, and the three form a group. */
+  readonly isGroup?: boolean
 }
 
 /** Runs a demo and then cleans up, unless it has succeeded and is to be kept. An abort cleans up at once, which makes the demo fail. */
@@ -62,18 +66,22 @@ export async function withCleanUp<Report>({ keep, signal }: StageOptions, run: (
 
 /** Opens the network, and starts a node on each side of it, with its folder in `directory`. */
 export async function openStage(directory: string, options: StageOptions, cleanUp: CleanUp): Promise<Stage> {
-  const { link = { kind: 'loopback' }, keep = false, signal, flags = [] } = options
+  const { link = { kind: 'loopback' }, keep = false, signal, flags = [], isGroup = false } = options
   const network = cleanUp.use(await openDemoNetwork(link, keep))
   const plaintext = network.plaintext === true ? 'loopback' : network.plaintext
-  const start = async (side: 'a' | 'b'): Promise<StagedNode> => {
-    const [id, home] = [`demo-${side}`, join(directory, side)]
+  const start = async (name: 'a' | 'b' | 'c', first?: StagedNode): Promise<StagedNode> => {
+    const [id, home] = [`demo-${name}`, join(directory, name)]
+    const side = name === 'b' ? 'b' : 'a'
     await mkdir(home)
     const words = ['--node-id', id, '--dir', home, '--listen', `${network.address(side)}:0`, '--plaintext', plaintext, '--json']
+    if (isGroup) words.push('--group', 'demo-a,demo-b,demo-c', ...(first ? ['--join', first.address] : []))
     const command = network.command(side, ownCommand('node', ...words, ...(keep ? [] : ['--attached']), ...flags))
     const { caller } = cleanUp.use(await startNodeProcess(command, { directory: home, signal, stay: keep }))
     const { address, pid } = await statusOf({ caller })
     return { id, address: writeAddress(address), pid, directory: home, caller }
   }
-  const [a, b] = [await start('a'), await start('b')]
-  return { network, a, b, nodes: [a, b].map(({ caller: _caller, ...node }) => node) }
+  const a = await start('a')
+  const b = await start('b', a)
+  const c = isGroup ? await start('c', a) : undefined
+  return { network, a, b, ...(c && { c }), nodes: [a, b, ...(c ? [c] : [])].map(({ caller: _caller, ...node }) => node) }
 }

@@ -3,7 +3,7 @@ import type { NodeMigrationReport } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
 import { answerWith } from '../control/call.js'
 import { fillGuest, type GuestClient, startGuestClient } from '../guest/guest-client.js'
-import { type GuestLab, openGuestLab } from '../guest/guest-lab.js'
+import { openGuestLab } from '../guest/guest-lab.js'
 import { migrationLines, roundLines } from '../migration-text.js'
 import { callMigrate } from '../node/running-node.js'
 import type { Output } from '../output.js'
@@ -12,6 +12,7 @@ import { formatBytes, formatCount, formatDuration } from '../units.js'
 import type { DemoMigration, DemoOptions, DemoReport, Proof } from './demo-options.js'
 import { placeLines, proofText, type Totals, totalsOf } from './demo-report.js'
 import { type CleanUp, openStage, type StagedNode, withCleanUp } from './demo-stage.js'
+import { type Access, accessThrough, killHost, type TakeOver } from './machine-take-over.js'
 
 /** Its downtime is the longest time between two answers to the client, during the migration and just after it. */
 type MachineMigration = Omit<DemoMigration, 'before' | 'during'>
@@ -26,6 +27,8 @@ export interface MachineDemoReport extends Totals, Pick<DemoReport, 'verified' |
   readonly accelerator: 'kvm' | 'tcg'
   readonly migrations: readonly MachineMigration[]
   readonly off: OffMove
+  /** Absent over an emulated link. */
+  readonly takeOver?: TakeOver
   readonly client: Pick<GuestClient, 'answered' | 'wrong'>
 }
 
@@ -36,7 +39,8 @@ interface Show extends Pick<DemoOptions, 'link' | 'downtimeMs'> {
 }
 
 interface RunningGuest {
-  readonly lab: GuestLab
+  /** Finds the way to the guest, which may be another after a boot. */
+  readonly reach: () => Promise<Access>
   readonly client: GuestClient
   readonly bootId: string
 }
@@ -49,7 +53,10 @@ const FILE_KIB = 256
 /** How many answers are awaited before and after a migration. The client gets up to 100 a second. */
 const SETTLE_ANSWERS = 50
 
-/** Boots the test guest on one node, moves it to another one and back, and once more while it is off. Every QEMU has ended when this settles. */
+/**
+ * Boots the test guest on one node, moves it to another one and back, and once more while it is off. Then it kills the guest's
+ * host. Every QEMU has ended when this settles.
+ */
 export async function showMachine(show: Show): Promise<MachineDemoReport> {
   const { output } = show
   const report = await withCleanUp(show, (cleanUp) => runSteps(show, cleanUp))
@@ -58,7 +65,9 @@ export async function showMachine(show: Show): Promise<MachineDemoReport> {
   output.line(
     bold(
       verified
-        ? green('The machine has moved while it ran and while it was off, and all its data are right.')
+        ? green(
+            `The machine has moved while it ran and while it was off, ${report.takeOver ? 'has outlived its host, ' : ''}and all its data are right.`,
+          )
         : red('Something is not right: see ✗ above.'),
     ),
   )
@@ -77,40 +86,54 @@ async function runSteps(show: Show, cleanUp: CleanUp): Promise<MachineDemoReport
   const onBuild = (): void => output.line("Building the guest from Debian's packages. This is needed only once.")
   const lab = cleanUp.use(await openGuestLab({ signal, onBuild }))
   const { accelerator } = await inspectHost()
-  const { folder } = await lab.define({ memoryMiB: MEMORY_MIB, disks: [{ size: `${DISK_MIB}MiB` }], accelerator })
-  const { a, b, network, nodes } = await openStage(lab.directory, { ...show, flags: ['--machines', folder] }, cleanUp)
+  // This process cannot reach a port that is published on an emulated host, so the guest then keeps the lab's network.
+  const isGroup = (show.link?.kind ?? 'loopback') === 'loopback'
+  const ports = isGroup && { ports: ['0:6379', '0:80'] }
+  const { folder } = await lab.define({ memoryMiB: MEMORY_MIB, disks: [{ size: `${DISK_MIB}MiB` }], accelerator, ...ports })
+  const { a, b, c, network, nodes } = await openStage(lab.directory, { ...show, isGroup, flags: ['--machines', folder] }, cleanUp)
   const facts = { place: network.about, accelerator, nodes }
   output.tell(placeLines('dwcp demo --vm', facts.place, nodes, output.palette), { event: 'place', ...facts })
   output.line(`  ${NAME}   Linux with ${MEMORY_MIB} MiB, ${accelerator === 'kvm' ? 'under KVM' : 'emulated, since KVM does not work here'}`)
 
-  const guest = await startGuest(show, lab, a)
+  const reach = async (): Promise<Access> => (c ? accessThrough(lab, c, signal) : { guest: lab, redisPort: lab.redisPort })
+  const guest = await startGuest(show, reach, a, c)
   using client = guest.client
   const migrations = [await move(show, guest, a, b), await move(show, guest, b, a)]
-  const off = await moveWhileOff(show, guest, a, b)
+  const checkRecords = await client.finish()
+  const off = await moveWhileOff(show, { ...guest, checkRecords, isDurable: isGroup }, a, b)
+  const takeOver = c && (await killHost(show, { lab, host: b, door: c, records: RECORDS, checkRecords }))
   return {
-    verified: [...migrations, off].every(({ proof }) => proof.verified),
+    verified: [...migrations, off, ...(takeOver ? [takeOver] : [])].every(({ proof }) => proof.verified),
     ...totalsOf(migrations),
     ...facts,
     migrations,
     off,
+    ...(takeOver && { takeOver }),
     client: { answered: client.answered, wrong: client.wrong },
   }
 }
 
-async function startGuest({ signal, output, display }: Show, lab: GuestLab, node: StagedNode): Promise<RunningGuest> {
+async function startGuest(
+  { signal, output, display }: Show,
+  reach: RunningGuest['reach'],
+  node: StagedNode,
+  door: StagedNode | undefined,
+): Promise<RunningGuest> {
   display.begin('booting')
   await node.caller.call('run-machine', { machine: NAME, id: NAME }, { signal })
-  const bootId = await lab.bootId(signal)
+  const { guest, redisPort } = await reach()
+  const bootId = await guest.bootId(signal)
   display.end()
   display.begin('filling Redis')
-  await lab.writeFiles(FILE_KIB)
-  await fillGuest(lab.redisPort, RECORDS, (done) => display.count(done, RECORDS))
+  await guest.writeFiles(FILE_KIB)
+  await fillGuest(redisPort, RECORDS, (done) => display.count(done, RECORDS))
   display.end()
   output.record({ event: 'ready', bootId })
+  if (door) output.line(`          ${door.id} publishes its Redis at 127.0.0.1:${redisPort}, wherever it runs`)
   output.line(`          Redis has ${formatCount(RECORDS)} records, and the client overwrites up to 100 a second`)
   output.line(`          the guest keeps writing files of ${FILE_KIB} KiB to its disk of ${DISK_MIB} MiB`)
   output.line()
-  return { lab, bootId, client: await startGuestClient(lab.redisPort, { records: RECORDS }) }
+  return { reach, bootId, client: await startGuestClient(redisPort, { records: RECORDS }) }
 }
 
 async function move(show: Show, guest: RunningGuest, from: StagedNode, to: StagedNode): Promise<MachineMigration> {
@@ -143,9 +166,13 @@ async function move(show: Show, guest: RunningGuest, from: StagedNode, to: Stage
   return migration
 }
 
-async function moveWhileOff(show: Show, guest: RunningGuest, from: StagedNode, to: StagedNode): Promise<OffMove> {
+async function moveWhileOff(
+  show: Show,
+  guest: RunningGuest & { readonly checkRecords: Awaited<ReturnType<GuestClient['finish']>>; readonly isDurable: boolean },
+  from: StagedNode,
+  to: StagedNode,
+): Promise<OffMove> {
   const { signal, output, display } = show
-  const checkRecords = await guest.client.finish()
   display.begin('shutting down')
   const { outcome } = answerWith<{ readonly outcome: string }>(await from.caller.call('stop', { workload: NAME }, { signal }), 'outcome')
   display.end()
@@ -155,8 +182,13 @@ async function moveWhileOff(show: Show, guest: RunningGuest, from: StagedNode, t
   display.end()
   display.begin('booting')
   // The order goes to the node that the machine has left, which passes it on.
-  const { owner } = answerWith<{ readonly owner: string }>(await from.caller.call('run-machine', { machine: NAME }, { signal }), 'owner')
-  await guest.lab.bootId(signal)
+  const { owner } = answerWith<{ readonly owner: string }>(
+    await from.caller.call('run-machine', { machine: NAME, durable: guest.isDurable }, { signal }),
+    'owner',
+  )
+  const access = await guest.reach()
+  await access.guest.bootId(signal)
+  const checkRecords: GuestClient['checkRecords'] = (onProgress) => guest.checkRecords(onProgress, access.redisPort)
   display.end()
   const found = await prove(show, { ...guest, client: { wrong: guest.client.wrong, checkRecords } }, true)
   const proof = { ...found, verified: found.verified && outcome === 'shut down' && owner === to.id }
@@ -164,7 +196,9 @@ async function moveWhileOff(show: Show, guest: RunningGuest, from: StagedNode, t
   output.record({ event: 'moved-off', from: from.id, ...off })
   const { bold, green, red } = output.palette
   output.line(bold(`${from.id} → ${to.id}, while it is off`))
-  output.line(`${proof.verified ? green('✓') : red('✗')} ${outcome} on ${from.id}, and booted on ${owner}, which has its newest disks`)
+  output.line(
+    `${proof.verified ? green('✓') : red('✗')} ${outcome} on ${from.id}, and booted on ${owner}, which has its newest disks${guest.isDurable ? ', as a durable machine' : ''}`,
+  )
   output.lines(
     [`${formatBytes(rawBytes)} of disks as ${formatBytes(wireBytes)} on the wire, in ${formatDuration(totalMs)}`, proof.text],
     '  ',
@@ -176,14 +210,15 @@ async function moveWhileOff(show: Show, guest: RunningGuest, from: StagedNode, t
 /** Asks the guest itself, so that the proof does not rest on the digest of the migration. */
 async function prove(
   { display }: Show,
-  { lab, client, bootId }: Omit<RunningGuest, 'client'> & { readonly client: Pick<GuestClient, 'checkRecords' | 'wrong'> },
+  { reach, client, bootId }: Omit<RunningGuest, 'client'> & { readonly client: Pick<GuestClient, 'checkRecords' | 'wrong'> },
   hasBooted = false,
 ): Promise<Proof> {
   display.begin('checking memory and disk')
   display.note('')
   const differing = await client.checkRecords((done) => display.count(done, RECORDS))
-  const { good, bad } = await lab.checkFiles()
-  const isSameBoot = (await lab.bootId()) === bootId
+  const { guest } = await reach()
+  const { good, bad } = await guest.checkFiles()
+  const isSameBoot = (await guest.bootId()) === bootId
   display.end()
   return {
     verified: isSameBoot !== hasBooted && client.wrong === 0 && differing === 0 && bad === 0 && good > 0,

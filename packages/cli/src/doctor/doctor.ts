@@ -1,8 +1,9 @@
-import { inspectHost, type MachineHost } from '@dwcp/core/machines'
+import { existsSync } from 'node:fs'
+import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/machines'
 import { probeRdma } from '@dwcp/native-rdma'
 import * as addon from './addon-checks.js'
 import { type Check, type CheckDefinition, runCheck } from './check.js'
-import { checkCompiler, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
+import { checkCompiler, checkKernel, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
 import * as network from './network-checks.js'
 
 /** Runs all checks one after the other, so that they do not disturb each other's measurements. */
@@ -26,6 +27,7 @@ export async function examineHost(dataDirectory: string): Promise<readonly Check
     { id: 'compiler', title: 'compiler', find: checkCompiler },
     { id: 'qemu', title: 'QEMU', find: async () => checkQemu(await (host ??= inspectHost())) },
     { id: 'kvm', title: 'KVM', find: async () => checkKvm(await (host ??= inspectHost())) },
+    { id: 'kernel', title: 'kernel for images', find: () => checkKernel(findKernel(), existsSync('/etc/debian_version')) },
     { id: 'storage', title: 'data directory', needed: true, find: () => checkStorage(dataDirectory) },
   ]
   const checks: Check[] = []

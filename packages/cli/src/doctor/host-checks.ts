@@ -1,6 +1,6 @@
 import { mkdtemp, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { MachineHost } from '@dwcp/core/machines'
+import type { ImageKernel, MachineHost } from '@dwcp/core/machines'
 import { quantile } from '../quantile.js'
 import { formatBytes, formatDuration } from '../units.js'
 import { type Finding, hostCommand, missing, ok, warning } from './check.js'
@@ -87,6 +87,14 @@ export function checkQemu({ accelerator, problem, version = '' }: MachineHost): 
     `version ${version}: under emulation it corrupts a moving guest’s RAM if that is a multiple of 256 KiB, so such machines are refused`,
     'add 8 KiB to "memory" in the definition, or use QEMU 9.0 or later (Debian 12: bookworm-backports), or KVM',
   )
+}
+
+export function checkKernel({ debianPackage, folder, isGiven, isPresent }: ImageKernel, isDebian: boolean): Finding {
+  if (isPresent) return ok(`${folder}, ${isGiven ? 'named by DWCP_KERNEL' : `built from Debian’s ${debianPackage}`}`)
+  const copy = 'run "dwcp kernel" on Debian for x86-64, copy the folder that it prints to this host, and name the copy in DWCP_KERNEL'
+  if (isGiven) return missing(`DWCP_KERNEL is ${folder}, which lacks its files`, copy)
+  const build = `"dwcp kernel" or the first image builds it from ${debianPackage}, which apt downloads. Without Debian’s mirrors, ${copy}`
+  return missing(`not built yet, in ${folder}`, `only the first start of a container image needs it: ${isDebian ? build : copy}`)
 }
 
 export function checkKvm({ whyNoKvm }: MachineHost): Finding {

@@ -27,7 +27,7 @@ export interface GuestClient extends Disposable {
   /** Reads each record back, and resolves to the number of those that differ from what was written last. */
   checkRecords(onProgress?: (done: number) => void): Promise<number>
   /** Ends the client when all that it has sent is answered. The result does `checkRecords` on a new connection, as after a boot. */
-  finish(): Promise<GuestClient['checkRecords']>
+  finish(): Promise<(onProgress?: (done: number) => void, port?: number) => Promise<number>>
 }
 
 const COUNT_EVERY_MS = 10
@@ -107,8 +107,8 @@ export async function startGuestClient(port: number, { records, writesPerSecond 
     async finish() {
       failure ??= new Error('the client has finished')
       await running
-      return async (onProgress) => {
-        using redis = await connectRedis(port)
+      return async (onProgress, to = port) => {
+        using redis = await connectRedis(to)
         return await checkRecords(redis, onProgress)
       }
     },

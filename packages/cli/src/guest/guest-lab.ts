@@ -1,11 +1,12 @@
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { withoutUndefined } from '@dwcp/base'
 import { inspectHost } from '@dwcp/core/machines'
 import { cliError } from '../errors.js'
 import { type BuildGuestOptions, buildGuest } from './build-guest.js'
 import { type GuestNetwork, openGuestNetwork } from './guest-network.js'
-import { CHECK_FILES } from './guest-scripts.js'
+import { CHECK_FILES, SYNC_WRITES } from './guest-scripts.js'
 import { runInGuest, type ShellOptions } from './guest-shell.js'
 
 /** What a definition of the test guest says. */
@@ -16,6 +17,9 @@ export interface GuestOptions {
   readonly disks?: readonly { readonly size: string; readonly base?: string }[]
   /** @defaultValue 'tcg' */
   readonly accelerator?: 'kvm' | 'tcg'
+  /** With these keys of a definition, the guest has its node's network and not the lab's. Its servers listen on 6379 and 80. */
+  readonly ports?: readonly string[]
+  readonly allow?: readonly string[]
   /** Further arguments of QEMU. */
   readonly args?: readonly string[]
   /** Further words on the kernel's command line. */
@@ -23,7 +27,9 @@ export interface GuestOptions {
 }
 
 /** A machine's definition, as a node reads it from a file. */
-export interface GuestDefinition extends Required<Pick<GuestOptions, 'disks' | 'accelerator' | 'args'>> {
+export interface GuestDefinition
+  extends Required<Pick<GuestOptions, 'disks' | 'accelerator' | 'args'>>,
+    Pick<GuestOptions, 'ports' | 'allow'> {
   readonly memory: `${number}KiB`
 }
 
@@ -35,6 +41,11 @@ export interface GuestDefinition extends Required<Pick<GuestOptions, 'disks' | '
 export interface GuestLab extends GuestNetwork {
   /** Writes `<directory>/<folder>/guest.json`, beside links to the kernel. That folder is what `dwcp node --machines` takes. */
   define(options?: GuestOptions, folder?: string): Promise<{ readonly folder: string; readonly definition: GuestDefinition }>
+  /** The same means to ask a guest that has `ports`, through the port on 127.0.0.1 that leads to its port 80. */
+  through(httpPort: number): Pick<GuestLab, 'bootId' | 'shell' | 'writeFiles' | 'checkFiles'> & {
+    /** Lets Redis sync each write to the disk before it answers, also after later boots. */
+    syncWrites(): Promise<void>
+  }
   /** Waits until the guest answers, and resolves to an identifier that changes only when it boots again. */
   bootId(signal?: AbortSignal): Promise<string>
   /** Runs a script in the guest's shell, and resolves to what it printed. @throws `ERR_CLI_CHILD` if its exit status is not 0. */
@@ -65,7 +76,7 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
   const network = await openGuestNetwork()
   return {
     ...network,
-    async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [] } = {}, name = 'machines') {
+    async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [], ports, allow } = {}, name = 'machines') {
       const folder = join(network.directory, name)
       if ((await mkdir(folder, { recursive: true })) !== undefined)
         for (const file of ['vmlinuz', 'initrd']) await symlink(join(files, file), join(folder, file))
@@ -75,16 +86,25 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
         memory: `${memoryMiB * 1024 + paddingKiB}KiB`,
         accelerator,
         disks,
-        args: ['-nodefaults', ...boot, ...network.args, ...args],
+        ...withoutUndefined({ ports, allow }),
+        args: ['-nodefaults', ...boot, ...(ports ? network.unpluggedArgs : network.args), ...args],
       }
       await writeFile(join(folder, 'guest.json'), JSON.stringify(definition, undefined, 2))
       return { folder, definition }
     },
-    bootId: (signal) => awaitBootId(network.httpPort, signal),
-    shell: (script, shellOptions) => runInGuest(network.httpPort, script, shellOptions),
-    writeFiles: async (kibEach) => void (await runInGuest(network.httpPort, `echo ${kibEach} >/rate`)),
+    through,
+    ...through(network.httpPort),
+  }
+}
+
+function through(httpPort: number): ReturnType<GuestLab['through']> {
+  return {
+    bootId: (signal) => awaitBootId(httpPort, signal),
+    shell: (script, shellOptions) => runInGuest(httpPort, script, shellOptions),
+    writeFiles: async (kibEach) => void (await runInGuest(httpPort, `echo ${kibEach} >/rate`)),
+    syncWrites: async () => void (await runInGuest(httpPort, SYNC_WRITES)),
     async checkFiles() {
-      const [good = Number.NaN, all = Number.NaN] = (await runInGuest(network.httpPort, CHECK_FILES)).split(' ').map(Number)
+      const [good = Number.NaN, all = Number.NaN] = (await runInGuest(httpPort, CHECK_FILES)).split(' ').map(Number)
       return { good, bad: all - good }
     },
   }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { readKernelFile } from '@dwcp/base'
 import { cliError } from '../errors.js'
@@ -20,6 +20,8 @@ export interface GuestNetwork extends AsyncDisposable {
   readonly directory: string
   /** QEMU's arguments for a network card in this network. */
   readonly args: readonly string[]
+  /** QEMU's arguments for a guest that has no card in this network, and is to end with it all the same. */
+  readonly unpluggedArgs: readonly string[]
   /** The ports on 127.0.0.1 that lead to the guest's servers. */
   readonly redisPort: number
   readonly httpPort: number
@@ -46,10 +48,11 @@ export async function openGuestNetwork(): Promise<GuestNetwork> {
   const stream = (name: string): string =>
     `stream,id=${name},server=off,addr.type=unix,addr.path=${join(directory, name).replaceAll(',', ',,')}`
   const guestSwitch = await openGuestSwitch(join(directory, 'uplink'), join(directory, 'guest'))
-  const env = { ...process.env, DIRECTORY: directory, SOCKETS: `${stream('uplink')}\n${stream('guest')}` }
+  const unplugged = `guest=${basename(directory)}`
+  const env = { ...process.env, DIRECTORY: directory, SOCKETS: [stream('uplink'), stream('guest'), unplugged].join('\n') }
   const reaper = spawn('sh', ['-c', REAPER], { env, stdio: ['pipe', 'ignore', 'ignore'], detached: true })
   const reaped = once(reaper, 'exit')
-  const processes = (): readonly number[] => processesWith(stream('guest'))
+  const processes = (): readonly number[] => processesWith([stream('guest'), unplugged])
   const close = async (): Promise<void> => {
     if (reaper.stdin.writable) reaper.stdin.end('\n')
     await reaped
@@ -59,7 +62,14 @@ export async function openGuestNetwork(): Promise<GuestNetwork> {
   }
   try {
     const args = ['-netdev', stream('guest'), '-device', 'virtio-net-pci,netdev=guest,romfile=']
-    return { directory, args, ...(await startUserNetwork(stream('uplink'))), processes, [Symbol.asyncDispose]: close }
+    return {
+      directory,
+      args,
+      unpluggedArgs: ['-name', unplugged],
+      ...(await startUserNetwork(stream('uplink'))),
+      processes,
+      [Symbol.asyncDispose]: close,
+    }
   } catch (error) {
     await close()
     throw error
@@ -87,7 +97,10 @@ function startUserNetwork(uplink: string): Promise<Pick<GuestNetwork, 'redisPort
   })
 }
 
-function processesWith(word: string): readonly number[] {
-  const hasWord = (pid: number): boolean => readKernelFile('/proc', `${pid}/cmdline`).split('\0').includes(word)
+function processesWith(words: readonly string[]): readonly number[] {
+  const hasWord = (pid: number): boolean =>
+    readKernelFile('/proc', `${pid}/cmdline`)
+      .split('\0')
+      .some((word) => words.includes(word))
   return readdirSync('/proc').map(Number).filter(Number.isInteger).filter(hasWord)
 }

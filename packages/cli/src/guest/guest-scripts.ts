@@ -7,7 +7,8 @@ const INIT = `#!/bin/busybox sh
 export PATH=/bin
 mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t devtmpfs dev /dev
 for module in /modules/*; do insmod "$module"; done
-ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0
+ip link set lo up; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0; ip route add default via 10.0.2.2
+mkdir -p /etc; echo nameserver 10.0.2.3 >/etc/resolv.conf
 if [ -b /dev/vda ] && ! mount -t ext4 /dev/vda /data 2>/dev/null; then
   mke2fs -b 4096 -i 65536 /dev/vda >/dev/null && mount -t ext4 /dev/vda /data || poweroff -f
 fi
@@ -15,7 +16,8 @@ echo 1 >/proc/sys/vm/overcommit_memory
 echo 0 >/rate
 if [ -d /data/sums ]; then cp /data/sums/* /sums; rm -r /data/sums; fi
 /await-power-button &
-redis-server --dir /data --protected-mode no --save '' --loglevel warning >/dev/null &
+appendonly=no; [ ! -d /data/appendonlydir ] || appendonly=yes
+redis-server --dir /data --protected-mode no --save '' --appendonly $appendonly --appendfsync always --loglevel warning >/dev/null &
 until echo PING | nc 127.0.0.1 6379 2>/dev/null | grep -q PONG; do sleep 0.1; done
 httpd -h /www
 echo READY
@@ -60,6 +62,12 @@ sync; echo 3 >/proc/sys/vm/drop_caches
 cat /sums/* >/all-sums 2>/dev/null
 echo "$(md5sum -c /all-sums 2>/dev/null | grep -c ': OK$') $(wc -l </all-sums)"
 echo "$kib" >/rate`
+
+/** Has Redis write all its records to a log, which it syncs before each answer from then on. The next boot finds that log. */
+export const SYNC_WRITES = `ask() { printf '%s\\nQUIT\\n' "$1" | nc 127.0.0.1 6379; }
+ask 'CONFIG SET appendonly yes' >/dev/null
+until [ "$(ask 'INFO persistence' | grep -cE '^aof_(enabled:1|rewrite_(in_progress|scheduled):0)')" = 3 ]; do sleep 0.1; done
+sync`
 
 /** The scripts of the guest, by their paths in it. */
 export const GUEST_SCRIPTS: Readonly<Record<string, string>> = {

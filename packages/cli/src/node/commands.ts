@@ -1,7 +1,8 @@
+import { mkdir } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import type { NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp/core'
+import type { ImageSpec, NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp/core'
 import type { Address, NetworkMode } from '@dwcp/interface'
 import { Option } from 'commander'
 import type { Command } from '../command.js'
@@ -10,6 +11,8 @@ import { parseAddress, parsePairs, parsePath, parseResources } from '../flag-val
 import { addGatewayFlags, type GatewayFlags, readGateways } from '../gateway/gateway-flags.js'
 import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/operators.js'
 import { listenForInterruption } from '../interruption.js'
+import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
+import { attendImage, prepareKernel } from '../machines/start-image.js'
 import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
 import { admitTo, openInvitation } from '../security/open-invitation.js'
@@ -51,7 +54,7 @@ export interface NodeFlags
   readonly restrict?: NodeRights
 }
 
-interface RunFlags extends NodeFlags, DurableFlags, EnvFlags {
+interface RunFlags extends NodeFlags, DurableFlags, EnvFlags, ImageFlags {
   readonly id?: string
   readonly seed?: number
   readonly shards?: number
@@ -59,17 +62,20 @@ interface RunFlags extends NodeFlags, DurableFlags, EnvFlags {
 }
 
 export function addNodeCommands(program: Command): void {
-  addEnvFlags(addShardsFlag(addDurableFlags(nodeFlags(program.command('run')))))
-    .summary('run a program on a node in the foreground')
+  addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(nodeFlags(program.command('run'))))))
+    .summary('run a program or a container image on a node in the foreground')
     .description(
       'Starts a node in the foreground and runs a program on it. The program is a class in a .ts or .js file (docs/guides/programs.md explains how to write one), a .wasm module, or one of hash-chain, kv, simulation.',
     )
-    .argument('<file>', 'the program')
+    .argument('[file...]', 'the program; with --image, a command in the place of the image’s own, after --')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')
     .parsed('--seed <number>', 'the seed of the program’s random numbers (default: random)', wholeNumber(0))
     .option('--upgrade', 'if the durable workload exists with another program, upgrade it to this one')
-    .action(async (source: string, flags: RunFlags) => {
+    .action(async (words: readonly string[], flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
+      const [image, [source]] = [await readImageFlags(flags, words), words]
+      if (image !== undefined) return runImage(image, flags)
+      if (source === undefined) throw usageError("missing required argument 'file': name a program, or an image with --image")
       if (upgrade && !flags.durable) throw usageError('--upgrade needs --durable')
       const [durable, env] = [readDurable(flags), await readEnv(flags)]
       await startForeground(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable, env }) })
@@ -80,6 +86,23 @@ export function addNodeCommands(program: Command): void {
       `Runs a node in the foreground and waits for workloads to arrive. It listens on 127.0.0.1:${NODE_PORT}, or on any free port if that one is in use. If --join or --advertise names another host, it listens on all addresses.`,
     )
     .action((flags: NodeFlags) => startForeground(flags, NODE_PORT))
+}
+
+async function runImage(image: ImageSpec, flags: RunFlags): Promise<void> {
+  if (flags.seed !== undefined || flags.shards || flags.upgrade) throw usageError('--seed, --shards and --upgrade are for programs')
+  const [id, durable, env] = [flags.id ?? nameOfImage(flags.image ?? ''), readDurable(flags), await readEnv(flags)]
+  await prepareKernel()
+  // The node has to find the machine's disk again, so its name does not depend on the process.
+  const certified = flags.identity === undefined ? undefined : certifiedName(await readSecurity(flags))
+  const nodeId = checkNodeId(flags.nodeId ?? certified ?? hostNodeId(id))
+  // An image needs no definition, and without --machines the node runs no others.
+  const machines = flags.machines ?? resolve(flags.dir ?? stateDirectory(nodeId), 'definitions')
+  if (flags.machines === undefined) await mkdir(machines, { recursive: true, mode: 0o700 })
+  // A durable machine needs a group. A node that is alone makes one of its own, to which members can be added.
+  const group = flags.group ?? (durable && !flags.join?.length ? [nodeId] : undefined)
+  await startForeground({ ...flags, machines, nodeId, ...withoutUndefined({ group }) }, 0, undefined, (node, log, signal) =>
+    attendImage(node, image, { id, signal, durable: durable ?? false, ...withoutUndefined({ env }) }, log.logger),
+  )
 }
 
 export function nodeFlags(command: Command): Command {
@@ -191,9 +214,12 @@ export async function startForeground(
 
 /** The node of a durable workload or of machines must find its directory again, so its name does not depend on the process. */
 function defaultNodeId({ machines }: NodeFlags, program: ForegroundOptions['program']): string {
+  return hostNodeId(program?.durable ? (program.id ?? defaultName(program.source)) : machines === undefined ? `${process.pid}` : 'machines')
+}
+
+function hostNodeId(suffix: string): string {
   const plain = (text: string, length: number): string => text.replace(/[^A-Za-z0-9-]/g, '-').slice(0, length)
-  const suffix = program?.durable ? plain(program.id ?? defaultName(program.source), 22) : machines === undefined ? process.pid : 'machines'
-  return `${plain(hostname(), 40) || 'node'}-${suffix}`
+  return `${plain(hostname(), 40) || 'node'}-${plain(suffix, 22)}`
 }
 
 async function groupOf(flags: NodeFlags, security: Security): Promise<NodeGroupOptions | undefined> {

@@ -10,6 +10,7 @@ import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { stamped } from './node-log.js'
 import { findOnlyNode } from './running-node.js'
+import { portsText } from './workload-text.js'
 
 interface DrainFlags extends DirectoryFlags {
   readonly timeout?: number
@@ -78,5 +79,10 @@ export async function showDrain(
     output.record(stamped('warn', { event: 'stayed', ...stay }))
   }
   for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
+  for (const door of report.doors ?? []) {
+    const what = door.connections === 1 ? '1 connection' : `${door.connections} connections`
+    output.line(`${what} of ${door.workload} ${yellow('will end')} with this node${door.ports.length > 0 ? ` (${portsText(door)})` : ''}`)
+    output.record(stamped('warn', { event: 'connections', ...door }))
+  }
   return report
 }

@@ -21,6 +21,8 @@ interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards' | 'env'> {
   readonly upgrade?: boolean
 }
 
+type Attended = AsyncDisposable & { finish?(): Promise<void> }
+
 export interface ForegroundOptions extends ServiceOptions {
   /** The flags that `security` was read from. */
   readonly securityFlags?: SecurityFlags
@@ -36,8 +38,8 @@ export interface ForegroundOptions extends ServiceOptions {
   readonly invitation?: OpenInvitation
   readonly enroll?: OpenInvitation['enroll']
   readonly program?: Program
-  /** Starts a workload in the place of `program`, and looks after it until the result is disposed of. */
-  readonly attend?: (node: DwcpNode, log: NodeLog, signal: AbortSignal) => Promise<AsyncDisposable>
+  /** Starts a workload in the place of `program`, and looks after it until the result is disposed of. `finish` comes before the drain. */
+  readonly attend?: (node: DwcpNode, log: NodeLog, signal: AbortSignal) => Promise<Attended>
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number
   readonly output: Output
@@ -84,10 +86,11 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
     })
     if (started?.isNew === false && started.owner !== node.id) log.logger.info({}, `${started.id} exists already, on ${started.owner}`)
   }
-  await using _attended = await options.attend?.(node, log, signal)
+  await using attended = await options.attend?.(node, log, signal)
   await using _http = await serveHttp(node, options, log)
   if (!signal.aborted) await once(signal, 'abort')
   await following
+  await attended?.finish?.()
   if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
   const here = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
   const lost = here.flatMap((one) => (one.outlivesNode ? [] : [one.id]))

@@ -3,9 +3,9 @@ import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { listenForInterruption } from '../interruption.js'
 import { printNotice } from '../output.js'
+import { reachAny } from '../settings/reach-any.js'
 import { wholeNumber } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
-import { findOrderTaker } from './running-node.js'
 
 type ObjectsFlags = DirectoryFlags & { readonly prefix?: string; readonly after?: string; readonly limit?: number }
 
@@ -29,7 +29,7 @@ export function addObjectsCommand(program: Command): void {
     .json()
     .action(async (workload: string, flags: ObjectsFlags, { output }: Command) => {
       using signal = listenForInterruption()
-      using taker = await findOrderTaker('objects', workload, flags.dir)
+      using taker = await reachAny('objects', workload, flags.dir)
       const { prefix } = flags
       let { after, limit: left = Infinity } = flags
       do {

@@ -8,7 +8,7 @@ import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 import { type NodeStatus, statusOf } from './running-node.js'
-import { copiesText, offText } from './workload-text.js'
+import { copiesText, offText, portsText } from './workload-text.js'
 
 export function addPsCommand(program: Command): void {
   addDirectoryFlag(program.command('ps'))
@@ -36,7 +36,7 @@ export function addPsCommand(program: Command): void {
 }
 
 function print(
-  { id, pid, address, workloads: all, off = [], links, flags, group, problems }: NodeStatus,
+  { id, pid, address, workloads: all, off = [], doors = [], links, flags, group, problems }: NodeStatus,
   directory: string,
   output: Output,
 ): void {
@@ -67,6 +67,10 @@ function print(
       ])
     }
     output.lines(formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
+  }
+  if (doors.length > 0) {
+    const rows = doors.map((door) => [door.workload, portsText(door), String(door.connections)])
+    output.lines(formatTable(['door to', 'ports', right('connections')], rows), '  ')
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {

@@ -1,5 +1,14 @@
 import type { ControlArguments } from '@dwcp/base'
-import type { FlagsStatus, Health, LinkStatus, MigrationProgress, NodeMigrationReport, OffWorkload, WorkloadStatus } from '@dwcp/core'
+import type {
+  DoorStatus,
+  FlagsStatus,
+  Health,
+  LinkStatus,
+  MigrationProgress,
+  NodeMigrationReport,
+  OffWorkload,
+  WorkloadStatus,
+} from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
 import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
@@ -15,6 +24,7 @@ export interface NodeStatus extends Partial<Health> {
   readonly workloads: readonly WorkloadStatus[]
   /** The workloads that are off, and whose newest disks the node has. */
   readonly off?: readonly OffWorkload[]
+  readonly doors?: readonly DoorStatus[]
   /** The node's links, each with a forecast for the next ten seconds. */
   readonly links: readonly (LinkStatus & { readonly forecast?: LinkForecast })[]
   readonly flags: FlagsStatus

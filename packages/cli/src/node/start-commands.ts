@@ -7,7 +7,9 @@ import { isApi } from '../control/control-socket.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
 import { reachFleet } from '../fleet/reach-fleet.js'
+import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { reachForStart } from '../machines/reach-machine.js'
+import { startImage } from '../machines/start-image.js'
 import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
@@ -19,6 +21,7 @@ interface StartFlags
   extends DirectoryFlags,
     DurableFlags,
     EnvFlags,
+    ImageFlags,
     Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly id?: string
   readonly machine?: string
@@ -27,16 +30,17 @@ interface StartFlags
 }
 
 export function addStartCommands(program: Command): void {
-  addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start')))))
-    .summary('start a program or a virtual machine on a running node')
+  addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))))
+    .summary('start a program, a virtual machine or a container image on a running node')
     .description(
       'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
     )
-    .argument('[file]', 'the program')
+    .argument('[file...]', 'the program; with --image, a command in the place of the image’s own, after --')
     .option(
       '--machine <name>',
       'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
     )
+    .option('--no-durable', 'start a machine without keepers, although it was durable when it last ran')
     .option('--blank-disks', 'give a machine new disks although the fleet knows others under its name, or in place of missing files')
     .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest')
     .conflicts('blankDisks')
@@ -49,31 +53,49 @@ export function addStartCommands(program: Command): void {
       'any',
     ])
     .json()
-    .action(async (source: string | undefined, flags: StartFlags, { output }: Command) => {
+    .action(async (words: readonly string[], flags: StartFlags, { output }: Command) => {
       const { dir, id, machine, shards, on, demand, nodeLabels, domain } = flags
       const durable = readDurable(flags)
-      if ((source === undefined) === (machine === undefined)) throw usageError('name either a program, or a machine with --machine')
-      if (durable && machine !== undefined) throw usageError('--durable is for programs: a machine outlives its node without it')
-      if (shards && machine !== undefined) throw usageError('--shards is for classes')
+      const image = await readImageFlags(flags, words)
+      const source = image === undefined ? words[0] : undefined
+      if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
+        throw usageError('name either a program, or a machine with --machine, or an image with --image')
+      if (shards && source === undefined) throw usageError('--shards is for classes')
       const env = await readEnv(flags)
-      if (env && machine !== undefined) throw usageError('--env and --env-file are for classes')
+      if (env && machine !== undefined)
+        throw usageError('--env and --env-file are for classes and images: start the machine of an image with --image')
       const useDisks = flags.blankDisks ? 'blank' : flags.forceDisks ? 'force' : undefined
-      if (useDisks && machine === undefined) throw usageError(`--${useDisks}-disks is for machines`)
+      if (useDisks && source !== undefined) throw usageError(`--${useDisks}-disks is for machines`)
+      const name = id ?? machine ?? nameOfImage(flags.image ?? '')
       const findNode = (): Promise<ReachedNode> =>
-        machine === undefined || useDisks !== undefined ? findOnlyNode(dir, 'on which one to start it') : reachForStart(id ?? machine, dir)
+        source !== undefined || useDisks !== undefined ? findOnlyNode(dir, 'on which one to start it') : reachForStart(name, dir)
       using taker = await (on === undefined ? findNode() : reachFleet(dir))
       const { caller, directory } = taker
       // A node of a former version would ignore the demand, and reports no problems.
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
       const given =
         source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
-      const args = { ...given, env, shards, on, demand, nodeLabels, domain, ...durable }
+      const args = {
+        ...given,
+        env,
+        shards,
+        on,
+        demand,
+        nodeLabels,
+        domain,
+        ...(machine === undefined ? durable : { durable: durable ?? flags.durable }),
+      }
       const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
-      const status = answerWith<StartedWorkload>(await caller.call(operation, args), 'id')
+      const status = answerWith<StartedWorkload>(
+        await (image === undefined
+          ? caller.call(operation, args)
+          : startImage(taker, image, { id: name, useDisks, env, on, demand, nodeLabels, domain, durable: durable ?? flags.durable })),
+        'id',
+      )
       if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
       else
         output.line(
-          `${status.id} runs on ${on === undefined && machine === undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
+          `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
       if (status.placement) output.line(`  ${status.placement.reason}`)

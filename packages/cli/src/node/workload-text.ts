@@ -1,4 +1,5 @@
-import type { DurableStatus, OffWorkload, WorkloadStatus } from '@dwcp/core'
+import { writeAddress } from '@dwcp/base'
+import type { DoorStatus, DurableStatus, OffWorkload, WorkloadStatus } from '@dwcp/core'
 import { formatBytes } from '../units.js'
 
 export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
@@ -21,6 +22,11 @@ export function workloadText({ id, state, epoch, owner, reason, phase, durable, 
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`
   if (state === 'ended') return `${id} has ended: ${reason ?? 'no reason was given'}`
   return `${id} waits: its source may take it back`
+}
+
+/** The ports of a door, each with the guest's port to which it leads. */
+export function portsText({ ports }: DoorStatus): string {
+  return ports.map(({ guestPort, problem, ...address }) => problem ?? `${writeAddress(address)} → ${guestPort}`).join(', ') || '—'
 }
 
 /** What a list says of a workload that is off. */

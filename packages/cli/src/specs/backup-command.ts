@@ -39,7 +39,9 @@ export function addBackupCommand(program: Command): void {
   const backup = program
     .command('backup')
     .summary('back up the whole cluster, and restore it')
-    .description('Backs up and restores the store, the shared state, the specs, the audit log, the authority and each durable workload.')
+    .description(
+      'Backs up and restores the store, the shared state, the specs, the audit log, the authority, each durable workload and each machine.',
+    )
   const reading = (name: string): Command =>
     addControlFlags(backup.command(name))
       .option('--from <place>', `${PLACE} (default: where the backups go)`, parsePlace)
@@ -148,8 +150,13 @@ function printList(answer: unknown, output: Output, { from }: BackupFlags): void
   for (const one of backups) output.record(one)
 }
 
-const contentOf = ({ bytes, workloads: { length } }: BackupReport): string =>
-  `${formatBytes(bytes)} with ${length} durable workload${length === 1 ? '' : 's'}`
+function contentOf({ bytes, machines = [], workloads }: BackupReport): string {
+  const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+  const more = machines.length > 0 ? ` and ${counted(machines.length, 'machine')}` : ''
+  // A machine may be a durable workload too.
+  const noun = machines.length > 0 ? 'durable program' : 'durable workload'
+  return `${formatBytes(bytes)} with ${counted(workloads.length - machines.length, noun)}${more}`
+}
 
 export function parsePlace(text: string): string {
   const [, repository] = /^restic:(.*)$/s.exec(text) ?? []

@@ -14,6 +14,7 @@ import { RecordSchema } from '../store/audit-log.js'
 import { createdAt, lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
+import { MACHINE } from './machines.js'
 import { hasPart, type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
@@ -27,6 +28,8 @@ export interface BackupReport {
   readonly time: string
   readonly place: string
   readonly workloads: readonly string[]
+  /** Those of the workloads that are virtual machines. */
+  readonly machines?: readonly string[] | undefined
   /** The length of its content, and what it has added to its place. */
   readonly bytes: number
   readonly storedBytes: number
@@ -57,6 +60,7 @@ const Names = v.array(v.string())
 const Found = { id: v.string(), time: v.string(), place: v.string() }
 const Content = v.object({
   workloads: Names,
+  machines: v.optional(Names),
   bytes: v.number(),
   storedBytes: v.number(),
   isDelta: v.boolean(),
@@ -135,8 +139,8 @@ export class Backups {
           return this.#attempt('drill', from, args, callerOf(call), async (place, options, found) => {
             found.tenant = tenantOf((await place.list()).at(-1)?.id ?? '') ?? args.tenant
             await using backup = await place.open(args.at, askerOf(this.#parts))
-            await drill(backup, args.passphraseFile, options)
-            return reportOf(backup.manifest, place)
+            const note = await drill(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
+            return { ...reportOf(backup.manifest, place), ...withoutUndefined({ note }) }
           })
         },
       }),
@@ -169,13 +173,14 @@ export class Backups {
             found.subject = as
             // An empty cluster wants the backup of another.
             await using backup = await place.open(args.at, workload === undefined ? undefined : askerOf(this.#parts))
-            const workloads = await (workload === undefined || as === undefined
+            const { workloads, notes: ofMachines } = await (workload === undefined || as === undefined
               ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
               : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
             const flags = Object.entries((workload === undefined && backup.manifest.flags) || {}).map((flag) => flag.join('='))
             const { missingCount = 0 } = workload === undefined ? await this.#parts.node.backups.secretKeys(options.signal) : {}
             const why = hasPart(backup.manifest, 'secret-keys') ? 'no passphrase was given' : 'the backup lacks their key'
             const notes = [
+              ...ofMachines,
               ...(flags.length > 0 ? [`the fleet has the flags of the backup: ${flags.join(', ')}`] : []),
               ...(missingCount > 0
                 ? [`the stored secrets cannot be opened, since ${why}: restored classes keep theirs, but set them again`]
@@ -318,6 +323,7 @@ function reportOf(manifest: Manifest, place: Place): BackupReport {
     time: timeOf(id),
     place: place.name,
     workloads: workloadsIn(manifest).map(({ workload }) => workload),
+    machines: workloadsIn(manifest).flatMap(({ kind, workload }) => (kind === MACHINE ? [workload] : [])),
     bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
     storedBytes: parts.reduce((sum, part) => sum + part.storedBytes, 0),
     isDelta: parts.some(({ base }) => base !== undefined),

@@ -47,23 +47,42 @@ export async function readManifest(root: string, id: string): Promise<Manifest> 
   }
 }
 
-/** Verifies a part, and gives a file with its content: its own, or for a delta a new one in `scratch`. @throws `ERR_CONTROL_BACKUP_DAMAGED` */
-export async function unpack(root: string, id: string, part: Part, scratch: string, signal: AbortSignal): Promise<string> {
+/**
+ * Verifies a part, and gives a file with its content: its own, or for a delta a new one in `scratch`. For the changes of a machine it
+ * gives two: the whole archive, and the changes.
+ *
+ * @throws `ERR_CONTROL_BACKUP_DAMAGED`
+ */
+export async function unpack(root: string, id: string, part: Part, scratch: string, signal: AbortSignal): Promise<readonly string[]> {
   const file = fileOf(part.name)
   const path = join(part.base === undefined ? join(root, id) : scratch, file)
   try {
-    const tally = new Tally(signal)
-    if (part.base === undefined) await drain(tally.count(lendPieces(path)))
+    if (part.base !== undefined && part.baseDigest !== undefined) {
+      const [whole, changes] = [join(root, part.base, file), join(root, id, `${file}.delta`)]
+      await verify(lendPieces(whole), part.baseDigest, signal)
+      await verify(lendPieces(changes), part.digest, signal)
+      return [whole, changes]
+    }
+    if (part.base === undefined) await verify(lendPieces(path), part.digest, signal)
     else {
       await using base = await fileBase(join(root, part.base, file))
-      await drain(written(path, tally.count(createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal }))))
+      await verify(
+        written(path, createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal })),
+        part.digest,
+        signal,
+      )
     }
-    if (tally.digest() !== part.digest) throw new Error('it does not have the digest that the manifest names')
-    return path
+    return [path]
   } catch (error) {
     if (signal.aborted || isSystemError(error, 'ENOSPC', 'EDQUOT', 'EACCES')) throw error
     throw damaged(id, `${part.name}: ${messageOf(error)}`)
   }
+}
+
+async function verify(pieces: Bytes, digest: string, signal: AbortSignal): Promise<void> {
+  const tally = new Tally(signal)
+  await drain(tally.count(pieces))
+  if (tally.digest() !== digest) throw new Error('it does not have the digest that the manifest names')
 }
 
 /** Says which file of a backup or of its bases is missing or has the wrong length. Only `unpack` verifies what is in them. */
@@ -141,10 +160,22 @@ export class Draft implements AsyncDisposable {
     return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
   }
 
+  /** The whole part on which that of this name would build. */
+  async baseOf(name: string): Promise<Part | undefined> {
+    const base = this.#bases.get(name)
+    const manifest = base === undefined ? undefined : await readManifest(this.#root, base).catch(() => undefined)
+    return manifest?.parts.find((part) => part.name === name)
+  }
+
   /** Replaces a part by its delta, unless it is small and that saves little, and puts it on stable storage. */
   async pack(part: Part): Promise<Part> {
     const [file, base, signal] = [fileOf(part.name), this.#bases.get(part.name), this.#signal]
     const [whole, delta] = [join(this.#path, file), join(this.#path, `${file}.delta`)]
+    if (part.baseDigest !== undefined) {
+      await rename(whole, delta)
+      await sync(delta)
+      return { ...part, base }
+    }
     await using former = base === undefined ? undefined : await fileBase(join(this.#root, base, file)).catch(() => undefined)
     const tally = new Tally(signal)
     if (former !== undefined) {

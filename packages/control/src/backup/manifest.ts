@@ -22,6 +22,13 @@ export interface Part {
   readonly storedBytes: number
   /** The backup that has the whole file against which this one is a delta. */
   readonly base?: string | undefined
+  /** `qemu` for a machine, whose content is an archive. */
+  readonly kind?: string | undefined
+  /** For a machine: whether it was off, and the name by which a later backup asks for its changes. */
+  readonly isOff?: boolean | undefined
+  readonly state?: string | undefined
+  /** Set if the file is an archive of changes: the digest of the whole archive of `base`. `digest` is then that of the changes. */
+  readonly baseDigest?: string | undefined
   /** For a workload: the digests of its module and its memory, the options with which it runs, and where it may be. */
   readonly program?: string | undefined
   readonly memoryDigest?: string | undefined
@@ -64,6 +71,10 @@ const PartSchema = v.object({
   digest: v.string(),
   storedBytes: v.number(),
   base: v.optional(Id),
+  kind: Maybe,
+  isOff: v.optional(v.boolean()),
+  state: Maybe,
+  baseDigest: Maybe,
   program: Maybe,
   memoryDigest: Maybe,
   // `run` checks them.

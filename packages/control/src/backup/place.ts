@@ -34,6 +34,8 @@ export interface OpenBackup extends AsyncDisposable {
   readonly scratch: string
   /** Verifies a part, and gives the path of its content. */
   file(name: string): Promise<string>
+  /** The same for a machine, whose changes come with the whole archive before them. */
+  files(name: string): Promise<readonly string[]>
 }
 
 interface PlaceOptions {
@@ -115,14 +117,16 @@ export class Place {
         await this.#restic(['restore', (await this.#snapshots()).findLast((one) => one.id === id)?.snapshot ?? id, '--target', root])
       const manifest = await readManifest(root, id)
       const parts = new Map(manifest.parts.map((part) => [part.name, part]))
-      const files = new Map<string, Promise<string>>()
-      const file = (name: string): Promise<string> => {
+      const unpacked = new Map<string, Promise<readonly string[]>>()
+      const files = (name: string): Promise<readonly string[]> => {
         const part = parts.get(name)
-        const path = files.get(name) ?? (part ? unpack(root, id, part, scratch, signal) : Promise.reject(damaged(id, `it has no ${name}`)))
-        files.set(name, path)
-        return path
+        const paths =
+          unpacked.get(name) ?? (part ? unpack(root, id, part, scratch, signal) : Promise.reject(damaged(id, `it has no ${name}`)))
+        unpacked.set(name, paths)
+        return paths
       }
-      return { manifest, scratch, file, [Symbol.asyncDispose]: dispose }
+      const file = async (name: string): Promise<string> => (await files(name)).at(-1) ?? ''
+      return { manifest, scratch, file, files, [Symbol.asyncDispose]: dispose }
     } catch (error) {
       await dispose()
       throw error

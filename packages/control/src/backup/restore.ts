@@ -8,7 +8,8 @@ import { AuditLog } from '../store/audit-log.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
-import { damaged, lendPieces, readPieces } from './directory.js'
+import { type Bytes, damaged, lendPieces, readPieces } from './directory.js'
+import { archivesOf, drillMachine, MACHINE, requireHome, restoreMachine } from './machines.js'
 import { hasPart, type Part, workloadsIn } from './manifest.js'
 import { descendFrom } from './origin.js'
 import type { OpenBackup, Progress } from './place.js'
@@ -21,6 +22,13 @@ interface Ready extends Pick<CheckpointReport, 'options'> {
   readonly lengthBytes: number
   /** The nodes that are tried, in this order. */
   readonly nodes: readonly string[]
+  readonly machine?: { readonly part: Part; readonly archives: readonly Bytes[] }
+}
+
+/** What has been restored, and what its user has to know. */
+interface Restored {
+  readonly workloads: readonly string[]
+  readonly notes: readonly string[]
 }
 
 /** What is true only of the old cluster: how far its workloads had come, who led it, what its loop had noted, and what it had rented. */
@@ -31,14 +39,12 @@ const NODE_SPECS = `${SPECS}node/`
 /**
  * Restores a backup into an empty cluster. Each workload begins with a new grant. The store comes last, since the loop would start the
  * workloads of its specs empty; that also deletes the key which says that a restore is under way.
- *
- * @returns the names of the workloads
  */
 export async function restoreCluster(
   parts: Parts,
   backup: OpenBackup,
   { onPart, passphraseFile, signal }: Progress & { readonly passphraseFile?: string | undefined },
-): Promise<readonly string[]> {
+): Promise<Restored> {
   const { node, store } = parts
   const { flags = {}, id } = backup.manifest
   const { restoringKey } = node.backups
@@ -64,6 +70,7 @@ export async function restoreCluster(
 
   await requireEmpty(parts, kv, id, signal)
   await kv.put(restoringKey, id, { signal })
+  const notes: string[] = []
   try {
     // The specs come last, so until then their rules bind from another place.
     for await (const { key, value } of lastingEntries(prepared, signal))
@@ -77,7 +84,7 @@ export async function restoreCluster(
       onPart(workload.id)
       const former = await node.ownership.current(workload.id)
       // An earlier attempt has started it if its grant is active. Its clients may have had answers since.
-      if (former === undefined || former.ended !== undefined || !former.active) await start(parts, workload, signal)
+      if (former === undefined || former.ended !== undefined || !former.active) notes.push(...(await start(parts, workload, signal, true)))
     }
     onPart('the store')
     await kv.restore(prepared.backup({ signal }), { signal })
@@ -88,15 +95,15 @@ export async function restoreCluster(
     throw backupError(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it goes on`)
   }
   await store.sync(signal)
-  return ready.map((workload) => workload.id)
+  return { workloads: ready.map((workload) => workload.id), notes }
 }
 
-/** Restores one workload, with its shards, beside all that runs. @returns their new names */
+/** Restores one workload, with its shards, beside all that runs. */
 export async function restoreWorkload(
   parts: Parts,
   backup: OpenBackup,
   { as, onPart, signal, workload }: Progress & { readonly workload: string; readonly as: string },
-): Promise<readonly string[]> {
+): Promise<Restored> {
   const { contents, node, store } = parts
   const all = workloadsIn(backup.manifest)
   const shards = all.filter((part) => part.workload === workload || part.workload.replace(/~\d+$/, '') === workload)
@@ -109,7 +116,8 @@ export async function restoreWorkload(
   for (const part of shards) {
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
-    if (contents.declared.has(id) || (grant !== undefined && grant.ended === undefined))
+    // A declared machine that has lost its disks gets them back under its own name.
+    if ((contents.declared.has(id) && part.kind !== MACHINE) || (grant !== undefined && grant.ended === undefined))
       throw backupError(`the name ${id} is taken: choose another with --as`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     const spec = { kind: 'workload', name: id, jurisdictions: part.jurisdictions }
@@ -118,12 +126,13 @@ export async function restoreWorkload(
   // No spec names the copy, and its data is bound as that of the original was.
   for (const step of bindings) await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
   await store.sync(signal)
+  const notes: string[] = []
   // The first shard comes last, since clients find the program by it.
   for (const shard of ready.toSorted((one, other) => other.id.length - one.id.length)) {
     onPart(shard.id)
-    await start(parts, shard, signal)
+    notes.push(...(await start(parts, shard, signal, false)))
   }
-  return ready.map(({ id }) => id)
+  return { workloads: ready.map(({ id }) => id), notes }
 }
 
 /** A cluster that has begun to restore this very backup counts as empty. */
@@ -139,19 +148,26 @@ async function requireEmpty({ node, store }: Parts, kv: Kv, id: string, signal: 
     backupError(`this cluster is not empty: it has ${what}. Restore on new machines, or restore one workload`)
   const running = (await node.ownership.grants()).find(({ ended }) => ended === undefined)
   if (running !== undefined) throw notEmpty(`the workload ${running.workload}`)
+  const [machine] = node.backups.machines.list()
+  if (machine !== undefined) throw notEmpty(`the disks of the machine ${machine.id}`)
   for await (const { key } of lastingEntries(kv, signal))
     if (!key.startsWith('dwcp/') || key.startsWith(`${LIVE}specs/workload/`)) throw notEmpty(`the key ${key}`)
   if ((await node.backups.dumpState(signal)).bytes.length > 0) throw notEmpty('shared state')
 }
 
 /** @param specs - The store that says where the nodes stand. */
-async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: string, specs: Kv): Promise<Ready> {
+async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string, specs: Kv): Promise<Ready> {
+  const { node } = parts
   const file = await backup.file(part.name)
   const { jurisdictions, options = {} } = part
   const labels = Object.entries(options.nodeLabels ?? {})
   const { incoming, learners } = node.group.status().members
   const stored = (await specs.range({ prefix: NODE_SPECS })).entries.map(({ value }) => parseJson(value))
   const rules = new Rules(stored.map((one) => isRecord(one) && one['spec']))
+  if (part.kind === MACHINE) {
+    requireHome(parts, id, part, rules.node(node.id)?.jurisdiction)
+    return { id, file, lengthBytes: part.bytes, options, nodes: [], machine: { part, archives: await archivesOf(backup, part) } }
+  }
   const fit: string[] = []
   for (const member of node.fleet.nodes().toSorted((one, other) => (other.free?.memoryBytes ?? 0) - (one.free?.memoryBytes ?? 0))) {
     if (member.state !== 'alive' || ![...incoming, ...learners].includes(member.id)) continue
@@ -167,19 +183,35 @@ async function prepare({ node }: Parts, backup: OpenBackup, part: Part, id: stri
   return { id, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
 }
 
-async function start({ node }: Parts, { file, id, lengthBytes, nodes, options }: Ready, signal: AbortSignal): Promise<void> {
+/** @param goesOn - Whether a machine of that name comes from an earlier attempt. @returns what the user has to know */
+async function start(parts: Parts, ready: Ready, signal: AbortSignal, goesOn: boolean): Promise<readonly string[]> {
+  const { node } = parts
+  const { file, id, lengthBytes, machine, nodes, options } = ready
+  if (machine !== undefined)
+    return restoreMachine(parts, { ...machine, id, isThere: goesOn && node.backups.machines.list().some((one) => one.id === id) }, signal)
   const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, stream: () => lendPieces(file) } }
   for (const on of nodes) {
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
       if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
     })
     if (started?.isNew === false) throw backupError(`another workload has taken the name ${id}`)
-    if (started !== undefined) return
+    if (started !== undefined) break
   }
+  return []
 }
 
-/** Restores all of a backup into a node of its own, runs nothing, and compares the digests. @throws `ERR_CONTROL_BACKUP_DAMAGED` */
-export async function drill(backup: OpenBackup, passphraseFile: string | undefined, { onPart, signal }: Progress): Promise<void> {
+/**
+ * Restores all of a backup into a node of its own, runs nothing, and compares the digests.
+ *
+ * @returns a note, if it could not do all of that
+ * @throws `ERR_CONTROL_BACKUP_DAMAGED`
+ */
+export async function drill(
+  control: Parts,
+  backup: OpenBackup,
+  { onPart, passphraseFile, signal }: Progress & { readonly passphraseFile?: string | undefined },
+): Promise<string | undefined> {
+  let note: string | undefined
   const { id, parts } = backup.manifest
   await using lone = await startLoneNode(backup.scratch)
   onPart('the store and the shared state')
@@ -189,6 +221,11 @@ export async function drill(backup: OpenBackup, passphraseFile: string | undefin
     throw damaged(id, `the audit log: ${problems[0] ?? 'it ends at another record'}`)
   for (const part of workloadsIn(backup.manifest)) {
     onPart(part.workload)
+    if (part.kind === MACHINE) {
+      if (!(await drillMachine(control, backup, part, signal)))
+        note = `the machines were verified but not restored, since ${control.node.id} has no QEMU`
+      continue
+    }
     const { memoryDigest, program } = await lone.node.backups
       .rehearse(lendPieces(await backup.file(part.name)))
       .catch((error: unknown) => Promise.reject(damaged(id, `${part.name}: ${messageOf(error)}`)))
@@ -196,10 +233,11 @@ export async function drill(backup: OpenBackup, passphraseFile: string | undefin
       throw damaged(id, `${part.name} has another program or memory than the manifest names`)
   }
   for (const { name } of parts) await backup.file(name)
-  if (passphraseFile === undefined) return
+  if (passphraseFile === undefined) return note
   const hasKeys = hasPart(backup.manifest, 'secret-keys')
   if (hasKeys) await openSecretKeys(await backup.file('secret-keys'), passphraseFile)
   if (!hasKeys || hasPart(backup.manifest, 'authority')) await openAuthority(await backup.file('authority'), passphraseFile)
+  return note
 }
 
 /** Restores the store into a node that is alone, and reads it back. */

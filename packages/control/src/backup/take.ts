@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
-import { isDwcpError } from '@dwcp/interface'
+import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
@@ -12,6 +12,7 @@ import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn } from './directory.js'
+import { MACHINE } from './machines.js'
 import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
 import { type Listed, originFor } from './origin.js'
 import { listedIn, newScratch, type Place, type Progress } from './place.js'
@@ -236,7 +237,7 @@ class Taking {
     return await this.#addStore(copy, (await copy.status()).revision)
   }
 
-  /** Copies each durable workload that it has not seen yet. */
+  /** Copies each durable workload and each machine that it has not seen yet. */
   async workloads(): Promise<void> {
     const { node, store } = this.#control
     const { signal, tenant } = this.#options
@@ -245,26 +246,36 @@ class Taking {
       ({ ended, workload }) =>
         ended === undefined && !this.#seen.has(workload) && (tenant === undefined || workload.startsWith(`${tenant}/`)),
     )
-    const kinds = new Map(node.fleet.workloads().map(({ id, kind }) => [id, kind]))
     const { incoming, learners, outgoing } = node.group.status().members
     for (const { id, node: owner } of tenant === undefined ? node.fleet.workloads() : []) {
       const outside = `the workload ${id}, whose node ${owner} is not in the group`
       if (![...incoming, ...outgoing, ...learners].includes(owner) && !this.leftOut.includes(outside)) this.leftOut.push(outside)
     }
     const missing = new Map<string, unknown>()
+    const machines = new Set(node.fleet.workloads().flatMap(({ id, kind }) => (kind === MACHINE ? [id] : [])))
+    for (const { id, node: home } of node.backups.machines.list()) {
+      machines.add(id)
+      if (this.#seen.has(id) || fresh.some(({ workload }) => workload === id) || !(tenant === undefined || id.startsWith(`${tenant}/`)))
+        continue
+      this.#seen.add(id)
+      if ([...incoming, ...outgoing, ...learners].includes(home)) missing.set(id, undefined)
+      else this.leftOut.push(`the machine ${id}, whose node ${home} is not in the group`)
+    }
     for (const { keepers, workload } of fresh) {
       this.#seen.add(workload)
-      if (keepers !== undefined) missing.set(workload, undefined)
-      else if (kinds.get(workload) === 'qemu') this.leftOut.push(`the machine ${workload} and its disks`)
+      if (keepers !== undefined || machines.has(workload)) missing.set(workload, undefined)
       else this.leftOut.push(`the workload ${workload}, which is not durable`)
     }
     for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0; ) {
       for (const workload of missing.keys())
-        await this.#copy(workload).then(
+        await (machines.has(workload) ? this.#copyMachine(workload) : this.#copy(workload)).then(
           () => missing.delete(workload),
           (error: unknown) => (isSystemError(error, 'ENOSPC', 'EDQUOT') ? Promise.reject(error) : missing.set(workload, error)),
         )
       signal.throwIfAborted()
+      // The move of a machine takes as long as its disks need.
+      if (node.fleet.workloads().some(({ id, migration }) => migration && machines.has(id) && missing.has(id)))
+        endMs = Number.POSITIVE_INFINITY
       endMs = Math.min(endMs, store.clock.nowMs() + PATIENCE_MS)
       if (missing.size > 0 && store.clock.nowMs() >= endMs)
         throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
@@ -290,6 +301,30 @@ class Taking {
     )
     if (isThere && part !== undefined) this.parts.push(part)
     else this.leftOut.push(`the workload ${workload}, which has ended`)
+  }
+
+  async #copyMachine(workload: string): Promise<void> {
+    const { contents, node, store } = this.#control
+    const { onPart, signal } = this.#options
+    const [name, { machines }] = [workloadPart(workload), node.backups]
+    onPart(workload)
+    const grant = await store.use(signal, () => node.ownership.current(workload))
+    const home = grant !== undefined && grant.ended === undefined ? grant.owner : machines.list().find(({ id }) => id === workload)?.node
+    if (home === undefined) return void this.leftOut.push(`the machine ${workload}, which has ended and has no disks`)
+    const base = await this.#draft.baseOf(name)
+    let taken: (Part & Pick<ArchiveReport, 'leftOut' | 'since'>) | undefined
+    await machines.copy(workload, { node: home, since: base?.state, signal }, async (bytes) => {
+      let report: ArchiveReport = { isOff: false, leftOut: [] }
+      const written = await this.#draft.add(name, bytes, async (passing) => void (report = await machines.inspect(passing)))
+      taken = { ...written, ...report }
+    })
+    if (taken === undefined) return void this.leftOut.push(`the machine ${workload} and its disks, since ${home} has an older version`)
+    const { leftOut, since, ...part } = taken
+    if (since !== undefined && since !== base?.state) throw new Error(`${home} has sent the changes since another backup`)
+    const changes = since !== undefined && base !== undefined && { baseDigest: base.digest, bytes: base.bytes + part.bytes }
+    this.parts.push({ ...part, ...changes, kind: MACHINE, jurisdictions: contents.rules.jurisdictionsOf(workload) })
+    const others = machines.list().filter(({ id, node: holder }) => id === workload && holder !== home && part.isOff)
+    this.leftOut.push(...leftOut, ...others.map(({ node: holder }) => `the other disks of the name ${workload}, which ${holder} has`))
   }
 
   async #addStore(kv: Kv, revision: number): Promise<Pick<Manifest, 'storeDigest' | 'auditHead'>> {

@@ -1,4 +1,4 @@
-import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { NodeResources, NodeRules } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
@@ -173,8 +173,9 @@ export function nodeRules(parts: Parts): NodeRules {
     machineOf(workload) {
       const declared = contents.declared.get(workload)
       if (declared?.spec.machine === undefined || declared.isDeleted) return undefined
-      const { machine, nodeLabels = {}, domain = 'trusted' } = declared.spec
-      return { machine, nodeLabels, domain, demand: declared.demand }
+      const { machine, nodeLabels = {}, domain = 'trusted', durable, replicas, whenFewer } = declared.spec
+      const kept = withoutUndefined({ durable: durable && withoutUndefined({ replicas, whenFewer }) })
+      return { machine, nodeLabels, domain, demand: declared.demand, ...kept }
     },
     async *envOf(workload, signal) {
       // The loop may have started the workload for a spec that this member has not heard of yet.

@@ -64,7 +64,7 @@ export async function writeSpecs(
   for (const { kind } of checked) requireRole(kind, call)
   const foreign = checked.find(({ name }) => !isOwnName(tenant, name))
   if (foreign !== undefined) throw refusal([`${foreign.name}: the names of the tenant ${tenant} begin with "${tenant}/"`])
-  requireEnvSupport(parts, checked)
+  requireSupport(parts, checked)
   const specs = await withDigests(parts, checked, dryRun, call)
   const written = new Set<string>()
   let report: ApplyReport | undefined
@@ -266,15 +266,21 @@ function changesOf(
   return changes
 }
 
-/** An older member cannot read such a spec. As the leader it would leave the workload alone, and as its node give it no `env`. */
-function requireEnvSupport({ node }: Parts, specs: readonly Spec[]): void {
-  const named = specs.find((spec) => spec.kind === 'workload' && spec.env !== undefined)
-  if (named === undefined) return
+/** An older member cannot read such a spec. As the leader it would leave the workload alone, and as its node it would not do what it says. */
+function requireSupport(parts: Parts, specs: readonly Spec[]): void {
+  for (const spec of specs) {
+    if (spec.kind !== 'workload') continue
+    if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
+    if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
+  }
+}
+
+function requireFeature({ node }: Parts, feature: 'env' | 'durable-machines', what: string): void {
   const { incoming, learners } = node.group.status().members
   const isOlder = ({ id, state, kinds }: FleetMember): boolean =>
-    state === 'alive' && kinds !== undefined && [...incoming, ...learners].includes(id) && !node.fleet.supports(id, 'env')
+    state === 'alive' && kinds !== undefined && [...incoming, ...learners].includes(id) && !node.fleet.supports(id, feature)
   const older = node.fleet.nodes().find(isOlder)
-  if (older !== undefined) throw refusal([`${named.name}: "env" needs a newer version on all members: upgrade ${older.id} first`])
+  if (older !== undefined) throw refusal([`${what} needs a newer version on all members: upgrade ${older.id} first`])
 }
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {

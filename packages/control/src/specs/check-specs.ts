@@ -330,18 +330,19 @@ function contradictions(spec: Spec): readonly Mistake[] {
   const { program, machine, durable = machine === undefined } = spec
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
-  if (machine !== undefined && durable) return mistakeAt('durable', 'a machine cannot be durable')
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
+  const onlyFor = (key: string): string => {
+    if (['count', 'shards', 'env'].includes(key)) return 'programs'
+    return machine !== undefined && ['replicas', 'whenFewer'].includes(key) ? 'durable machines' : 'durable programs'
+  }
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
-    ...(machine === undefined ? [] : ['count', 'shards', 'env']),
+    ...(machine === undefined ? [] : ['count', 'shards', 'env', 'peers', 'upgradePause']),
   ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)
-    .flatMap(([key]) =>
-      mistakeAt(key, `"${key}" is only for ${['count', 'shards', 'env'].includes(key) ? 'programs' : 'durable programs'}`),
-    )
+    .flatMap(([key]) => mistakeAt(key, `"${key}" is only for ${onlyFor(key)}`))
 }
 
 /** Whether each certificate of a card is that of an authority of the cluster which the card names. */

@@ -18,7 +18,7 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly count?: number | undefined
   /** Spreads the objects of a class over this many workloads, named `<name>`, `<name>~1` and so on. */
   readonly shards?: number | undefined
-  /** @defaultValue true for a program. A machine is never durable. */
+  /** @defaultValue true for a program, and false for a machine */
   readonly durable?: boolean | undefined
   /** How many other members keep a copy. @defaultValue 1 in a group of three voters or more, otherwise 0 */
   readonly replicas?: number | undefined

@@ -1,14 +1,13 @@
-import { sleep } from '@dwcp/base'
-import { DwcpError, type Grant } from '@dwcp/interface'
+import { sleep, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type Grant, type Workload, type WorkloadTarget } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
-import type { DurableTarget, DurableWorkload } from '@dwcp/migration/durable'
 import type { DurableParts } from './durable-parts.js'
 
-interface ArrivalParts extends DurableParts {
-  readonly target: DurableTarget
+interface ArrivalParts<Arrived extends Workload> extends DurableParts {
+  readonly target: Omit<WorkloadTarget, 'start'> & { start(grant: Grant): Promise<Arrived> }
   /** Whether this node, as a keeper, has waited long enough for the source. */
   readonly isOwnerOverdue: () => boolean
-  readonly run: (workload: DurableWorkload, grant: Grant) => Promise<void>
+  readonly run: (workload: Arrived, grant: Grant) => Promise<void>
   /** Called when the workload runs, or when this migration no longer touches its files. */
   readonly onOver: () => void
 }
@@ -19,7 +18,7 @@ const CHECK_MS = 100
  * Receives a durable workload from the owner of `source`. Meanwhile this node can neither take the workload over nor keep it for another
  * owner, so the migration is abandoned as soon as one of these may be needed.
  */
-export function durableArrival(parts: ArrivalParts, source: Grant): DurableArrivalTarget {
+export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arrived>, source: Grant): DurableArrivalTarget {
   const { clock, group, isOwnerOverdue, onOver, run, self, target } = parts
   const { workload: id, owner: from } = source
   const [over, abandoned] = [new AbortController(), new AbortController()]
@@ -41,6 +40,10 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
 
   return {
     abandoned: abandoned.signal,
+    get former() {
+      return target.former
+    },
+    ...withoutUndefined({ borrowsPages: target.borrowsPages, extensions: target.extensions }),
     async prepare(manifest) {
       try {
         requireSource()
@@ -51,8 +54,8 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       }
     },
     import: (chunks) => target.import(chunks),
-    memory: async (region, lengthBytes) => target.memory?.(region, lengthBytes),
-    sync: () => target.sync(),
+    ...(target.memory && { memory: target.memory.bind(target) }),
+    sync: async () => target.sync?.(),
     async start(grant) {
       const workload = await target.start(grant)
       await run(workload, grant)

@@ -3,6 +3,7 @@ import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, Ownersh
 import type { Journal, WasmDriverOptions } from '@dwcp/migration'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
+import type { Kinds } from '../kinds/kinds.js'
 import type { Rulebook } from '../rulebook.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { GroupNames } from './stored-cluster.js'
@@ -19,6 +20,7 @@ export interface DurableParts {
     | undefined
   readonly groupNames: GroupNames | undefined
   readonly transport: MessageTransport
+  readonly kinds: Kinds
   readonly table: WorkloadTable
   readonly room: Room
   readonly rules: Rulebook
@@ -26,6 +28,7 @@ export interface DurableParts {
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   readonly peers: {
     supports(node: NodeId, feature: Feature): boolean
+    isUntrusted(node: NodeId): boolean
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void
   }

@@ -2,16 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { openWal } from '@dwcp/acp'
 import { Deferred, disposable, KeyedSerialQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
-import {
-  DwcpError,
-  encodeEnding,
-  type Grant,
-  isDwcpError,
-  SPOT_LABEL,
-  type UpgradeReport,
-  type WorkloadId,
-  type WorkloadImage,
-} from '@dwcp/interface'
+import { DwcpError, encodeEnding, type Grant, isDwcpError, type UpgradeReport, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
   type CheckpointSummary,
@@ -24,7 +15,6 @@ import {
   type StoredWorkload,
 } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
-import { membersOf } from '../membership/group-members.js'
 import { logUpgrade } from '../programs/upgrade-reports.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { ForeignArrival } from '../workloads/handed-over.js'
@@ -32,6 +22,9 @@ import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
 import { type FormerState, FormerStates } from './former-states.js'
 import { Holds } from './holds.js'
+import { keeperOptions } from './keeper-options.js'
+import { keepingOf } from './keeping.js'
+import { KeptWorkloads } from './kept-workloads.js'
 import { LoadedWorkloads } from './loaded-workloads.js'
 import { RollBack } from './roll-back.js'
 import { needsIn, settingsFor } from './settings.js'
@@ -54,6 +47,7 @@ export async function openDurable(parts: DurableParts): Promise<DurableWorkloads
   try {
     await storeCluster(dataDirectory, parts.groupNames)
     const workloads = new DurableWorkloads(parts, store)
+    await workloads.kept.open()
     await workloads.repairRollBack()
     await workloads.formerStates.open()
     return workloads
@@ -69,6 +63,7 @@ export async function openDurable(parts: DurableParts): Promise<DurableWorkloads
  */
 export class DurableWorkloads implements AsyncDisposable {
   readonly loaded: LoadedWorkloads
+  readonly kept: KeptWorkloads
   readonly holds: Holds
   readonly formerStates: FormerStates
   /** Present in a group, once that has answered. */
@@ -90,7 +85,14 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#rollBack = parts.group ? undefined : new RollBack(parts)
     this.#marks = new WorkloadMarks(parts)
     this.holds = new Holds(parts, this.#closing.signal)
-    this.loaded = new LoadedWorkloads(parts, store, (id) => this.holds.has(id))
+    this.loaded = new LoadedWorkloads(
+      parts,
+      store,
+      (id) => this.holds.has(id),
+      (id) => this.kept.replica(id),
+    )
+    const shared = { programs: store, failures: this.loaded.failures, closing: this.#closing.signal, inTurn: this.#inTurn.bind(this) }
+    this.kept = new KeptWorkloads(parts, { ...shared, keepers: () => this.keepers })
     const loaded = (id: WorkloadId): DurableWorkload | undefined => this.loaded.get(id)
     this.formerStates = new FormerStates({ ...parts, loaded, settled: (id) => (this.#busy.has(id) ? undefined : loaded(id)) })
   }
@@ -116,7 +118,7 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   stored(id: WorkloadId): StoredWorkload | undefined {
-    return this.#store.list().find((each) => each.id === id)
+    return this.kept.store.list().find((each) => each.id === id)
   }
 
   /** The digest of a workload's module, if this node has a readable copy. */
@@ -170,7 +172,7 @@ export class DurableWorkloads implements AsyncDisposable {
       throw new DwcpError('ERR_CORE_HANDED_OVER', `${id} is handed over between clusters; dwcp delete ${id} frees its name here`)
     await this.#inTurn(id, async () => {
       // The copy of an ended workload must not be taken for the state of this one.
-      if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.#store.remove(id)
+      if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.kept.store.remove(id)
       let workload: DurableWorkload | undefined
       try {
         const created = await ownership.create(id, { durable: true })
@@ -195,6 +197,11 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.keepers?.copied(id)
   }
 
+  /** Starts a machine that is durable. */
+  beginKept(...start: Parameters<KeptWorkloads['begin']>): Promise<void> {
+    return this.#started.then(() => this.kept.begin(...start))
+  }
+
   /** Restores a checkpoint without an owner and without running it. The turn keeps the keepers from deleting its files meanwhile. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
     const id = randomUUID()
@@ -212,7 +219,7 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   /** The target of an incoming migration. It has the workload's turn until it is started or discarded. */
-  async target(source: Grant): Promise<DurableArrivalTarget> {
+  async target(source: Grant, kind: string): Promise<DurableArrivalTarget> {
     const { workload: id } = source
     await this.#started
     const [turn, over] = [new Deferred(), new Deferred()]
@@ -225,6 +232,7 @@ export class DurableWorkloads implements AsyncDisposable {
       (error: unknown) => turn.reject(error),
     )
     await turn.promise
+    if (keepingOf(this.#parts.kinds.find(kind))) return this.kept.target(source, kind, () => over.resolve())
     const target = this.#store.target({ isKeeper: this.#parts.group?.ownership.known(id)?.keepers?.includes(this.#parts.self) === true })
     const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false
     return durableArrival(
@@ -235,6 +243,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Lets a workload go on after a trap or from an old copy, or tries again to read it from the disk. */
   async revive(id: WorkloadId): Promise<void> {
+    if (this.kept.has(id)) return this.keepers?.retry(id)
     if (isOldCopy(this.loaded.failures.get(id))) {
       await this.#inTurn(id, () => this.#marks.accept(id, this.#closing.signal))
       await this.keepers?.retry(id)
@@ -297,7 +306,7 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.loaded.release(id)
       await this.#untilKnown(() => ownership.end(grant, reason))
       this.loaded.failures.delete(id)
-      await this.#store.remove(id)
+      await this.kept.store.remove(id)
       await this.formerStates.forget(id)
       await this.#rollBack?.forget(id)
       await this.#marks.forget(id, this.#closing.signal)
@@ -313,33 +322,22 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.#marks.storeLast(loaded)
     await this.#queue.idle()
     await this.keepers?.close()
+    await this.kept[Symbol.asyncDispose]()
     await this.#store.close()
   }
 
-  async #startKeepers({ group, ownership, recovered }: NonNullable<DurableParts['group']>): Promise<void> {
-    const { candidates, clock, logger, onChange, rules, transport } = this.#parts
+  async #startKeepers(group: NonNullable<DurableParts['group']>): Promise<void> {
     const { signal } = this.#closing
-    await unlessAborted(signal, recovered)
-    await rules.refresh('', signal)
+    await unlessAborted(signal, group.recovered)
+    await this.#parts.rules.refresh('', signal)
     signal.throwIfAborted()
+    this.kept.follow()
     this.keepers = new Keepers({
-      transport,
-      ownership,
-      store: this.#store,
-      candidates,
-      keepsNoCopies: SPOT_LABEL in this.#parts.room.labels,
-      isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
-      members: () => membersOf(group),
-      isHere: (id) => signal.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
-      resume: (grant) => this.#inTurn(grant.workload, () => this.#recover(grant)),
-      onWaiting: (workload, reason) => {
-        if (reason === undefined) this.loaded.failures.delete(workload)
-        else this.loaded.failures.set(workload, waitsForCopy(workload, reason))
-        onChange(workload)
-      },
-      onChange,
-      clock,
-      logger,
+      ...keeperOptions(this.#parts, group, this.loaded.failures),
+      store: this.kept.store,
+      isHere: (id) => signal.aborted || this.#busy.has(id) || (this.loaded.get(id) ?? this.kept.replica(id)) !== undefined,
+      resume: (grant) =>
+        this.#inTurn(grant.workload, () => (this.kept.has(grant.workload) ? this.kept.resume(grant) : this.#recover(grant))),
     })
   }
 
@@ -434,10 +432,4 @@ export class DurableWorkloads implements AsyncDisposable {
         this.#parts.logger.error({ workload, error }, 'a durable workload could not be resumed or removed; its files stay')
     })
   }
-}
-
-function waitsForCopy(workload: WorkloadId, reason: string): DwcpError {
-  return new DwcpError('ERR_CORE_STORED_WORKLOAD', `${workload} does not go on after a restart, because ${reason}`, {
-    details: { workload },
-  })
 }

@@ -1,7 +1,8 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
+import type { DurableStats, DurableStore, DurableWorkload, Replica } from '@dwcp/migration/durable'
 import type { DurableStatus } from '../workloads/durable-types.js'
+import type { ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { DurableParts } from './durable-parts.js'
 import { needsIn } from './settings.js'
@@ -16,10 +17,17 @@ export class LoadedWorkloads {
   readonly #parts: DurableParts
   readonly #store: DurableStore
   readonly #isHeld: (id: WorkloadId) => boolean
+  readonly #replicaOf: (id: WorkloadId) => Replica | undefined
   readonly #workloads = new Map<WorkloadId, { readonly workload: DurableWorkload; readonly grant: Grant }>()
   readonly #watch: Disposable | undefined
 
-  constructor(parts: DurableParts, store: DurableStore, isHeld: (id: WorkloadId) => boolean) {
+  constructor(
+    parts: DurableParts,
+    store: DurableStore,
+    isHeld: (id: WorkloadId) => boolean,
+    replicaOf: (id: WorkloadId) => Replica | undefined,
+  ) {
+    this.#replicaOf = replicaOf
     this.#isHeld = isHeld
     this.#parts = parts
     this.#store = store
@@ -38,6 +46,8 @@ export class LoadedWorkloads {
   require(id: WorkloadId): DurableWorkload {
     const workload = this.get(id)
     if (workload !== undefined) return workload
+    if (this.#replicaOf(id) !== undefined)
+      throw new DwcpError('ERR_CORE_UNSUPPORTED', `this is for programs, and ${id} is a machine`, { details: { workload: id } })
     throw this.failures.get(id) ?? new DwcpError('ERR_WORKLOAD_STATE', `${id} is recovering; try again when it runs`, { retryable: true })
   }
 
@@ -78,8 +88,8 @@ export class LoadedWorkloads {
 
   /** Describes a durable workload that this node owns. */
   describe({ workload: id, keepers = [] }: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
-    const workload = this.get(id)
-    const stats = workload?.durableStats()
+    const workload = this.get(id) ?? this.#replicaOf(id)
+    const stats: Partial<DurableStats> | undefined = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
     const wanted = 1 + ((workload ?? this.#store.list().find((each) => each.id === id))?.settings?.replicas ?? 0)
     const condition = (): DurableStatus['condition'] => {
@@ -102,6 +112,14 @@ export class LoadedWorkloads {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,
       ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }),
     }
+  }
+
+  /** The workloads that this node owns and cannot load. The fleet lists only those that are loaded, so nothing else names them. */
+  problems(): readonly ReportedProblem[] {
+    const { table } = this.#parts
+    return [...this.failures]
+      .filter(([id]) => table.isDurable(id) && table.find(id) === undefined && !this.ending.has(id))
+      .map(([id, error]) => ({ kind: 'workload', workload: id, message: `${id} is down: ${messageOf(error)}` }))
   }
 
   /** Stops all workloads with a last checkpoint. If one cannot be written, the next start replays the log. */

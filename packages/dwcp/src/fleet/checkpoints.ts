@@ -1,16 +1,28 @@
 import { randomUUID } from 'node:crypto'
-import { LinkedAbort } from '@dwcp/base'
-import { type Clock, DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { LinkedAbort, onAbort } from '@dwcp/base'
+import {
+  type ArchiveOptions,
+  type ArchiveSink,
+  type Clock,
+  DwcpError,
+  type MessageTransport,
+  type NodeId,
+  type WorkloadId,
+} from '@dwcp/interface'
 import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
 type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
 
+/** Asks for the archive of a workload with disks in the place of a checkpoint. */
+type Archive = { readonly since?: string }
+
 interface CheckpointParts {
   readonly transport: MessageTransport
   readonly calls: FleetCalls
   readonly durable: { copy(workload: WorkloadId, sink: CheckpointSink, signal?: AbortSignal): Promise<boolean> }
+  readonly disks: { archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> }
   readonly clock: Clock
 }
 
@@ -37,14 +49,20 @@ export class Checkpoints implements Disposable {
   }
 
   /** @returns false if the program has finished, so that there is nothing to copy. */
-  async fetch(owner: NodeId, workload: WorkloadId, sink: CheckpointSink, signal: AbortSignal | undefined): Promise<boolean> {
-    const { calls, durable, transport } = this.#parts
-    if (owner === transport.self) return durable.copy(workload, sink, signal)
+  async fetch(
+    owner: NodeId,
+    workload: WorkloadId,
+    sink: CheckpointSink,
+    signal: AbortSignal | undefined,
+    archive?: Archive,
+  ): Promise<boolean> {
+    const { calls, transport } = this.#parts
+    if (owner === transport.self) return this.#copy(workload, sink, signal, archive)
     const ticket = randomUUID()
     let taking: Promise<void> | undefined
     this.#awaited.set(`${ticket} ${owner}`, (bytes) => (taking = sink(bytes)))
     try {
-      await calls.call(owner, { kind: 'checkpoint', workload, ticket }, signal)
+      await calls.call(owner, { kind: 'checkpoint', workload, ticket, ...(archive && { archive }) }, signal)
       return taking !== undefined
     } finally {
       this.#awaited.delete(`${ticket} ${owner}`)
@@ -53,16 +71,23 @@ export class Checkpoints implements Disposable {
     }
   }
 
-  async send(to: NodeId, workload: WorkloadId, ticket: string, signal: AbortSignal): Promise<void> {
-    const { clock, durable, transport } = this.#parts
+  async send(to: NodeId, workload: WorkloadId, ticket: string, signal: AbortSignal, archive?: Archive): Promise<void> {
+    const { clock, transport } = this.#parts
     using ending = new LinkedAbort(signal)
-    const sink: CheckpointSink = async (bytes) => {
+    const sink = async (bytes: AsyncIterable<Uint8Array>, interrupted?: AbortSignal): Promise<void> => {
+      using _listener = onAbort(interrupted, () => ending.abort(interrupted?.reason))
       // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
       const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
       const stream = withHead(Buffer.from(ticket), bytes)
       await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
     }
-    await durable.copy(workload, sink, ending.signal)
+    await this.#copy(workload, sink, ending.signal, archive)
+  }
+
+  async #copy(workload: WorkloadId, sink: CheckpointSink, signal: AbortSignal | undefined, archive: Archive | undefined): Promise<boolean> {
+    if (archive === undefined) return this.#parts.durable.copy(workload, sink, signal)
+    await this.#parts.disks.archive(workload, sink, { ...archive, signal: signal ?? new AbortController().signal })
+    return true
   }
 
   [Symbol.dispose](): void {

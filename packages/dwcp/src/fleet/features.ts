@@ -33,6 +33,14 @@ const FEATURES = [
   'env',
   // It keeps the lines that programs log, and gives them to other nodes.
   'logs',
+  // It keeps copies of durable machines, boots them, and takes them in a move.
+  'durable-machines',
+  // It sends the archives of machines for a backup.
+  'archives',
+  // It runs container images as machines, and takes such machines without a definition.
+  'machine-images',
+  // It takes machines whose definition has `ports`.
+  'machine-ports',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -78,7 +78,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
-    | { readonly kind: 'checkpoint'; readonly ticket: string }
+    | { readonly kind: 'checkpoint'; readonly ticket: string; readonly archive?: { readonly since?: string } }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether the node would carry out the effects that a class uses. */
@@ -192,6 +192,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
         }),
       ),
       kind: v.exactOptional(Name),
+      network: v.exactOptional(v.object({ run: Name, definition: v.string(), ports: v.array(Name) })),
       outlivesNode: v.exactOptional(v.boolean()),
       condition: v.exactOptional(v.object({ name: Name, problem: v.exactOptional(v.string()) })),
     }),

@@ -67,6 +67,8 @@ export interface FleetWorkload {
   readonly outlivesNode?: boolean
   /** Present while it stands still, as a machine does that is paused or has crashed. */
   readonly condition?: NonNullable<HostedWorkload['condition']>
+  /** Present for a machine whose definition has `ports`. */
+  readonly network?: NonNullable<HostedWorkload['network']>
 }
 
 /** A link that `from` has measured. Links that carry only gossip are not measured. */

@@ -85,6 +85,11 @@ export class FleetView implements Disposable {
     return all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch).sort(byId)
   }
 
+  /** What the other nodes that are not gone have published. During a migration, two may list the same workload. */
+  workloadsOfOthers(): readonly FleetWorkload[] {
+    return this.#published().filter(({ node }) => this.isMember(node))
+  }
+
   /** What the nodes that are listed as gone have published last. */
   workloadsOfGone(): readonly FleetWorkload[] {
     return this.#published().filter(({ node }) => this.#parts.membership.member(node)?.state === 'gone')
@@ -132,6 +137,11 @@ export class FleetView implements Disposable {
   /** The other members that are alive. */
   alive(): readonly NodeId[] {
     return this.#parts.membership.members().flatMap(({ id, state }) => (state === 'alive' ? [id] : []))
+  }
+
+  /** The other nodes that take part in gossip, also those that are still listed as gone. */
+  members(): readonly NodeId[] {
+    return this.#parts.membership.members().map(({ id }) => id)
   }
 
   isAlive(node: NodeId): boolean {

@@ -61,6 +61,11 @@ export class Rights {
     this.#check(peer, 'send')
   }
 
+  /** Whether a peer may send frames to guests, and for them. It is asked for each message, so a refusal is not reported. */
+  mayExchangeFrames(peer: Principal): boolean {
+    return (!this.#parts.hasTrustStore || peer.domain === 'trusted') && this.#whyNot(peer, 'view') === undefined
+  }
+
   #check(peer: Principal, right: Right): void {
     const why = this.#whyNot(peer, right)
     if (why === undefined) return

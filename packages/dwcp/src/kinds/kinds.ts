@@ -2,7 +2,7 @@ import { checkArray, checkObject, checkString } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../owned.js'
-import { MACHINE_KIND, openMachineDriver } from './machines.js'
+import { MACHINE_KIND, type MachineHooks, openMachineDriver } from './machines.js'
 import { createProgramDriver, PROGRAM_KIND } from './programs.js'
 
 /** The options that say which kinds of workloads a node runs. */
@@ -56,7 +56,7 @@ export class Kinds {
 
   /** @throws `ERR_CORE_UNSUPPORTED` unless workloads of that kind have the capability. */
   requireCapability(kind: string | undefined, capability: 'durable' | 'upgrade'): void {
-    if (this.find(kind)?.capabilities[capability]) return
+    if (this.find(kind)?.capabilities[capability] || (capability === 'durable' && kind === MACHINE_KIND)) return
     const what = capability === 'durable' ? 'be durable' : 'be upgraded'
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `workloads of the kind ${kind} cannot ${what}`, { details: { kind } })
   }
@@ -64,7 +64,7 @@ export class Kinds {
 
 export async function openKinds(
   options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
-  defaults: WasmDriverOptions,
+  { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
   own: Own,
 ): Promise<Kinds> {
   const { id, dataDirectory, drivers = [], machines } = options
@@ -73,7 +73,11 @@ export async function openKinds(
   checkArray('drivers', drivers)
   for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
   const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
-  return new Kinds(id, [programs, ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory)]), ...drivers])
+  return new Kinds(id, [
+    programs,
+    ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory, { secretsOf })]),
+    ...drivers,
+  ])
 }
 
 function checkDriver(name: string, driver: HostingDriver): void {

@@ -1,19 +1,26 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { HostingDriver } from '@dwcp/interface'
-import type { LibvirtRelay, LibvirtRelayOptions } from '@dwcp/migration/qemu'
+import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/migration/qemu'
 
 export const MACHINE_KIND = 'qemu'
+
+/** What a node adds to the driver of machines. */
+export type MachineHooks = Pick<QemuDriverOptions, 'secretsOf'>
+
+/** Whether these fields of a spec start the machine of a container image, for the first time or again. */
+export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>>): boolean =>
+  isImage === true || (typeof machine === 'string' && machine.startsWith('image:'))
 
 /** Carries the migrations of libvirt's domains. */
 export type Relay = LibvirtRelay
 
 /** Loads the driver of virtual machines, which other nodes never do. @throws RangeError */
-export async function openMachineDriver(definitions: string, dataDirectory: string): Promise<HostingDriver> {
+export async function openMachineDriver(definitions: string, dataDirectory: string, { secretsOf }: MachineHooks): Promise<HostingDriver> {
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
   const { createQemuDriver } = await import('@dwcp/migration/qemu')
-  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines') })
+  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines'), secretsOf })
 }
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {

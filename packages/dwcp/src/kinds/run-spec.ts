@@ -26,6 +26,22 @@ export interface MachineSpec {
   readonly useDisks?: 'blank' | 'force'
 }
 
+/** A container image, which runs as a virtual machine (docs/guides/images.md). The options of `run` give its `id` and its `env`. */
+export interface ImageSpec extends Pick<MachineSpec, 'useDisks'> {
+  /** The tar file of `docker save` or of an OCI layout. `openImage` of `@dwcp/core/machines` makes it from a path. */
+  readonly image: Uint8Array | WorkloadImage
+  /** The published ports, such as `6379`, `16379:6379` or `0.0.0.0:80:80`. @defaultValue those that the image exposes, on loopback */
+  readonly ports?: readonly string[]
+  /** Takes the place of the image's `Cmd`. Its `Entrypoint` stays. */
+  readonly command?: readonly string[]
+  /** @defaultValue '256MiB' */
+  readonly memory?: string
+  /** @defaultValue 1 */
+  readonly cpus?: number
+  /** The size of its disk, which takes only the room that is used. @defaultValue '8GiB' */
+  readonly disk?: string
+}
+
 /** What `run` takes: the module of a program, a machine, or a workload of any kind. */
 export type Runnable = Uint8Array | MachineSpec | RunSpec
 
@@ -36,6 +52,16 @@ export interface ParsedSpec {
   readonly image?: WorkloadImage
   readonly fields: Readonly<Record<string, unknown>>
 }
+
+/** Turns a container image into a spec for the driver of machines, and leaves all else as it is. @throws TypeError */
+export function asRunnable(what: Runnable | ImageSpec): Runnable {
+  if (!isImageSpec(what)) return what
+  if (typeof what.image !== 'object') throw wrongType('image', 'the bytes of a tar file, or what openImage returns for a path', what.image)
+  return { ...what, kind: MACHINE_KIND, isImage: true }
+}
+
+const isImageSpec = (what: Runnable | ImageSpec): what is ImageSpec =>
+  typeof what === 'object' && what !== null && 'image' in what && !('kind' in what || 'machine' in what)
 
 /** @throws TypeError, RangeError */
 export function parseSpec(what: Runnable): ParsedSpec {

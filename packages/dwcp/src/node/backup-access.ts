@@ -4,26 +4,30 @@ import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
+import type { Needs } from '../fleet/fleet-messages.js'
+import { inspectArchive, rehearseArchives } from '../kinds/machine-archives.js'
+import { MACHINE_KIND } from '../kinds/machines.js'
 import { RETRY_MS } from '../limits.js'
 import { asAdministrator } from '../membership/group-members.js'
 import type { Secrets } from '../settings/secrets.js'
-import type { BackupAccess, CheckpointReport } from './backup-types.js'
+import type { BackupAccess, CheckpointReport, MachineBackups } from './backup-types.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 const RESTORING_KEY = 'dwcp/restoring'
 
 export function backupAccess(
-  { options }: NodeContext,
+  context: NodeContext,
   { durable, ownership }: Runtime,
   fleet: FleetParts,
   { secrets, state }: { readonly secrets: Secrets; readonly state: SystemState },
 ): BackupAccess {
-  const { dataDirectory, id, membership, tls } = options
+  const { dataDirectory, id, membership, tls } = context.options
   return {
     directory: join(dataDirectory, 'backups'),
     identityDirectory: membership,
     restoringKey: RESTORING_KEY,
+    machines: machineBackups(context, fleet),
     credentials: () => tls && credentialsOf(tls),
     async copy(workload, sink, signal) {
       checkString('workload', workload)
@@ -42,6 +46,38 @@ export function backupAccess(
     addSecretKeys: (keys, signal) => secrets.addKeys(keys, signal),
     dumpState: (signal) => state.dump(signal),
     loadState: (dump, signal) => state.load(dump, signal),
+  }
+}
+
+function machineBackups({ kinds, options: { id: self } }: NodeContext, { checkpoints, disks, view }: FleetParts): MachineBackups {
+  return {
+    list: () => disks.newest().flatMap(({ id, kind, node }) => (kind === MACHINE_KIND ? [{ id, node }] : [])),
+    async copy(workload, { node, signal, since }, sink) {
+      if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
+      return (
+        (node === self || view.supports(node, 'archives')) && checkpoints.fetch(node, workload, sink, signal, withoutUndefined({ since }))
+      )
+    },
+    inspect: inspectArchive,
+    rehearse: rehearseArchives,
+    async restore(workload, archives, signal) {
+      const store = kinds.require(MACHINE_KIND).archives
+      if (store === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${self} restores no backups`)
+      const { all, answered, newest } = await disks.survey(workload)
+      const holder = newest.find(({ node, sizeBytes }) => answered.has(node) && sizeBytes > 0)?.node
+      if (holder !== undefined)
+        throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: delete them first, or choose another name with --as`)
+      const replaces = [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
+      const notes = await store.restore(workload, archives, { replaces, signal })
+      await disks.local.read(workload)
+      return notes
+    },
+    async startOf(workload) {
+      const here = await disks.local.startOf(workload)
+      const { kind: _, ...needs }: Partial<Needs> = here?.needs ?? {}
+      const fields = (here ?? disks.newest().find(({ id }) => id === workload))?.fields
+      return { ...needs, machine: fields?.['machine'] ?? workload }
+    },
   }
 }
 

@@ -1,4 +1,4 @@
-import type { TlsCredentials, WorkloadId } from '@dwcp/interface'
+import type { ArchiveChain, ArchiveOptions, ArchiveReport, NodeId, TlsCredentials, WorkloadId } from '@dwcp/interface'
 import type { NodeResources } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 
@@ -17,6 +17,26 @@ export interface CheckpointReport {
   }
 }
 
+/** What a backup needs of the virtual machines of a fleet. */
+export interface MachineBackups {
+  /** The machines that have disks or were stopped, each with the node that has the newest. */
+  list(): readonly { readonly id: WorkloadId; readonly node: NodeId }[]
+  /** Has a node take the archive of a machine, on or off, and gives it to `sink`. @returns false if that node is too old for this */
+  copy(
+    workload: WorkloadId,
+    options: ArchiveOptions & { readonly node: NodeId },
+    sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>,
+  ): Promise<boolean>
+  /** Verifies an archive. @throws `ERR_MIGRATION_STATE_INVALID` */
+  inspect(archive: AsyncIterable<Uint8Array>): Promise<ArchiveReport>
+  /** Restores a machine into `directory`, and reads it back. @returns false if this host cannot run machines */
+  rehearse(archives: ArchiveChain, directory: string, signal: AbortSignal): Promise<boolean>
+  /** Makes a machine that is off on this node. @returns sentences about what its user has to know @throws `ERR_CORE_DISKS` */
+  restore(workload: WorkloadId, archives: ArchiveChain, signal: AbortSignal): Promise<readonly string[]>
+  /** The name of the definition of a machine that is off, and the options of `run` that it last had. */
+  startOf(workload: WorkloadId): Promise<CheckpointReport['options'] & { readonly machine: string }>
+}
+
 /**
  * What a backup needs of a member of a group; `@dwcp/control` makes backups of it. To start a workload from a checkpoint, give `run` the
  * spec of a program with it as `image` and with `isCheckpoint: true`, and the option `durable`.
@@ -28,6 +48,7 @@ export interface BackupAccess {
   readonly identityDirectory: string | undefined
   /** While this key is in the group's store, a class that starts carries out no effects: those that it calls may not be restored yet. */
   readonly restoringKey: string
+  readonly machines: MachineBackups
   credentials(): TlsCredentials | undefined
   /**
    * Has the owner of a durable workload take a checkpoint, and gives it whole to `sink`. The workload runs on meanwhile.

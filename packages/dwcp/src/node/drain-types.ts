@@ -1,4 +1,4 @@
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { DoorStatus, NodeId, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase } from '@dwcp/migration'
 
 /** What a drain moves, how long it may take, and how to follow it. */
@@ -31,6 +31,8 @@ export interface DrainReport {
   readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
   /** The workloads of other nodes that still count on a copy on this disk. */
   readonly copies: readonly WorkloadId[]
+  /** The machines with open connections through this node, if there are any. Those end when the node closes. */
+  readonly doors?: readonly DoorStatus[]
 }
 
 /** How far a drain has come. */

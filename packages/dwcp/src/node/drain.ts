@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { FleetDisks } from './fleet-disks.js'
@@ -10,6 +10,7 @@ import type { Scheduler } from './scheduler.js'
 interface DrainParts extends NodeContext, Runtime {
   readonly scheduler: Scheduler
   readonly disks: FleetDisks
+  readonly doors: () => readonly DoorStatus[]
 }
 
 /** More migrations at a time would only share the link, and all be unfinished at a timeout. */
@@ -164,7 +165,8 @@ export class Drain {
   }
 
   #report(): DrainReport {
-    return { moved: [...this.#moved], stayed: [...this.#stayed], copies: this.#copies() }
+    const doors = this.#parts.doors().filter(({ connections }) => connections > 0)
+    return { moved: [...this.#moved], stayed: [...this.#stayed], copies: this.#copies(), ...(doors.length > 0 && { doors }) }
   }
 
   #notify(): void {

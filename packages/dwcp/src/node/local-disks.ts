@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
 import { SerialQueue } from '@dwcp/base'
 import {
+  type ArchiveOptions,
+  type ArchiveSink,
   type DiskStore,
   DwcpError,
   decodeEnding,
@@ -82,6 +84,12 @@ export class LocalDisks implements Disposable {
     return this.#entries.get(workload)?.note.needs
   }
 
+  /** What it takes to start a workload again. Unlike `records`, this also knows one that has no disks. */
+  async startOf(workload: WorkloadId): Promise<(Pick<Note, 'needs'> & Pick<WorkloadDisks, 'fields'>) | undefined> {
+    const found = await this.#find(workload)
+    return found && { needs: this.#noteOf(found.kind, found.disks).needs, fields: found.disks.fields }
+  }
+
   /** Reads all disks again, since their user may have deleted or restored some. */
   async readAll(): Promise<void> {
     await this.#reads.run(async () => {
@@ -127,6 +135,19 @@ export class LocalDisks implements Disposable {
     if (found === undefined) return void kinds.require(this.#unread.find(({ id }) => id === workload)?.kind)
     await found.store.delete(workload)
     await this.read(workload)
+  }
+
+  /** Gives `sink` the archive of a workload, on or off. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
+  async archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
+    const { kinds, migrator, options: own, table } = this.#parts
+    const refusal = (why: string): DwcpError => new DwcpError('ERR_CORE_DISKS', why, { details: { workload } })
+    if (migrator.phase(workload) !== undefined) throw refusal('it is being sent to another node')
+    const running = table.find(workload)
+    if (running?.archive !== undefined) return running.archive(sink, options)
+    const found = await this.#find(workload)
+    const store = found?.disks.standing === 'own' ? kinds.find(found.kind)?.archives : undefined
+    if (store === undefined) throw refusal(`${own.id} does not have its disks`)
+    await store.take(workload, sink, options)
   }
 
   /** Gives up the ownership of a workload that is off, unless it is moving. */

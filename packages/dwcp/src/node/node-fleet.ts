@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
 import { disposable, packageFolder, SharedAbort, versionOfBuild, withoutUndefined } from '@dwcp/base'
-import type { NodeId, Principal, WorkloadId } from '@dwcp/interface'
+import type { DoorStatus, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
 import { keepDialling, keepJoined } from '../fleet/contacts.js'
@@ -12,6 +12,7 @@ import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
+import { doorProblems, openGuestNetworks } from '../fleet/guest-networks.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
@@ -36,6 +37,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly disks: FleetDisks
   readonly checkpoints: Checkpoints
   readonly flagExchange: FlagExchange
+  readonly doors: () => readonly DoorStatus[]
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
@@ -107,8 +109,19 @@ export function openFleet(
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
   const scheduler = new Scheduler({ ...context, ...runtime, disks, view, publisher, calls, launches, names, reputation })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
+  const { doors } = own(
+    openGuestNetworks({
+      ...context,
+      drivers: kinds.drivers,
+      view,
+      destinationOf: (workload) => migrator.destination(workload),
+      epochOf: (workload) => ownership.known(workload)?.epoch ?? 0,
+    }),
+  )
+  own(context.warnings.add(() => doorProblems(doors())))
 
   return {
+    doors,
     view,
     publisher,
     scheduler,
@@ -116,7 +129,7 @@ export function openFleet(
     names,
     disks,
     flagExchange,
-    checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, clock })),
+    checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, disks: local, clock })),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)
@@ -184,7 +197,7 @@ function workloadsHere(
       id,
       epoch: ownership.known(id)?.epoch ?? 0,
       demand,
-      ...withoutUndefined({ migration, from, kind, outlivesNode, durable, condition: workload?.condition }),
+      ...withoutUndefined({ migration, from, kind, outlivesNode, durable, condition: workload?.condition, network: workload?.network }),
     }
   })
 }

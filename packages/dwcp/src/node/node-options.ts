@@ -5,6 +5,7 @@ import type {
   Address,
   Clock,
   CredentialSource,
+  DoorStatus,
   HostedWorkload,
   LinkForecast,
   Logger,
@@ -22,7 +23,7 @@ import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } f
 import type { NodeRights } from '../fleet/rights.js'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { Program } from '../kinds/programs.js'
-import type { Runnable } from '../kinds/run-spec.js'
+import type { ImageSpec, Runnable } from '../kinds/run-spec.js'
 import type { LinkStatus } from '../links/link-monitor.js'
 import type { LogLine, LogOptions } from '../logs/log-types.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
@@ -153,7 +154,8 @@ export interface RunOptions {
   readonly seed?: number
   /**
    * Lets the workload outlive its node (docs/guides/durable.md). If a durable workload with this `id` and this program exists, on any
-   * node, `run` returns its status and changes nothing. @defaultValue false
+   * node, `run` returns its status and changes nothing. For a machine see docs/guides/durable-machines.md.
+   * @defaultValue false, except for a machine that was durable when it last ran
    */
   readonly durable?: boolean | DurableOptions
   /**
@@ -230,7 +232,7 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
    * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_CORE_UNSUPPORTED`, `ERR_OWNERSHIP_EPOCH`, `ERR_CORE_NO_ROOM`; with `on` also `ERR_CORE_UNKNOWN_NODE`,
    * `ERR_CORE_DENIED` and `ERR_CORE_NO_ANSWER`; with `durable` also `ERR_CORE_OTHER_PROGRAM` and `ERR_CORE_NO_GROUP`.
    */
-  run(what: Runnable, options?: RunOptions): Promise<StartedWorkload>
+  run(what: Runnable | ImageSpec, options?: RunOptions): Promise<StartedWorkload>
   /** The workload of that name, while it is on this node and if it is of that kind. */
   workload(id: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   /** The program of that name, while it is on this node. */
@@ -268,6 +270,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   /** The lines that a program has logged on any node, oldest first. @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `signal.reason` */
   logs(workload: WorkloadId, options?: LogOptions): AsyncIterable<LogLine>
   workloads(): readonly WorkloadStatus[]
+  /** The ports that this node publishes for machines, wherever they run, and how many of their connections pass through it. */
+  doors(): readonly DoorStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]
   /** Forecasts the link to a peer, and the share of it that one class of traffic will get. */

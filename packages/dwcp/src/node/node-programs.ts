@@ -1,8 +1,22 @@
 // What a node does for its programs beside running them: it gives them their env, and keeps their logs.
 import { join } from 'node:path'
 import { types } from 'node:util'
-import { checkBoolean, checkFields, checkFunction, checkObject, checkSignal, checkString, integerIn, numberIn, oneOf } from '@dwcp/base'
+import {
+  checkBoolean,
+  checkFields,
+  checkFunction,
+  checkObject,
+  checkSignal,
+  checkString,
+  integerIn,
+  isRecord,
+  numberIn,
+  oneOf,
+} from '@dwcp/base'
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
+import { logFollower } from '../images/image-logs.js'
+import { Uploads } from '../images/uploads.js'
+import type { MachineHooks } from '../kinds/machines.js'
 import { type ProgramHooks, programLogger } from '../kinds/program-hooks.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import { LogBook } from '../logs/log-book.js'
@@ -21,13 +35,17 @@ export interface ProgramParts {
   readonly env: ClassEnv
   readonly secrets: Secrets
   readonly logs: LogParts
+  readonly uploads: Uploads
 }
 
 /** The drivers need their `hooks` before the runtime and the fleet exist, with which `open` makes the rest. */
 export function prepareProgramParts(
   options: NodeOptions,
   { clock, logger, own }: { readonly clock: Clock; readonly logger: Logger; readonly own: Own },
-): { readonly hooks: ProgramHooks; readonly open: (context: NodeContext, runtime: Runtime, fleet: FleetParts) => ProgramParts } {
+): {
+  readonly hooks: ProgramHooks & MachineHooks
+  readonly open: (context: NodeContext, runtime: Runtime, fleet: FleetParts) => ProgramParts
+} {
   const { id: self, dataDirectory } = options
   const book = own(new LogBook({ self, directory: join(dataDirectory, 'logs'), clock, logger }))
   let env: ClassEnv | undefined
@@ -38,16 +56,25 @@ export function prepareProgramParts(
         if (!line.isFailure) (programLogger(options) ?? logger).info({ workload }, text)
       },
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
+      secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },
-    open({ changes, closing, group, rules }, { ownership, table }, { calls, view }) {
+    open({ changes, closing, group, rules, warnings }, { ownership, table }, { calls, view }) {
       const secrets = new Secrets({ self, dataDirectory, group, calls, view })
       const complain = (workload: string, text: string): void => void book.take(workload, { text, timeMs: clock.nowMs(), isFailure: true })
-      const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, closing, clock, logger })
+      const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, closing, clock })
+      own(warnings.add(() => [...opened.problems.values()]))
       env = opened
       own(table.programs.attend((program) => opened.attend(program)))
       changes.follow((change) => change.kind === 'workload' && opened.review(change.workload))
+      const follow = logFollower(
+        (workload, text) => logger.info({ workload }, book.take(workload, { text, timeMs: clock.nowMs(), isFailure: false })),
+        { closing, logger },
+      )
+      changes.follow((change) => change.kind === 'workload' && follow(table.find(change.workload)))
+      for (const workload of table.names()) follow(table.find(workload))
+      const uploads = own(new Uploads(join(dataDirectory, 'uploads'), clock))
       const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
-      return { env: opened, secrets, logs: { self, book, calls, view, isKnown, closing, clock } }
+      return { env: opened, secrets, uploads, logs: { self, book, calls, view, isKnown, closing, clock } }
     },
   }
 }
@@ -93,11 +120,12 @@ export function envAndLogs(operations: NodeOperations, { logs }: ProgramParts): 
   }
 }
 
-/** Starts a class with the settings of `options`, or merges them into a durable one that exists. */
+/** Starts a class or an image with the settings of `options`, or merges them into a durable one that exists. */
 export async function runWithEnv(
   what: Runnable,
   { env, ...options }: RunOptions,
-  node: Pick<DwcpNode, 'env' | 'run'> & Pick<FleetParts, 'view'>,
+  node: Pick<DwcpNode, 'env'> &
+    Pick<FleetParts, 'view'> & { readonly run: (what: Runnable, options: RunOptions) => Promise<StartedWorkload> },
 ): Promise<StartedWorkload> {
   checkEnv('settings', env ?? {})
   if (!env || Object.keys(env).length === 0) return node.run(what, options)
@@ -105,7 +133,11 @@ export async function runWithEnv(
   if (node.view.isAlive(on) && !node.view.supports(on, 'env'))
     throw new DwcpError('ERR_CORE_OLDER_NODE', `${on} has an older version, which would ignore "env": upgrade it. Nothing was done`)
   const module = types.isAnyArrayBuffer(what) ? new Uint8Array(what) : types.isUint8Array(what) ? what : undefined
-  const started = await node.run(withSettings(options.id ?? 'the workload', module, env), options)
+  const given =
+    isRecord(what) && 'kind' in what && what['isImage'] === true
+      ? { ...what, env }
+      : withSettings(options.id ?? 'the workload', module, env)
+  const started = await node.run(given, options)
   // A start script must work while the owner is down or the program has failed.
   if (started.isNew === false && started.reason === undefined && started.state !== 'waiting')
     await node.env.set(started.id, env, options.signal ? { signal: options.signal } : {})

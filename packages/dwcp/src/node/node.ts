@@ -5,6 +5,7 @@ import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
+import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
 import { createProgramClient } from '../programs/program-client.js'
 import type { ShardRouter } from '../programs/shard-router.js'
@@ -16,7 +17,7 @@ import { handOverAccess } from './hand-over-access.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
-import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
+import type { DwcpNode, Movable, NodeWorkload, RunOptions, StartedWorkload } from './node-options.js'
 import { envAndLogs, type ProgramParts, runWithEnv } from './node-programs.js'
 import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -90,7 +91,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     return found && Object.assign(found, movable)
   }
   const { env, logs } = envAndLogs(operations, parts.programs)
-  const run: DwcpNode['run'] = async (what, options = {}) => {
+  const run = async (what: Runnable, options: RunOptions = {}): Promise<StartedWorkload> => {
     const count = options.shards ?? 1
     checkInteger('shards', count, { min: 1, max: MAX_SHARDS })
     return whileOpen(() => (count > 1 ? shards.run(what, count, options) : scheduler.run(what, options)))
@@ -133,8 +134,9 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     get kv() {
       return requireGroup().kv
     },
-    async run(what, options = {}) {
+    async run(given, options = {}) {
       checkRunOptions(options)
+      const what = asRunnable(given)
       return options.env ? runWithEnv(what, options, { env, run, view }) : run(what, options)
     },
     env,
@@ -185,13 +187,17 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       setDraining(true)
       try {
         const { Drain } = await import('./drain.js')
-        return await new Drain({ ...context, ...parts.runtime, scheduler, disks: parts.fleet.disks }, options).run()
+        return await new Drain(
+          { ...context, ...parts.runtime, scheduler, disks: parts.fleet.disks, doors: parts.fleet.doors },
+          options,
+        ).run()
       } catch (error) {
         setDraining(wasDraining)
         throw error
       }
     },
     workloads: () => table.statuses().map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
+    doors: parts.fleet.doors,
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)
       return network.links.status(peer)

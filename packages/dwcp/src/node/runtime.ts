@@ -25,6 +25,7 @@ import {
   type Migrator,
 } from '@dwcp/migration'
 import { Broadcast } from '../broadcast.js'
+import { isKept } from '../durable/keeping.js'
 import { LazyDurable } from '../durable/lazy-durable.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
@@ -121,11 +122,13 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       group,
       groupNames: options.group,
       transport,
+      kinds,
       table,
       room,
       rules,
     }),
   )
+  own(context.warnings.add(() => (durable.current ? [...durable.current.loaded.problems(), ...durable.current.kept.problems] : [])))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   const codec = await openCodec(context)
@@ -139,7 +142,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     codec,
     ownership,
     drivers: kinds.drivers,
-    durableTarget: async (source) => (await durable.open()).target(source),
+    durableTarget: async (source, kind) => (await durable.open()).target(source, kind),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
       room.arrived(workload.id)
@@ -257,6 +260,8 @@ function settleFormerRun(
   for (const { workload, needs } of survivors.take()) {
     room.restore(workload.id, needs)
     table.add(workload)
+    // Its keepers decide what becomes of it.
+    if (group !== undefined && isKept(workload)) continue
     adopting.set(
       workload.id,
       migrator.recover(workload).catch((error: unknown) => report(workload.id, error)),
@@ -273,7 +278,7 @@ function settleFormerRun(
     const needsPeer = (workload: WorkloadId): boolean => ['offered', 'moved'].includes(journal.get(workload)?.state ?? '')
     return Promise.all([...adopting].flatMap(([workload, adopted]) => (needsPeer(workload) ? [] : [adopted])))
   }
-  const isKept = async (workload: WorkloadId): Promise<boolean> => {
+  const isPaused = async (workload: WorkloadId): Promise<boolean> => {
     const others = membersOf(group.group).filter((member) => member !== options.id)
     if (hasCopy(workload) || migrator.arrival(workload) !== undefined) return true
     return (await Promise.all(others.map((member) => copies.isKept(member, workload, closing)))).includes(true)
@@ -281,7 +286,7 @@ function settleFormerRun(
   const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
   if (adopting.size > 0)
     group.recovered
-      .then(() => endAbandonedHandovers({ self: options.id, ownership, isKept, onChange, closing, clock }))
+      .then(() => endAbandonedHandovers({ self: options.id, ownership, isKept: isPaused, onChange, closing, clock }))
       .catch((error: unknown) => report(undefined, error))
   return Promise.resolve()
 }

@@ -6,6 +6,7 @@ import type { Placer } from '@dwcp/itp'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
+import { keepingOf, keptSettings, requireKeeping } from '../durable/keeping.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { Epoch, type FleetRequest, type Needs, type RunRequest } from '../fleet/fleet-messages.js'
 import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
@@ -14,7 +15,7 @@ import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
-import { MACHINE_KIND } from '../kinds/machines.js'
+import { isOfImage, MACHINE_KIND } from '../kinds/machines.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -74,7 +75,7 @@ export class Scheduler {
     const given: Launch = {
       workload: id ?? `w-${randomUUID()}`,
       needs: withKind(needs, kind),
-      fields: { ...fields, ...withoutUndefined({ seed }) },
+      fields: { ...fields, ...withoutUndefined({ seed }), ...(kind === MACHINE_KIND && options.durable === false && { isDurable: false }) },
       ...withoutUndefined({ image, onBehalfOf }),
       ...((kind === MACHINE_KIND || kinds.find(kind)?.disks) && { hasDisks: true }),
     }
@@ -215,7 +216,10 @@ export class Scheduler {
     const { domains, group, ownership, room, rules, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)
     const needs = room.needsOf(workload)
-    const isAllowed = (node: NodeId): boolean => members.includes(node) && (needs.domain !== 'trusted' || domains.isTrusted(node))
+    const isAllowed = (node: NodeId): boolean =>
+      members.includes(node) &&
+      (needs.kind === MACHINE_KIND ? view.supports(node, 'durable-machines') && !domains.isUntrusted(node) : true) &&
+      (needs.domain !== 'trusted' || domains.isTrusted(node))
     return chooseKeepers(
       view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined),
       needs,
@@ -315,11 +319,14 @@ export class Scheduler {
     // In a group, the log decides who has a name.
     return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
       signal?.throwIfAborted()
-      const make = await disks.maker(launch, kinds.require(needs.kind))
+      const driver = kinds.require(needs.kind)
+      const kept = await keptSettings(launch, driver, group !== undefined)
+      const make = await disks.maker(keepingOf(driver) ? { ...launch, fields: { ...launch.fields, durable: kept } } : launch, driver)
       if (launch.isOff) room.restore(workload, needs)
       else room.reserve(workload, needs)
       if (survivors.outlivesNode(workload)) await survivors.save()
-      if (launch.durable === undefined) await table.begin(make)
+      if (kept !== undefined) await (await durable.open()).beginKept(workload, make)
+      else if (launch.durable === undefined) await table.begin(make)
       else await durable.begin(specOf(launch), launch.durable)
       return table.status(workload)
     })
@@ -328,6 +335,8 @@ export class Scheduler {
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
     const { calls, launches, network, view } = this.#parts
     const { workload, needs } = launch
+    if (isOfImage(launch.fields)) this.#requireImages(workload, node)
+    if (needs.kind === MACHINE_KIND && launch.durable !== undefined) requireKeeping(view, node, workload)
     await this.#ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
       calls.call(node, request, signal).catch((error: unknown) => {
@@ -360,12 +369,22 @@ export class Scheduler {
 
   /** Refuses a node that may not get the workload's state. */
   async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
-    const { group, network, reputation, room } = this.#parts
+    const { group, network, reputation, room, table, view } = this.#parts
     group?.requireMember(target)
+    if (room.needsOf(workload).kind === MACHINE_KIND && table.isDurable(workload)) requireKeeping(view, target, workload)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
+    if (this.#parts.disks.local.records().some(({ fields, id }) => id === workload && isOfImage(fields)))
+      this.#requireImages(workload, target)
+    if (table.find(workload)?.network && view.isAlive(target) && !view.supports(target, 'machine-ports'))
+      throw noRoom(workload, { [target]: 'it is too old to run machines with "ports"' })
     await requireAllowed(this.#parts, workload, target)
     network.links.use(target, 'state')
     await this.#requireDomain({ workload, needs: room.needsOf(workload) }, target)
+  }
+
+  #requireImages(workload: WorkloadId, node: NodeId): void {
+    const { view } = this.#parts
+    if (view.isAlive(node) && !view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
   }
 
   async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {

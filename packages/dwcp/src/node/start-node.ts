@@ -204,6 +204,7 @@ async function openParts(
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
+    isUntrusted: (peer) => domains.isUntrusted(peer),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
   network.links.watchSessions(transport)

@@ -1,11 +1,11 @@
 import { LinkedAbort, messageOf, sleep, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import type { EnvChange, EnvState } from '@dwcp/program/wire'
+import type { EnvChange } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { RETRY_MS } from '../limits.js'
 import { isLaterShard, shardName } from '../programs/shards.js'
 import { callAsTenant } from '../rulebook.js'
-import { EnvStateSchema } from '../settings/class-env.js'
+import { type RunningEnv, RunningEnvSchema } from '../settings/class-env.js'
 import type { EnvEntry, EnvReport } from '../settings/env-types.js'
 import { checkEnv } from '../settings/module-settings.js'
 import type { SealedSecrets } from '../settings/secret-shelf.js'
@@ -14,8 +14,6 @@ import { programOfShard, shardCountOf } from '../workloads/shard-count.js'
 import { forwardOrHandle } from './forwarding.js'
 import { DEPLOY, type Operation, type OperationContext, type Operations, operation } from './operation.js'
 import { Count, EnvValues, Flag, Text } from './schemas.js'
-
-type Running = EnvState & { readonly isImported: boolean }
 
 /** An order is repeated this often while its workload moves or recovers. */
 const MAX_ATTEMPTS = 40
@@ -27,7 +25,6 @@ const ACCESS = { ...DEPLOY, tenants: 'confined' } as const
 const Changes = v.record(v.string(), v.nullable(v.string('it must be a string or null')), 'it must be an object of names and values')
 const Entry = v.object({ name: Text, source: v.picklist(['setting', 'spec', 'secret']), setMs: v.optional(Count) })
 const Report = v.object({ names: v.array(Entry), notes: v.array(v.string()) })
-const RunningSchema = v.intersect([EnvStateSchema, v.object({ isImported: v.boolean() })])
 
 const GIVE_ENV: Operation = operation({
   summary: 'Changes the env of a class of this node, and of its other shards.',
@@ -38,7 +35,7 @@ const GIVE_ENV: Operation = operation({
     replace: Flag,
     secrets: v.optional(v.record(v.string(), v.object({ setMs: Count, value: v.nullable(v.string()) }))),
   }),
-  result: RunningSchema,
+  result: RunningEnvSchema,
   forwarding: { feature: 'env', request: async (args) => ({ kind: 'env', ...withoutUndefined(args), workload: args.workload }) },
   async handle({ workload, ...change }, context) {
     const { context: node, principal, programs, runtime, signal } = context
@@ -147,12 +144,12 @@ async function confined<Result>(workload: WorkloadId, { role, tenant }: Operatio
 }
 
 /** A change can be repeated without harm. */
-async function tellClass(workload: WorkloadId, change: EnvChange, context: OperationContext): Promise<Running> {
+async function tellClass(workload: WorkloadId, change: EnvChange, context: OperationContext): Promise<RunningEnv> {
   const origin = withoutUndefined({ onBehalfOf: context.principal, tenant: context.tenant, trace: context.trace })
   // Repeats until the workload has settled, at most MAX_ATTEMPTS times.
   for (let attempt = 1; ; attempt++) {
     try {
-      return v.parse(RunningSchema, await forwardOrHandle(GIVE_ENV, { workload, ...change }, { ...context, origin }))
+      return v.parse(RunningEnvSchema, await forwardOrHandle(GIVE_ENV, { workload, ...change }, { ...context, origin }))
     } catch (error) {
       if (!isDwcpError(error, 'ERR_WORKLOAD_MOVED') || attempt === MAX_ATTEMPTS) throw error
     }
@@ -179,7 +176,7 @@ async function tryClass(
   workload: WorkloadId,
   change: EnvChange,
   context: OperationContext,
-): Promise<Running | { readonly error: unknown }> {
+): Promise<RunningEnv | { readonly error: unknown }> {
   const why = `${workload} does not answer`
   const limit = context.context.group ? { why: `${why}, and gets its secrets when it does`, timeoutMs: GROUP_CLASS_TIMEOUT_MS } : { why }
   return limited(context, limit, (signal) => tellClass(workload, change, { ...context, signal })).catch((error: unknown) =>
@@ -190,7 +187,7 @@ async function tryClass(
 async function look(
   workload: WorkloadId,
   context: OperationContext,
-): Promise<{ running: Running | { error: unknown }; report: EnvReport }> {
+): Promise<{ running: RunningEnv | { error: unknown }; report: EnvReport }> {
   const stored = await inStore(context, (signal) => context.programs.secrets.shelf.read(workload, signal))
   const running = await tryClass(workload, {}, context)
   return { running, report: reportOf(workload, running, stored) }
@@ -222,7 +219,7 @@ async function changeSecrets(
   return { names: report.names, notes: [...notes, ...report.notes] }
 }
 
-function reportOf(workload: WorkloadId, running: Running | { readonly error: unknown }, stored: SealedSecrets): EnvReport {
+function reportOf(workload: WorkloadId, running: RunningEnv | { readonly error: unknown }, stored: SealedSecrets): EnvReport {
   const { settings = [], declared = [], secrets = {} } = 'error' in running ? {} : running
   const times = [
     ...Object.entries(secrets),
@@ -235,6 +232,8 @@ function reportOf(workload: WorkloadId, running: Running | { readonly error: unk
     ...[...newest].flatMap(([name, { isDeleted, setMs }]) => (isDeleted ? [] : [{ name, source: 'secret' as const, setMs }])),
   ]
   const names = [...new Map(entries.map((entry) => [entry.name, entry])).values()].sort((one, other) => (one.name < other.name ? -1 : 1))
+  if ('needsReboot' in running && running.needsReboot)
+    return { names, notes: [`its command sees the change after: dwcp reboot ${workload}`] }
   if (!('error' in running)) return { names, notes: running.isImported ? [] : [`the class of ${workload} does not import env`] }
   const isAbsent = isDwcpError(running.error, 'ERR_CORE_UNKNOWN_WORKLOAD')
   return { names, notes: [isAbsent ? `${workload} does not run now, and gets its secrets when it does` : messageOf(running.error)] }

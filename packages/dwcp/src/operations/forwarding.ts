@@ -67,7 +67,7 @@ async function findOwner(workload: WorkloadId, context: OperationContext, isForO
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
   const off = disks.off().find(({ id }) => id === workload)
-  if (off !== undefined) throw unknown(`no node of the fleet runs ${workload}: it is off, on ${off.node}`)
+  if (off !== undefined) throw unknown(`no node of the fleet runs ${workload}: it is off, on ${off.node}. Start it first`)
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
   const fate = context.runtime.ownership.known(workload)?.ended
   if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`)

@@ -22,6 +22,7 @@ const PRESS_AGAIN_MS = 5_000
 const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
 const Stopped = v.object({ node: Text, outcome: v.picklist(['shut down', 'plug pulled', 'was off']) })
 const Heard = v.object({ isHeard: v.literal(true) })
+const Killed = v.object({ hasShutDown: v.literal(true) })
 const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), sizeBytes: Count }
 
 /** The operation that turns a workload off, which its owner carries out. */
@@ -121,6 +122,9 @@ async function stop(workload: WorkloadId, timeoutMs: number, context: OperationC
       requireAtRest()
       isClean = timeoutMs > 0 && (await shutsDown(running, timeoutMs, context))
       if (!isClean) signal.throwIfAborted()
+      // A guest that can kill what it runs loses nothing that it has not yet written to its disk.
+      isClean ||= v.is(Killed, await running.orders?.['kill']?.({}, context.context.closing).catch(() => undefined))
+      if (!isClean) context.context.closing.throwIfAborted()
     } catch (error) {
       await local.setStopped(workload, false)
       throw error

@@ -71,11 +71,17 @@ export const PEER_OPERATIONS: Operations = {
   security: PEER_SECURITY,
 
   checkpoint: operation({
-    summary: 'Sends the caller a checkpoint of a durable workload, for a backup. Whoever may move the workload may read it too.',
+    summary:
+      'Sends the caller a checkpoint of a durable workload or the archive of a machine, for a backup. Whoever may move the workload may read it too.',
     right: 'deploy',
-    args: v.object({ workload: Name, ticket: v.pipe(v.string(), v.uuid()) }),
+    args: v.object({
+      workload: Name,
+      ticket: v.pipe(v.string(), v.uuid()),
+      archive: v.optional(v.object({ since: v.exactOptional(Name) })),
+    }),
     result: v.void(),
-    handle: ({ workload, ticket }, context) => context.fleet.checkpoints.send(peerOf(context), workload, ticket, context.signal),
+    handle: ({ archive, workload, ticket }, context) =>
+      context.fleet.checkpoints.send(peerOf(context), workload, ticket, context.signal, archive),
   }),
 
   run: operation({

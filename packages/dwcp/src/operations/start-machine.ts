@@ -4,7 +4,7 @@ import type { MachineSpec } from '../kinds/run-spec.js'
 import type { RunOptions, StartedWorkload } from '../node/node-options.js'
 import type { OperationContext } from './operation.js'
 
-type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain'>
+type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
 
 /**
  * Starts a machine. Without an `id`, `machine` may also be the name of one that is off or declared, which then gets its own definition.

@@ -2,6 +2,7 @@ import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from './env-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
+import { IMAGE_OPERATIONS } from './image-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
 import { OBJECT_OPERATIONS } from './object-operations.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS, STOP_OPERATIONS } from './off-operations.js'
@@ -19,6 +20,7 @@ import { WORKLOAD_OPERATIONS } from './workload-operations.js'
 export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
+    ...IMAGE_OPERATIONS,
     ...OWNER_OPERATIONS,
     ...UPGRADE_OPERATIONS,
     ...OBJECT_OPERATIONS,

@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { parseAddress } from '../links/peer-directory.js'
-import type { StartedWorkload } from '../node/node-options.js'
+import type { RunOptions, StartedWorkload } from '../node/node-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
@@ -17,13 +17,25 @@ const FORECAST_MS = 10_000
 /** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
 const CLASSIFY_TIMEOUT_MS = 1_000
 
+type PlacementEntries = {
+  readonly [Name in 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain']: v.OptionalSchema<
+    v.GenericSchema<unknown, NonNullable<RunOptions[Name]>>,
+    undefined
+  >
+}
+
 /** The name of a new workload, and where it may run. */
-const Placement = v.object({
+export const Placement: v.ObjectSchema<PlacementEntries, undefined> = v.object({
   id: v.optional(Text),
   on: v.optional(Text),
   demand: v.optional(v.record(v.string(), Amount)),
   nodeLabels: v.optional(v.record(v.string(), v.string())),
   domain: v.optional(v.picklist(['trusted', 'any'])),
+})
+const Durable = v.object({
+  replicas: v.optional(Count),
+  takeOverMs: v.optional(Amount),
+  whenFewer: v.optional(v.picklist(['wait', 'go on'])),
 })
 const Run = v.object({
   program: v.optional(Text),
@@ -46,6 +58,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       address: Described('Address'),
       workloads: v.array(Status),
       off: v.array(Described('OffWorkload')),
+      doors: v.optional(v.array(Described('DoorStatus'))),
       links: v.array(Described('LinkStatus')),
       flags: Described('FlagsStatus'),
       certificateEndsMs: v.optional(Count),
@@ -58,6 +71,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       return {
         id: node.id,
         pid: process.pid,
+        doors: node.doors(),
         address: node.address,
         workloads: node.workloads(),
         off: node.fleet.off().filter((one) => one.node === node.id),
@@ -84,12 +98,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     summary: 'Starts a durable workload, unless it exists.',
     ...DEPLOY,
     newArguments: ['env'],
-    args: v.object({
-      ...Run.entries,
-      replicas: v.optional(Count),
-      takeOverMs: v.optional(Amount),
-      whenFewer: v.optional(v.picklist(['wait', 'go on'])),
-    }),
+    args: v.object({ ...Run.entries, ...Durable.entries }),
     result: Status,
     handle: ({ replicas, takeOverMs, whenFewer, ...args }, context) =>
       run(args, context, withoutUndefined({ replicas, takeOverMs, whenFewer })),
@@ -100,10 +109,19 @@ export const WORKLOAD_OPERATIONS: Operations = {
       'Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up.',
     ...DEPLOY,
     tenants: 'confined',
-    newArguments: ['useDisks'],
-    args: v.object({ machine: Text, ...Placement.entries, useDisks: v.optional(v.picklist(['blank', 'force'])) }),
+    newArguments: ['durable', 'useDisks'],
+    args: v.object({
+      machine: Text,
+      ...Placement.entries,
+      useDisks: v.optional(v.picklist(['blank', 'force'])),
+      durable: v.optional(v.union([v.boolean(), Durable])),
+    }),
     result: Status,
-    handle: ({ machine, ...options }, context) => startMachine({ machine, ...withoutUndefined(options) }, context),
+    handle: ({ machine, durable, ...options }, context) =>
+      startMachine(
+        { machine, ...withoutUndefined({ ...options, durable: typeof durable === 'object' ? withoutUndefined(durable) : durable }) },
+        context,
+      ),
   }),
 
   migrate: operation({

@@ -310,7 +310,7 @@ export class WorkloadTable {
     // The end of a copy that has not begun to run here is not the end of the workload, which its source may take back.
     const { active = false, keepers } = ownership.known(id) ?? {}
     await this.#free(entry).catch(report)
-    if (end.kind !== 'moved' && active && keepers === undefined) await this.#recordEndInBackground(id, reasonFor(end))
+    if (active && (keepers ? end.kind === 'exited' : end.kind !== 'moved')) await this.#recordEndInBackground(id, reasonFor(end))
     onChange(id)
   }
 

@@ -168,7 +168,14 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
       const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 9 }).catch((error: Error) => error.message)
       // QEMU may drop a connection that closely follows another.
       while ((await Promise.race([refused, delay(5)])) === undefined) statuses.add(await a.status().catch(() => 'running'))
-      expect(await refused).toMatch(/KiB are left, changing at .* the budget is 40 ms/)
+      const outcome = await refused
+      // It may even write so little that the move fits its budget.
+      if (typeof outcome !== 'string') {
+        await b.node.migrate('vm', a.node.address, { downtimeMs: 60_000 })
+        statuses.clear()
+        continue
+      }
+      expect(outcome).toMatch(/KiB are left, changing at .* the budget is 40 ms/)
     }
     expect(statuses).toEqual(new Set(['running', 'paused']))
     await a.expectRunning()

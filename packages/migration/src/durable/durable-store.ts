@@ -135,7 +135,20 @@ class FileStore implements DurableStore {
     checkpoint: AsyncIterable<Uint8Array>,
     { id, epoch, ...profile }: Parameters<DurableStore['restore']>[1],
   ): Promise<DurableWorkload> {
-    return this.#load(id, epoch, async (disk) => [await this.#restore(disk, checkpoint, epoch, profile), []])
+    return this.#load(id, epoch, async (disk) => {
+      // A workload that is handed over keeps its life, and has lost nothing.
+      const instance = await this.#restore(disk, checkpoint, epoch, { ...profile, isFromBackup: profile.life === undefined })
+      try {
+        if (!instance.isUnsaved) return [instance, []]
+        // As after an upgrade, the new checkpoint takes a place of its own in the log.
+        instance.startIndex = disk.state.index + 1
+        await disk.write(instance.checkpoint(epoch), this.#closed.signal)
+        return [instance, []]
+      } catch (error) {
+        await instance.close()
+        throw error
+      }
+    })
   }
 
   async rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary> {
@@ -211,10 +224,14 @@ class FileStore implements DurableStore {
     disk: LocalDisk,
     bytes: AsyncIterable<Uint8Array>,
     term: number,
-    { life = randomUUID(), settings }: { readonly life?: string; readonly settings?: Partial<DurableSettings> } = {},
+    {
+      life = randomUUID(),
+      settings,
+      isFromBackup = false,
+    }: { readonly life?: string; readonly settings?: Partial<DurableSettings>; readonly isFromBackup?: boolean } = {},
   ): Promise<Instance> {
     await disk.write(reborn(this.#runtime, bytes, { term, life, settings: durableSettings(settings) }), this.#closed.signal)
-    return recover(this.#runtime, disk, [])
+    return recover(this.#runtime, disk, [], { isFromBackup })
   }
 
   #load(

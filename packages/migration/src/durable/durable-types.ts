@@ -142,6 +142,10 @@ export interface StoredWorkload {
   readonly content: DiskContent | undefined
   readonly settings: DurableSettings | undefined
   readonly program: string | undefined
+  /** Set for a machine. It runs on while its node restarts, so only the silence of its owner leads to a take-over. */
+  readonly outlivesNode?: boolean
+  /** Whether it still runs on this copy, which therefore cannot have come back from a snapshot. */
+  readonly isRunning?: boolean
 }
 
 /** What a whole checkpoint holds. */

@@ -54,6 +54,8 @@ export class Instance {
   startIndex = 0
   /** Whether another instance is about to take its place. */
   isRetired = false
+  /** Whether it was loaded with a change that neither its checkpoint nor a record has. */
+  isUnsaved = false
   /** The message of the trap, until the program is revived. */
   failure: string | null = null
   /** The check of the announced slice with which its replay ended. */

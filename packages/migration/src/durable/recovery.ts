@@ -3,6 +3,7 @@ import { BufferPool } from '../wasm/buffer-pool.js'
 import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
 import { checkModule } from '../wasm/module/module-check.js'
+import { readModule } from '../wasm/module/module-layout.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
@@ -20,6 +21,8 @@ interface Attempt {
   readonly stackSizeMb?: number
   /** Whether an announced slice at the end of the log is run. */
   readonly runsUnconfirmed?: boolean
+  /** Whether the checkpoint is that of a backup, whose later states were lost. */
+  readonly isFromBackup?: boolean
 }
 
 /**
@@ -31,7 +34,7 @@ export async function recover(
   runtime: Runtime,
   disk: LocalDisk,
   records: readonly LogRecord[],
-  { stackSizeMb = STACK_MB, runsUnconfirmed = true }: Attempt = {},
+  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false }: Attempt = {},
 ): Promise<Instance> {
   const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
@@ -48,6 +51,10 @@ export async function recover(
     const state = decodeHostState(host, profile.limits)
     // Requests that no slice had seen come with the record of the slice that saw them.
     await thread.call('restore', { ...state, mailbox: { ...state.mailbox, arrivals: [] } })
+    if (isFromBackup && failure === null && readModule(instance.module).exports.has('rewind')) {
+      await thread.call('tellRewound', state.begun)
+      instance.isUnsaved = true
+    }
     // Tracking begins before the replay, because the pages that it writes belong to the next checkpoint.
     await thread.call('record', { failure, refused })
     const startedMs = performance.now()
@@ -65,10 +72,10 @@ export async function recover(
     await Promise.all([thread.terminate({ kind: 'closed' }), parts.return(undefined)])
     // Code that the engine has not optimized yet needs more stack than it did in the first run.
     if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB)
-      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed })
+      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed, isFromBackup })
     if (runsUnconfirmed && codeOf(error) === 'ERR_WORKLOAD_TRAPPED') {
       runtime.logger.warn({ workload: disk.id, error }, 'the last request in the log fails, so it was never answered and is left out')
-      return recover(runtime, disk, records, { runsUnconfirmed: false })
+      return recover(runtime, disk, records, { runsUnconfirmed: false, isFromBackup })
     }
     if (!isDamage(error)) throw error
     disk.damage = damaged(disk.id, error)

@@ -6,6 +6,8 @@ import { type Body, type LinkId, type Message, post, protocolError } from './mes
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
 
+const MAX_EARLY_APPENDS = 16
+
 /** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
 export class CopyWriter {
   readonly id: LinkId
@@ -17,6 +19,7 @@ export class CopyWriter {
   /** The number of the last write of each kind. Since an append replaces the end of the log, a late one would delete records. */
   readonly #sequences = { append: 0, checkpoint: 0 }
   readonly #writing = new Map<Write['kind'], Promise<void>>()
+  readonly #early: Write[] = []
   #opened: Body | undefined
 
   /** @param earlier - Resolves when no earlier link can change the disk any more. */
@@ -31,12 +34,25 @@ export class CopyWriter {
     const isOpen = message.kind === 'open'
     if (message.kind === 'heartbeat' || (isOpen && (isProven || isDraining))) this.#reply({ kind: isDraining ? 'draining' : 'alive' })
     if (isOpen && this.#opened !== undefined) this.#reply(this.#opened)
-    else if (message.kind === 'append' && message.token === this.#token && !this.#writing.has('append')) {
-      const { sequence } = message
-      const acknowledge = (): void => this.#reply({ kind: 'synced', sequence })
-      if (sequence === this.#sequences.append) acknowledge()
-      else if (sequence > this.#sequences.append) this.write(message).then(acknowledge, () => undefined)
+    else if (message.kind === 'append' && message.token === this.#token) this.#append(message)
+  }
+
+  /** The owner of a machine sends further appends before the last one is synced. They wait here for their turn. */
+  #append(message: Write): void {
+    const { sequence } = message
+    if (this.#writing.has('append')) {
+      const isNew = sequence > (this.#early.at(-1)?.sequence ?? this.#sequences.append)
+      if (isNew && this.#early.length < MAX_EARLY_APPENDS) this.#early.push(message)
+      return
     }
+    const acknowledge = (): void => this.#reply({ kind: 'synced', sequence })
+    const goOn = (): void => {
+      acknowledge()
+      const next = this.#early.shift()
+      if (next !== undefined) this.#append(next)
+    }
+    if (sequence === this.#sequences.append) acknowledge()
+    else if (sequence > this.#sequences.append) this.write(message).then(goOn, () => undefined)
   }
 
   /** Resolves when the write is synced and may be acknowledged. @param bytes - Those of a checkpoint. */

@@ -1,8 +1,8 @@
 import { checkFields, checkFunction, LinkedAbort, sleep, withMethods } from '@dwcp/base'
 import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
-import type { DurableWorkload } from '../durable/durable-types.js'
 import { readFrames } from '../live/state-framing.js'
 import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import type { ReplicatedWorkload } from './keeping.js'
 import { CHANNEL, decodeMessage, MAX_FRAME_BYTES, protocolError } from './messages.js'
 import { Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
@@ -57,7 +57,7 @@ export class Keepers implements AsyncDisposable {
   }
 
   /** Makes the workload's answers wait for its keepers. Call it once, with the active grant, before the workload gets requests. */
-  lead(workload: DurableWorkload, grant: Grant): void {
+  lead(workload: ReplicatedWorkload, grant: Grant): void {
     const { epoch, workload: id } = grant
     this.#stopLeading(id)
     const standby = this.#standbyOf(id)
@@ -169,7 +169,7 @@ export class Keepers implements AsyncDisposable {
     await standby.write(from, message, frames)
   }
 
-  async #followWorkload(workload: DurableWorkload, { epoch, workload: id }: Grant): Promise<void> {
+  async #followWorkload(workload: ReplicatedWorkload, { epoch, workload: id }: Grant): Promise<void> {
     const end = await workload.finished
     // The last answers of a program that has finished still need the keepers.
     if (end.kind === 'finished' || this.#led.get(id)?.epoch !== epoch) return

@@ -26,7 +26,8 @@ export class RemoteDisk implements StateDisk {
   #openTimer: Disposable | undefined
   #token: number | undefined
   #sequence = 0
-  #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waitedMs: number } | undefined
+  /** The appends that went as messages, the oldest first. Only a machine has more than one. */
+  readonly #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waitedMs: number }[] = []
   /** This counts heartbeats and not time, so that a pause of this process does not make the keeper look silent. */
   #silentMs = 0
   #isCaughtUp = false
@@ -65,9 +66,10 @@ export class RemoteDisk implements StateDisk {
     const bytes = encodeMessage(this.#id, { kind: 'append', token: this.#token ?? 0, sequence, records })
     if (bytes.length > Math.min(MESSAGE_BYTES, transport.maxMessageBytes))
       return this.#sendObject(framed(bytes, []), 'sync', APPEND_TIMEOUT_MS)
-    this.#pending = { sequence, bytes, synced: new Deferred(), waitedMs: 0 }
+    const synced = new Deferred()
+    this.#pending.push({ sequence, bytes, synced, waitedMs: 0 })
     transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
-    return this.#pending.synced.promise
+    return synced.promise
   }
 
   checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void> {
@@ -78,9 +80,9 @@ export class RemoteDisk implements StateDisk {
   receive(message: Message): void {
     if (message.epoch !== this.#id.epoch || message.link !== this.#id.link) return
     this.#silentMs = 0
-    if (message.kind === 'synced' && message.sequence === this.#pending?.sequence) {
-      this.#pending.synced.resolve()
-      this.#pending = undefined
+    if (message.kind === 'synced') {
+      const count = this.#pending.findIndex(({ sequence }) => sequence === message.sequence) + 1
+      for (const { synced } of this.#pending.splice(0, count)) synced.resolve()
     } else if (message.kind === 'opened') {
       this.#token ??= message.token
       this.#openTimer?.[Symbol.dispose]()
@@ -95,17 +97,18 @@ export class RemoteDisk implements StateDisk {
     if (this.#silentMs >= silenceLimitMs) return this.close(`it has been silent for ${this.#silentMs} ms`)
     this.#silentMs += HEARTBEAT_MS
     post(transport, this.#to, this.#id, { kind: this.#isCaughtUp ? 'heartbeat' : 'open' })
-    if (this.#pending === undefined) return
-    if (this.#pending.waitedMs >= APPEND_TIMEOUT_MS) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
-    if (this.#pending.waitedMs > 0) transport.send(this.#to, CHANNEL, this.#pending.bytes, { class: 'sync' })
-    this.#pending.waitedMs += HEARTBEAT_MS
+    const [oldest] = this.#pending
+    if (oldest === undefined) return
+    if (oldest.waitedMs >= APPEND_TIMEOUT_MS) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
+    if (oldest.waitedMs > 0) for (const { bytes } of this.#pending) transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
+    oldest.waitedMs += HEARTBEAT_MS
   }
 
   close(reason: string): void {
     const error = this.#errorOf(reason)
     this.#openTimer?.[Symbol.dispose]()
     this.#opened.reject(error)
-    this.#pending?.synced.reject(error)
+    for (const { synced } of this.#pending) synced.reject(error)
     this.#closing.abort(error)
   }
 

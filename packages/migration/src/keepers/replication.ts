@@ -1,8 +1,8 @@
 import { Deferred, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
-import type { DurableWorkload } from '../durable/durable-types.js'
 import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
+import type { ReplicatedWorkload } from './keeping.js'
 import { type Message, post } from './messages.js'
 import { RemoteDisk } from './remote-disk.js'
 
@@ -25,7 +25,7 @@ interface Link {
  */
 export class Replication {
   readonly #options: KeepersOptions
-  readonly #workload: DurableWorkload
+  readonly #workload: ReplicatedWorkload
   readonly #grant: Grant
   readonly #links = new Map<NodeId, Link>()
   /** The nodes whose last link has failed, and that have not caught up since. */
@@ -44,7 +44,7 @@ export class Replication {
   #isClosed = false
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
-  constructor(options: KeepersOptions, workload: DurableWorkload, grant: Grant, gone: NodeId | undefined) {
+  constructor(options: KeepersOptions, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
     this.#options = options
     this.#workload = workload
     this.#grant = grant

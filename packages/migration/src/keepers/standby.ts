@@ -67,8 +67,12 @@ export class Standby {
   }
 
   get isOwnerOverdue(): boolean {
-    const stored = this.#options.store.list().find(({ id }) => id === this.#grant.workload)
+    const stored = this.#listed
     return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isDue(stored)
+  }
+
+  get #listed(): StoredWorkload | undefined {
+    return this.#options.store.list().find(({ id }) => id === this.#grant.workload)
   }
 
   get #isOwnerQuiet(): boolean {
@@ -104,6 +108,8 @@ export class Standby {
     this.#grant = grant
     // An owner names a keeper only when it has caught up. Owners of former versions send no heartbeat at that moment.
     if (!wasKeeper && this.#isKeeper && this.#writer !== undefined) this.#isProven = true
+    // A machine arrives beside the copy, which stays as old as it was if the arrival fails.
+    if (!wasKeeper && this.#isOwner && this.#listed?.outlivesNode) this.#isProven = false
     this.isGone = false
     this.#news.notify()
   }
@@ -166,7 +172,7 @@ export class Standby {
   /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
   announce(): void {
     const { workload } = this.#grant
-    const isLeaving = this.#role === 'failed' || this.#node.closing.aborted
+    const isLeaving = this.#role === 'failed' || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
     if (!this.#isOwner || !(isLeaving || this.#isSilent || this.#role === 'runs' || this.#options.isHere(workload))) return
     for (const node of this.#otherKeepers)
       post(this.#options.transport, node, { ...this.#grant, link: 0 }, { kind: isLeaving ? 'resign' : 'heartbeat' })
@@ -235,7 +241,8 @@ export class Standby {
     if (isForbidden) return false
     const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
     const silentAtMs = Math.max(this.#heardMs + takeOverMs, this.#calmUntilMs)
-    return this.#nowMs >= Math.min(silentAtMs, this.#disconnectedMs + DISCONNECTED_MS, this.#resignedMs) + rank * STAGGER_MS
+    const goneAtMs = stored?.outlivesNode ? silentAtMs : this.#disconnectedMs + DISCONNECTED_MS
+    return this.#nowMs >= Math.min(silentAtMs, goneAtMs, this.#resignedMs) + rank * STAGGER_MS
   }
 
   async #takeOver(former: Grant): Promise<void> {
@@ -249,7 +256,7 @@ export class Standby {
     if (stored?.content === undefined && keepers.length > 1) return this.failed(epoch, new Error('its copy is missing or damaged'))
     const grant = await this.#succeed(former)
     if (grant === undefined || this.#node.closing.aborted) return
-    if (!this.#isProven && !(await this.#isNewest(grant, stored))) return
+    if (!this.#isProven && !stored?.isRunning && !(await this.#isNewest(grant, stored))) return
     this.formerOwner = owner === transport.self ? undefined : owner
     if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'this node takes the workload over')
     try {
@@ -325,8 +332,10 @@ export class Standby {
     this.isGone = grant === this.#grant
     if (stored === undefined) return
     const reason = grant.ended ?? `its keepers are ${grant.keepers?.join(', ')}`
+    const [{ logger, transport }, facts] = [this.#options, { workload: grant.workload, reason }]
+    // A machine's disks stay, as its own or as an old copy.
+    if (stored.outlivesNode) return logger.info(facts, 'this node no longer keeps the machine')
     // The owner deletes its own copy when it ends a workload. If that copy is still here, somebody else has ended it.
-    const level = grant.owner === this.#options.transport.self ? 'warn' : 'info'
-    this.#options.logger[level]({ workload: grant.workload, reason }, 'the copy of the workload on this node was deleted')
+    logger[grant.owner === transport.self ? 'warn' : 'info'](facts, 'the copy of the workload on this node was deleted')
   }
 }

@@ -39,7 +39,7 @@ export interface Arrival {
 export interface IncomingMigrationsOptions {
   readonly onIncoming: (incoming: IncomingWorkload) => Promise<void>
   readonly admit: ((workload: WorkloadId, from: NodeId, arrival: Arrival) => Promise<void>) | undefined
-  readonly durableTarget: ((source: Grant) => Promise<DurableArrivalTarget>) | undefined
+  readonly durableTarget: ((source: Grant, kind: string) => Promise<DurableArrivalTarget>) | undefined
   /** Whether a migration of this workload to another node is in progress. */
   readonly isLeaving: (workload: WorkloadId) => boolean
 }
@@ -132,7 +132,9 @@ export class IncomingMigrations {
     return this.#admit(migration, { manifest, isPrefetch: false, principal }, async (driver, signal) => {
       const { durableTarget } = this.#options
       const target: DurableArrivalTarget =
-        durableTarget && isDurable(manifest) ? await durableTarget({ workload, epoch, owner: from, active: true }) : driver.target()
+        durableTarget && isDurable(manifest)
+          ? await durableTarget({ workload, epoch, owner: from, active: true }, manifest.kind)
+          : driver.target()
       await prepareTarget(target, manifest, signal)
       const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target }, epoch, this.#options.onIncoming)
       onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))

@@ -48,7 +48,7 @@ export interface MigratorOptions {
    * Gives the target for a workload whose manifest requires `durable`. Such a workload is never taken back or ended by its migration: if
    * this node owns it and has not started it, the caller must resume it from the disk. @defaultValue the target of its driver
    */
-  readonly durableTarget?: (source: Grant) => Promise<DurableArrivalTarget>
+  readonly durableTarget?: (source: Grant, kind: string) => Promise<DurableArrivalTarget>
   /** Forecasts whether the last round fits into the downtime, and asks other traffic to make way for it. */
   readonly advisor?: MigrationAdvisor
   /**

@@ -36,6 +36,11 @@ export class ConsoleHistory {
     return statSync(this.#log, { throwIfNoEntry: false })?.size
   }
 
+  /** The position at which console.log begins. */
+  get logPosition(): number {
+    return endOf(this.#parts())
+  }
+
   /** Reads from a position on. One that is no longer or not yet in the history stands for its beginning. */
   read(from: number | undefined, maxBytes: number): ConsoleOutput {
     const parts = this.#parts()

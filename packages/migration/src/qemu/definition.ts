@@ -3,7 +3,9 @@ import { join, resolve } from 'node:path'
 import { codeOf, messageOf, parseJsonText, readFileLimited, similarWord } from '@dwcp/base'
 import { decodeText } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { DurableSettings } from '../durable/durable-types.js'
 import { machineError } from './errors.js'
+import { ALLOW_FORMS, allowsNothing, PORT_FORMS, parseAllowed, parsePort } from './network/addresses.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
 
 /** What a file in the folder of definitions says, with its defaults filled in. Sizes are in bytes, and paths are absolute. */
@@ -18,7 +20,14 @@ export interface MachineDefinition {
   /** The disks that the file lists, and then the drives that its other keys ask for, each with its `role`. */
   readonly disks: readonly { readonly size: number; readonly base?: string; readonly from?: string; readonly role?: DriveRole }[]
   readonly cloudInit?: { readonly hostname?: string; readonly userData?: string; readonly networkConfig?: string }
+  /** Present if the guest has a network card whose cable ends in its node. */
+  readonly ports?: readonly string[]
+  readonly allow?: readonly string[]
   readonly args: readonly string[]
+  /** Present while the machine has keepers. It comes from its start, and not from the file. */
+  readonly durable?: DurableSettings | undefined
+  /** Set if the bases that the file names were copied into the disks, which then have them as `from`. */
+  readonly isFlat?: boolean
 }
 
 /** A drive that is a disk of the machine without being among the `disks` of its file. */
@@ -29,6 +38,8 @@ export const BUILT_IN_BYTES: Readonly<Record<DriveRole, number>> = { firmware: 4
 export const DEFAULT_CPU = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'
 const MAX_FILE_BYTES = 1 << 20
 const MAX_DISKS = 16
+const MAX_PORTS = 64
+const MAX_ALLOWED = 256
 /** The codec numbers the pages of memory and disks with 32 bits. */
 export const MAX_TOTAL_BYTES: number = 15 * 1024 ** 4
 /** QEMU rounds the memory up to this. */
@@ -70,6 +81,19 @@ const CLOUD_INIT_KEYS = {
   userData: v.exactOptional(text('the path of a file')),
   networkConfig: v.exactOptional(text('the path of a file')),
 }
+const Port = v.pipe(
+  v.string(`must be a string: ${PORT_FORMS}`),
+  v.check((port) => parsePort(port) !== undefined, `must be ${PORT_FORMS}`),
+)
+const Allowed = v.pipe(
+  v.string(`must be ${ALLOW_FORMS}`),
+  v.check((entry) => parseAllowed(entry) !== undefined, `must be ${ALLOW_FORMS}`),
+  v.check((entry) => !allowsNothing(parseAllowed(entry) ?? {}), 'is a loopback, link-local or multicast address, which no guest may reach'),
+)
+export const isEachOnce = (ports: string[]): boolean => {
+  const taken = ports.flatMap((entry) => parsePort(entry) ?? []).flatMap(({ host, port }) => (port === 0 ? [] : [`${host} ${port}`]))
+  return new Set(taken).size === taken.length
+}
 const KEYS = {
   memory: sizeIn(MEMORY_STEP_BYTES),
   cpus: v.optional(v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(255, CPUS)), 1),
@@ -91,6 +115,19 @@ const KEYS = {
       v.check((disks) => disks.reduce((sum, { size }) => sum + size, 0) <= MAX_TOTAL_BYTES, 'may have 15 TiB in all at most'),
     ),
     [],
+  ),
+  ports: v.exactOptional(
+    v.pipe(
+      v.array(Port, 'must be a list such as ["6379"]'),
+      v.maxLength(MAX_PORTS, `may have ${MAX_PORTS} entries at most`),
+      v.check(isEachOnce, 'names a port of the host twice'),
+    ),
+  ),
+  allow: v.exactOptional(
+    v.pipe(
+      v.array(Allowed, 'must be a list such as ["example.com:443"]'),
+      v.maxLength(MAX_ALLOWED, `may have ${MAX_ALLOWED} entries at most`),
+    ),
   ),
   args: v.optional(
     v.array(
@@ -119,6 +156,8 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   const result = v.safeParse(v.strictObject(KEYS, 'must be an object such as { "memory": "512MiB" }'), value)
   if (!result.success) throw refusal(`${file}: ${explain(result.issues)}`)
   const { cloudInit, firmware, ...keys } = result.output
+  if (keys.allow !== undefined && keys.ports === undefined)
+    throw refusal(`${file}: "allow" holds only for the network of "ports": add that key, if need be as "ports": []`)
   if (firmware === 'uefi' && keys.args.some((argument) => /^--?(bios|pflash)$|(^|,)(if=pflash|pflash0=)/.test(argument)))
     throw refusal(`${file}: "firmware" is "uefi", and "args" name a firmware too: leave one of them out`)
   const disks: MachineDefinition['disks'][number][] = keys.disks.map(({ size, base, from }) => ({

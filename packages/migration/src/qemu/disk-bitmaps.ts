@@ -21,6 +21,8 @@ export interface DiskStatus {
   readonly userBitmaps: readonly string[]
 }
 
+/** Begins the names of the bitmaps, jobs and exports that the driver adds to a QEMU. */
+export const OWN_PREFIX = 'dwcp-'
 /** The bitmaps of an export: the writes since its last pass, and those that its present pass sends. Others are named by a state. */
 export const BITMAP = { live: 'dwcp-live', pass: 'dwcp-pass' } as const
 /** An export of an earlier version used these names. They are the driver's only as a pair of which the second does not record. */
@@ -64,7 +66,7 @@ function ownBitmaps(all: readonly v.InferOutput<typeof Bitmap>[]): typeof all {
   const isFormerPair = FORMER_BITMAPS.every((each) =>
     passing.some(({ name, recording }) => name === each && recording === (each === 'live')),
   )
-  return passing.filter(({ name }) => (FORMER_BITMAPS.includes(name) ? isFormerPair : EXPORT_BITMAPS.includes(name) || STATE.test(name)))
+  return passing.filter(({ name }) => (FORMER_BITMAPS.includes(name) ? isFormerPair : name.startsWith(OWN_PREFIX) || STATE.test(name)))
 }
 
 /** A disk over another base than its definition names would arrive with other content. */
@@ -91,12 +93,14 @@ export function firstPassBytes(disks: readonly DiskStatus[], since: string | und
 
 /** Begins a bitmap on each disk. */
 export async function addBitmap(qmp: Qmp, { disks }: MachineDefinition, name: string, disabled = false): Promise<void> {
-  const calls = disks.map(({ size }, index) => {
-    const granularity = Math.max(PAGE_BYTES, 2 ** Math.ceil(Math.log2(size / MAX_BITS)))
-    return qmp.call('block-dirty-bitmap-add', { node: diskNode(index), name, granularity, disabled })
-  })
+  const calls = disks.map(({ size }, index) =>
+    qmp.call('block-dirty-bitmap-add', { node: diskNode(index), name, granularity: granularityFor(size), disabled }),
+  )
   await Promise.all(calls)
 }
+
+/** How many bytes one bit of a disk's bitmaps stands for. */
+export const granularityFor = (sizeBytes: number): number => Math.max(PAGE_BYTES, 2 ** Math.ceil(Math.log2(sizeBytes / MAX_BITS)))
 
 /** Removes bitmaps of the driver from the disks that have them. */
 export async function removeBitmaps(qmp: Qmp, definition: MachineDefinition, names: readonly string[]): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Digest } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
 import { addBitmap, BITMAP, type DiskStatus, readDisks } from './disk-bitmaps.js'
+import { DISK_SOCKET, exportDisk } from './own-server.js'
 import type { QemuProcess } from './qemu-process.js'
 import { type DiskRange, NbdClient } from './stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'
@@ -15,7 +16,6 @@ const WITH_DATA: Selection = { context: 'base:allocation', isSent: (flags) => (f
 const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth) => depth === 1 }
 const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
 
-export const DISK_SOCKET = 'disks.sock'
 const CHUNK_BYTES = 1 << 20
 
 /**
@@ -61,13 +61,9 @@ export class DiskExport {
       const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: BITMAP.pass, bitmaps: [bitmap] } }
       const shown = bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [BITMAP.pass] }
       // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
-      await Promise.all([
-        bitmap !== undefined && qmp.call('transaction', { actions: [clear(BITMAP.pass), merge, clear(BITMAP.live)] }),
-        qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: this.#qemu.pathOf(DISK_SOCKET) } } }),
-        qmp.call('block-export-add', { type: 'nbd', id: node, 'node-name': node, ...shown }),
-      ])
+      if (bitmap !== undefined) await qmp.call('transaction', { actions: [clear(BITMAP.pass), merge, clear(BITMAP.live)] })
+      await using _export = await exportDisk(this.#qemu, { id: node, node, ...shown })
       yield* this.#read(index + 1, disk, bitmap !== undefined ? WRITTEN : disk.base === undefined ? WITH_DATA : ABOVE_BASE)
-      await qmp.call('nbd-server-stop')
     }
   }
 

@@ -1,7 +1,7 @@
 import { SerialQueue } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
-import { DISK_SOCKET } from './disk-export.js'
+import { DISK_SOCKET } from './own-server.js'
 import { diskNode, type QemuProcess } from './qemu-process.js'
 import { type DiskRange, NbdClient } from './stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'

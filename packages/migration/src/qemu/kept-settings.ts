@@ -2,6 +2,7 @@
 import { open } from 'node:fs/promises'
 import { codeOf } from '@dwcp/base'
 import { bytesOf, DEFAULT_CPU, MAX_TOTAL_BYTES, type MachineDefinition } from './definition.js'
+import { asFlat, asRequired } from './durable-definition.js'
 import type { MachineFiles } from './machine-files.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
 
@@ -14,16 +15,17 @@ const SIZE_OFFSET = 24
 export async function asStored(definition: MachineDefinition, files: MachineFiles): Promise<MachineDefinition> {
   if (!files.hasDisks) return definition
   // 3.0.0 did not sync its record.
-  const cpu = await files.readRecord().then(
-    (record) => record.definition.cpu,
-    () => FORMER_DEFAULT_CPU,
+  const former = await files.readRecord().then(
+    (record) => record.definition,
+    () => undefined,
   )
-  return withSizes(withCpu(definition, cpu), await Promise.all(files.disksOf(definition).map(sizeOfDisk)))
+  const kept = { ...(former?.isFlat ? asFlat(definition) : definition), ...(former?.durable && { durable: former.durable }) }
+  return withSizes(withCpu(kept, former?.cpu ?? FORMER_DEFAULT_CPU), await Promise.all(files.disksOf(definition).map(sizeOfDisk)))
 }
 
 /** The definition of a machine that arrives with these requirements. They can choose only between the two defaults, and larger disks. */
 export function asSent(definition: MachineDefinition, theirs: Readonly<Record<string, string>>): MachineDefinition {
-  return withSizes(withCpu(definition, theirs['cpu']), theirs['disks']?.split(', ').map(bytesOf) ?? [])
+  return withSizes(withCpu(asRequired(definition, theirs), theirs['cpu']), theirs['disks']?.split(', ').map(bytesOf) ?? [])
 }
 
 /** Takes over the sizes of the disks that have grown, and returns the same object if none has. Other differences are left to be refused. */

@@ -12,6 +12,8 @@ export interface Lineage extends Pick<WorkloadDisks, 'id' | 'identity' | 'genera
   readonly machine: string
   /** Why its last start has failed. */
   readonly failure?: string | undefined
+  /** The failure for which its guest has shut down. */
+  readonly fault?: string | undefined
 }
 
 type Generation = Pick<Lineage, 'identity' | 'generation' | 'replaces'>
@@ -31,7 +33,14 @@ const Travelling = v.pipe(v.string(), v.parseJson(), v.object(TRAVELLING))
 const Stored = v.pipe(
   v.string(),
   v.parseJson(),
-  v.object({ id: v.string(), machine: v.string(), ...TRAVELLING, note: v.exactOptional(v.string()), failure: v.optional(v.string()) }),
+  v.object({
+    id: v.string(),
+    machine: v.string(),
+    ...TRAVELLING,
+    note: v.exactOptional(v.string()),
+    failure: v.optional(v.string()),
+    fault: v.optional(v.string()),
+  }),
 )
 
 /** A directory of 3.0.0 has no such file. Its last run then serves as the identity. Undefined if that is missing too. */

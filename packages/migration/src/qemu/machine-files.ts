@@ -15,7 +15,8 @@ const OWN_FILES: readonly RegExp[] = [
   /^((disk-\d+|firmware|cloud-init)\.qcow2|\.dwcp-[\w-]+)\.part$/,
   /^(machine|bases|lineage)\.json$/,
   /^(console|qemu)\.log(\.\d+)?$/,
-  /^(pid|\w+\.sock)$/,
+  /^kept\.(json|journal|journal\.part)$/,
+  /^(pid|console\.read|\w+\.sock)$/,
 ]
 
 /**

@@ -2,11 +2,13 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { disposable } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
-import { readDefinition } from './definition.js'
+import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
+import { definitionOf } from './image-definition.js'
 import { asSent, asStored } from './kept-settings.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
+import { MachineSwitch } from './machine-switch.js'
 import { type Launch, livingPid } from './qemu-process.js'
 
 /** Under emulation, QEMU before 9.0 loses writes during a migration if the memory is a multiple of this. */
@@ -15,6 +17,7 @@ const CORRUPTED_MULTIPLE_BYTES = 256 << 10
 /** What a node has for machines: its definitions, its QEMU, and a directory for each machine. */
 export class MachineSite {
   readonly directory: string
+  readonly network: MachineSwitch = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [])
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
@@ -27,6 +30,11 @@ export class MachineSite {
 
   filesOf(id: WorkloadId): MachineFiles {
     return new MachineFiles(machineDirectory(this.directory, id))
+  }
+
+  /** This node's definition of a name, as it is now. */
+  read(name: unknown): Promise<MachineDefinition> {
+    return definitionOf(this.#definitions, name)
   }
 
   /** Keeps others out of a machine's directory until its QEMU has been handed to the node, or has ended. */
@@ -51,7 +59,7 @@ export class MachineSite {
    * @param source - What an arriving machine runs with. It can only choose among what this QEMU lists and the definition allows.
    */
   async plan(name: unknown, source?: Readonly<Record<string, string>>): Promise<Launch> {
-    const read = await readDefinition(this.#definitions, name)
+    const read = await this.read(name)
     const definition = source === undefined ? read : asSent(read, source)
     const { file } = definition
     const host = await this.#hostWith(source?.['type'] ?? definition.type)

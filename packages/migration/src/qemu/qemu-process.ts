@@ -10,6 +10,7 @@ import { type DriveRole, hasOwnSerial, type MachineDefinition } from './definiti
 import { machineError } from './errors.js'
 import { QEMU } from './host.js'
 import type { MachineFiles } from './machine-files.js'
+import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
 import { Qmp } from './qmp.js'
 import { reusedBuffers } from './stream/socket-reader.js'
 
@@ -26,6 +27,11 @@ export interface Launch {
  * option, so both sides reach the directory through a descriptor.
  */
 const INHERITED = '/proc/self/fd/3'
+/** A network card whose frames go to the node. It has no ROM, which hosts would have to have alike, and no switch to tell of a move. */
+const CABLE = [
+  ['-netdev', `stream,id=dwcp,server=on,addr.type=unix,addr.path=${INHERITED}/${CABLE_SOCKET}`],
+  ['-device', `virtio-net-pci,netdev=dwcp,mac=${GUEST_MAC},host_mtu=${MTU_BYTES},guest_announce=off,romfile=`],
+].flat()
 const POLL_MS = 4
 const ANSWER_TIMEOUT_MS = 30_000
 /** How long QEMU may take to write its disks out before it is killed. */
@@ -112,9 +118,9 @@ export class QemuProcess {
     return `${INHERITED}/${name}`
   }
 
-  /** Connects to a socket on which QEMU listens, to be read by a `SocketReader`. The connection ends with `signal`. */
-  async connect(name: string, signal: AbortSignal): Promise<Socket> {
-    return endWith(signal, await connectTo(this.#ownPathOf(name), true))
+  /** Connects to a socket on which QEMU listens, by default for a `SocketReader`. The connection ends with `signal`. */
+  async connect(name: string, signal: AbortSignal, reusesBuffers = true): Promise<Socket> {
+    return endWith(signal, await connectTo(this.#ownPathOf(name), reusesBuffers))
   }
 
   /** Listens on a socket, and returns the connection that `makeConnect` causes, by default for a `SocketReader`. It ends with `signal`. */
@@ -203,6 +209,8 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
     hasOwnSerial(definition) ? [] : ['-serial', `file:${INHERITED}/${CONSOLE_LOG}`],
     drives('firmware'),
     drives(undefined),
+    // QEMU's default card would get round the gate of a durable machine.
+    definition.ports !== undefined ? CABLE : definition.durable ? ['-nic', 'none'] : [],
     args,
     // The seed comes last, so that the other devices keep their slots and names if it is added later.
     drives('cloud-init'),

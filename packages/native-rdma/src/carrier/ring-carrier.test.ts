@@ -28,6 +28,18 @@ describe.runIf(sharedMemoryBackend().kind === 'native')('shared memory', () => {
     stream.destroy()
   })
 
+  test('a body that is freed before the addon has reported it as sent gives its room back', async () => {
+    const options = { bodyBytesMax: new Map([[4, 1 << 17]]), sendQueueBytes: 1 << 17 }
+    using caller = prepareSharedMemory({ isCaller: true })
+    const [peer, stream] = [prepareSharedMemory({ isCaller: false }).open(caller.invitation, options), caller.open(NOTHING, options)]
+    const body = new Uint8Array(1 << 17)
+    expect(stream.write({ type: 4, id: 1, sequence: 0, ack: 0, body })).toBe(false)
+    const moved = structuredClone(body.buffer, { transfer: [body.buffer] })
+    await expect.poll(() => stream.writable, { timeout: 4000 }).toBe(true)
+    expect([body.length, moved.byteLength]).toEqual([0, 1 << 17])
+    for (const one of [peer, stream]) one.destroy()
+  })
+
   test('an invitation of another length is refused', () => {
     expect(() => prepareSharedMemory({ isCaller: false }).open(new Uint8Array(31), OPTIONS)).toThrow(refusal('wrong length'))
   })

@@ -17,8 +17,11 @@ export class NativeFrameStream implements FrameStream {
   sendQueueBytes: number
   readonly #addon: Addon
   readonly #link: NativeHandle<'stream'>
-  /** The bodies that the addon still reads. The references protect them from the garbage collector. */
-  #unsentBodies: Uint8Array[] = []
+  /**
+   * The bodies that the addon still reads. The references protect them from the garbage collector. The peer's acknowledgement may come
+   * before the addon's report, and a body that its owner has freed by then has no length, so the cost is kept apart.
+   */
+  #unsentBodies: { readonly body: Uint8Array; readonly costBytes: number }[] = []
   #firstUnsent = 0
   #queuedBytes = 0
   #end: number = STREAM_END.open
@@ -78,8 +81,9 @@ export class NativeFrameStream implements FrameStream {
   write(frame: StreamFrame): boolean {
     checkFrame(frame)
     if (this.#end !== STREAM_END.open || this.#isEnding) return false
-    this.#unsentBodies.push(frame.body)
-    this.#queuedBytes += frame.body.byteLength + FRAME_COST
+    const costBytes = frame.body.byteLength + FRAME_COST
+    this.#unsentBodies.push({ body: frame.body, costBytes })
+    this.#queuedBytes += costBytes
     this.#addon.streamWrite(this.#link, frame.type, frame.id, frame.sequence, frame.ack, frame.body, frame.digest)
     if (!this.#isFlushing) {
       this.#isFlushing = true
@@ -185,8 +189,7 @@ export class NativeFrameStream implements FrameStream {
 
   #releaseSent(frames: number): void {
     const until = this.#firstUnsent + frames
-    for (; this.#firstUnsent < until; this.#firstUnsent += 1)
-      this.#queuedBytes -= (this.#unsentBodies[this.#firstUnsent]?.byteLength ?? 0) + FRAME_COST
+    for (; this.#firstUnsent < until; this.#firstUnsent += 1) this.#queuedBytes -= this.#unsentBodies[this.#firstUnsent]?.costBytes ?? 0
     // The array is shortened only when half of it is sent, so that moving the rest costs little.
     if (this.#firstUnsent < this.#unsentBodies.length / 2) return
     this.#unsentBodies = this.#unsentBodies.slice(this.#firstUnsent)

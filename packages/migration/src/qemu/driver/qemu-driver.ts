@@ -4,9 +4,13 @@ import { join } from 'node:path'
 import { checkString, messageOf } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
+import { MachineArchives } from '../backup/machine-archives.js'
 import { readDisks, requireDefinedDisks } from '../disk-bitmaps.js'
 import { createDisks, growDisks, requireFormerDisks } from '../drives/disk-images.js'
 import { machineError } from '../errors.js'
+import { definitionNameOf, ImageStart, MAX_IMAGE_BYTES, type SecretsOf } from '../images/image-start.js'
+import { planDurability, prepareDurability, requireKeptDrives } from '../keeper/durable-start.js'
+import { machineKeeping } from '../keeper/machine-keeping.js'
 import { nextGeneration, readLineage, writeLineage } from '../lineage.js'
 import { MachineFiles } from '../machine-files.js'
 import { MachineSite } from '../machine-site.js'
@@ -22,6 +26,8 @@ export interface QemuDriverOptions {
   readonly definitions: string
   /** The folder for disks, logs and sockets, with a directory for each machine. */
   readonly directory: string
+  /** Gives the machine of an image its secrets at each start. @defaultValue it has only those that it was given while it ran */
+  readonly secretsOf?: SecretsOf | undefined
 }
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
@@ -32,36 +38,45 @@ const Boot = v.optional(
     isForced: false,
   },
 )
-/** The directories in which a move is prepared, beside that of its machine. */
-const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving)$/
+/** The directories in which a move or an image is prepared, beside that of its machine. */
+const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image)$/
 
 /**
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
  * that started it, and its disks stay when it ends.
  */
-export function createQemuDriver({ definitions, directory }: QemuDriverOptions): HostingDriver {
+export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
   checkString('definitions', definitions)
   checkString('directory', directory)
   const site = new MachineSite(definitions, directory)
+  // A take-over does not wait for secrets. The copy has those that the machine was given.
+  const keeping = machineKeeping(site, (spec) => run(site, spec))
   return {
+    ...{ keeping },
     kind: KIND,
     // A peer's stream reaches QEMU's loader.
     capabilities: { requests: false, durable: false, upgrade: false, trustedOnly: true },
     disks: new MachineDisks(site),
+    archives: new MachineArchives(site, definitions),
+    maxImageBytes: MAX_IMAGE_BYTES,
     async inspect(spec) {
-      const { disks, memory } = (await site.plan(spec['machine'])).definition
+      const { disks, memory } = (await site.plan(definitionNameOf(spec))).definition
       return { memoryBytes: memory, hasDisks: disks.length > 0 }
     },
-    run: (spec) => run(site, spec),
+    run: (spec) => run(site, spec, secretsOf),
     target: () => new Arrival(site),
+    openNetwork: (fleet) => site.network.open(fleet),
     recover: () => recover(site),
   }
 }
 
-async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkload> {
-  const launch = await site.planFor(spec.id, spec['machine'])
+async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf): Promise<HostedWorkload> {
+  await using image = new ImageStart(site, spec)
+  await image.prepare()
+  const launch = planDurability(await site.planFor(spec.id, image.name), spec)
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
+  using _ports = await site.network.reserve(record)
   const files = site.filesOf(spec.id)
   const { isBlank, isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
   const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
@@ -79,9 +94,10 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
   let qemu: QemuProcess | undefined
   try {
     await files.create()
+    await prepareDurability(files, record.definition, spec)
     // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.
     if (isNew) await files.writeMark({ disks: 'copy' }).then(() => files.writeRecord(record))
-    await createDisks(files, record.definition, false)
+    await createDisks(files, image.withContent(record.definition), false)
     if (!isNew) {
       // The record says which disks the machine has had, so it names a new one only when that exists.
       await files.writeRecord(record)
@@ -89,6 +105,8 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     }
     qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
+    await requireKeptDrives(qemu.qmp, record.definition)
+    await image.configure(qemu, secretsOf)
     await writeLineage(files, {
       id: spec.id,
       machine: record.definition.name,
@@ -97,7 +115,7 @@ async function run(site: MachineSite, spec: WorkloadSpec): Promise<HostedWorkloa
     })
     // A start that fails from here on must not take forced disks for an arrival, and drop them.
     if (!isNew && mark !== undefined) await files.removeMark()
-    return new Machine(record, files, qemu)
+    return new Machine(record, files, qemu, site.network)
   } catch (error) {
     await qemu?.end()
     if (isNew) await files.remove()
@@ -116,7 +134,7 @@ async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
       if (SCRATCH.test(name)) {
         await qemu?.end()
         await rm(files.directory, { recursive: true })
-      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu))
+      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site.network))
       else machines.push(...(await unsettledIn(site, files)))
     }
   } catch (error) {

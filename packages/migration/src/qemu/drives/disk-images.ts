@@ -89,7 +89,8 @@ export async function digestOfBase(path: string, definition: MachineDefinition):
   return (await Promise.all((await filesOfBase(path, definition)).map(digestOfFile))).join(' over ')
 }
 
-async function filesOfBase(path: string, definition: MachineDefinition): Promise<readonly string[]> {
+/** The file of a base image, and those that it builds on. */
+export async function filesOfBase(path: string, definition: MachineDefinition): Promise<readonly string[]> {
   const names = (await chainOf(path, definition)).flatMap((image) => filesOfImage(image).names)
   return [...new Set(names)].map((name) => resolve(dirname(definition.file), name))
 }

@@ -2,12 +2,12 @@
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import { readDisks } from '../disk-bitmaps.js'
+import { OWN_PREFIX, readDisks } from '../disk-bitmaps.js'
 import type { MachineFiles } from '../machine-files.js'
+import { hasUserServer } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
 import { type Drive, readDrives } from './open-drives.js'
-import { hasUserServer } from './own-server.js'
 
 /** The run states from which QEMU can go to `finish-migrate`. From any other it aborts, and the guest is lost. */
 const CAN_GO_ON = ['running', 'paused', 'suspended', 'io-error', 'prelaunch', 'debug', 'watchdog']
@@ -111,9 +111,13 @@ async function additions(qmp: Qmp, definition: MachineDefinition, drives: readon
     ...disks.flatMap(({ node, userBitmaps }) =>
       userBitmaps.map((name) => lost(`${node}'s bitmap`, name, 'remove it with block-dirty-bitmap-remove')),
     ),
-    ...jobs.flatMap(({ id, status, type }) => (status === 'concluded' ? [] : [lost(`the ${type} job`, id, 'wait for it, or cancel it')])),
+    ...jobs.flatMap(({ id, status, type }) =>
+      status === 'concluded' || id.startsWith(OWN_PREFIX) ? [] : [lost(`the ${type} job`, id, 'wait for it, or cancel it')],
+    ),
     ...shares.flatMap(({ id, type }) =>
-      type === 'nbd' && own.includes(id) ? [] : [lost(`the ${type} export`, id, 'remove it with block-export-del')],
+      type === 'nbd' && (own.includes(id) || id.startsWith(OWN_PREFIX))
+        ? []
+        : [lost(`the ${type} export`, id, 'remove it with block-export-del')],
     ),
   ]
 }

@@ -34,11 +34,16 @@ const Drives = v.array(
   }),
 )
 
+/** The name of the job that copies the writes to a disk of a durable machine, and of the filter that it puts above that disk. */
+export const tapNode = (index: number): string => `dwcp-tap-${index}`
+
 export async function readDrives(qmp: Qmp, { disks }: Pick<MachineDefinition, 'disks'>): Promise<readonly Drive[]> {
   const own = disks.map((_, index) => diskNode(index))
   return (await qmp.query(Drives, 'query-block')).flatMap(({ device, inserted, qdev }) => {
     if (inserted === undefined) return []
-    const { active: isActive, image, 'node-name': node, ro: isReadOnly } = inserted
+    const { active: isActive, image: top, 'node-name': topNode, ro: isReadOnly } = inserted
+    const tapped = own.find((_, index) => topNode === tapNode(index))
+    const [node, image] = tapped === undefined ? [topNode, top] : [tapped, top['backing-image'] ?? top]
     const kind = own.includes(node) ? 'disk' : /^\/machine\/system\.flash\d$/.test(qdev) ? 'flash' : 'other'
     return [{ name: device || qdev, kind, node, isReadOnly, isActive, image }]
   })

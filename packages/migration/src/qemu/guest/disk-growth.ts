@@ -1,6 +1,7 @@
 import { MAX_TOTAL_BYTES, type MachineDefinition } from '../definition.js'
 import { type DiskStatus, knownStates, readDisks, removeBitmaps } from '../disk-bitmaps.js'
 import { machineError, sizeText } from '../errors.js'
+import { isImageName } from '../image-definition.js'
 import { withSizes } from '../kept-settings.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { Qmp } from '../qmp.js'
@@ -11,6 +12,9 @@ export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: n
   const disks = (await readDisks(qmp, definition)).filter((_, at) => definition.disks[at]?.role === undefined)
   const [disk, size] = [disks[index], Math.ceil(wantedBytes / PAGE_BYTES) * PAGE_BYTES]
   const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${index} cannot grow to ${sizeText(size)}: ${why}`)
+  if (definition.durable && isImageName(definition.name)) throw refuse('the machine is durable: stop it, and start it with a larger --disk')
+  if (definition.durable)
+    throw refuse(`${definition.name} is durable: stop it, raise the "size" in ${definition.file} on all nodes, and start it`)
   if (disk === undefined) throw refuse(`${definition.file} had ${disks.length} at the start, and they are counted from 0`)
   if (size < disk.sizeBytes) throw refuse(`it has ${sizeText(disk.sizeBytes)}, and would lose its data if it shrank`)
   if (disks.reduce((sum, { sizeBytes }) => sum + sizeBytes, size - disk.sizeBytes) > MAX_TOTAL_BYTES)

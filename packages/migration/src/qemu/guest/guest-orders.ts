@@ -2,6 +2,10 @@ import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
+import { isImageName } from '../image-definition.js'
+import { killCommand } from '../images/command-end.js'
+import { imageOrders } from '../images/image-orders.js'
+import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
@@ -11,10 +15,13 @@ import type { SerialConsole } from './serial-console.js'
 export interface OrderParts {
   readonly id: string
   readonly qemu: QemuProcess
+  readonly files: MachineFiles
   readonly condition: GuestCondition
   readonly serial: SerialConsole
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
+  /** Present if the machine is durable. It resolves when the keepers have all writes so far. */
+  readonly gate: (() => Promise<void> | undefined) | undefined
 }
 
 type Order = NonNullable<HostedWorkload['orders']>[string]
@@ -33,13 +40,17 @@ export class GuestOrders {
   constructor(parts: OrderParts) {
     this.#parts = parts
     const { qmp } = parts.qemu
+    const isImage = isImageName(parts.definition().name)
+    const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
     this.table = {
+      ...(isImage && imageOrders(parts, (work) => this.#change('taking its env', work))),
+      ...(isImage && { kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await kill(signal) }) }),
       pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
       resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),
       'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
       reboot: (args, signal) =>
         this.#change('rebooting', async () => ({
-          isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal),
+          isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal, isImage ? kill : undefined),
         })),
       'grow-disk': (args) =>
         this.#change('being given a larger disk', async () => {

@@ -103,6 +103,16 @@ export class GuestPause {
     if (ratio > 0) this.#throttling ??= run().catch(() => undefined)
   }
 
+  /** Does the work while the guest stands still, as in one pause of the throttle. */
+  async during(work: () => Promise<void>): Promise<void> {
+    const isHeld = await this.#turns.run(() => this.#hold())
+    try {
+      await work()
+    } finally {
+      if (isHeld) await this.#turns.run(() => this.#letGo())
+    }
+  }
+
   /** A guest that the throttle holds stays stopped. */
   async endThrottle(): Promise<void> {
     this.#throttleEnd.abort()

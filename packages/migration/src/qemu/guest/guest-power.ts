@@ -32,10 +32,17 @@ export async function pressPowerButton(qmp: Qmp): Promise<boolean> {
  * Asks the guest to shut down, and resets the machine when it has, or after `timeoutMs`. If `signal` aborts the wait, a guest that has
  * begun to shut down stays off.
  *
+ * @param insist - Is tried after the time-out, before the reset.
  * @returns whether the guest had shut down
  * @throws `ERR_MACHINE_STATE` if its arguments turn a reset into a shutdown
  */
-export async function rebootGuest(qmp: Qmp, definition: MachineDefinition, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+export async function rebootGuest(
+  qmp: Qmp,
+  definition: MachineDefinition,
+  timeoutMs: number,
+  signal: AbortSignal,
+  insist?: (signal: AbortSignal) => Promise<unknown>,
+): Promise<boolean> {
   // A firmware such as SeaBIOS answers a reset with one of its own, which would turn the machine off.
   if (definition.args.some((argument) => NO_REBOOT.test(argument)))
     throw machineError(
@@ -48,6 +55,7 @@ export async function rebootGuest(qmp: Qmp, definition: MachineDefinition, timeo
     const shutdown = once(qmp.events, 'SHUTDOWN', { signal: late.signal }).catch(() => undefined)
     if (timeoutMs > 0 && (await pressPowerButton(qmp))) await shutdown
     late.abort()
+    if (timeoutMs > 0 && !signal.aborted) await insist?.(signal)
     const isClean = (await qmp.status()) === 'shutdown'
     if (!isClean) signal.throwIfAborted()
     // QEMU resets the machine after it has answered, and a guest that needs the reset cannot be started before.

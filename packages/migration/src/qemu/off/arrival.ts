@@ -1,4 +1,4 @@
-import type { Digest, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, Grant, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { machineError } from '../errors.js'
 import { arrivingLineage, readLineage, writeLineage } from '../lineage.js'
 import type { MachineSite } from '../machine-site.js'
@@ -68,8 +68,8 @@ export class Arrival implements HostingTarget {
     return this.#target.sync()
   }
 
-  start(): Promise<HostedWorkload> {
-    return this.#target.start()
+  start(grant: Grant): Promise<HostedWorkload> {
+    return this.#target.start(grant)
   }
 
   discard(): Promise<void> {

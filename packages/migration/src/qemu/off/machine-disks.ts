@@ -35,7 +35,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   async writeNote(id: WorkloadId, note: string): Promise<void> {
-    await writeLineage(this.#site.filesOf(id), { ...(await this.#require(id)), note, failure: undefined })
+    await writeLineage(this.#site.filesOf(id), { ...(await this.#require(id)), note, failure: undefined, fault: undefined })
   }
 
   async open(id: WorkloadId): Promise<HostedWorkload> {
@@ -72,7 +72,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 }
 
-async function describe(files: MachineFiles, { failure, machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
+async function describe(files: MachineFiles, { failure, fault, machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
   const mark = await files.readMark()
   const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
@@ -80,7 +80,12 @@ async function describe(files: MachineFiles, { failure, machine, ...lineage }: L
   if (mark !== undefined) return { ...disks, standing: STANDING[mark.disks] }
   const missing = await files.missingDisks()
   if (missing.length > 0) return { ...disks, standing: 'own', isIncomplete: true, problem: `has lost ${missing.join(' and ')}` }
-  return { ...disks, standing: 'own', ...(failure !== undefined && { problem: `has failed to start: ${failure}` }) }
+  if (failure !== undefined) return { ...disks, standing: 'own', problem: `has failed to start: ${failure}` }
+  return {
+    ...disks,
+    standing: 'own',
+    ...(fault !== undefined && { problem: `is off, since ${fault}: see its logs, and start it, or stop it to leave it off` }),
+  }
 }
 
 /** A file that exists counts, also if its file system has not given it room yet. */

@@ -5,6 +5,7 @@ import { memoryLimits, messageOf } from '@dwcp/base'
 import {
   type Digest,
   DwcpError,
+  type Grant,
   type HostedWorkload,
   type HostingTarget,
   isDwcpError,
@@ -22,8 +23,10 @@ import { describeMedia, readDrives } from '../drives/open-drives.js'
 import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../guest/guest-pause.js'
+import { writeCopyRecord } from '../kept/copy-record.js'
 import { MachineFiles, type MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
+import type { Cable } from '../network/cable.js'
 import { type Launch, QemuProcess } from '../qemu-process.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter } from '../stream/stream-writer.js'
@@ -54,6 +57,7 @@ export class MachineTarget implements HostingTarget {
   /** Set once the directory holds nothing but a copy. */
   #files: MachineFiles | undefined
   #qemu: QemuProcess | undefined
+  #cable: Cable | undefined
   #prepared: Prepared | undefined
   #writer: StreamWriter | undefined
   #isToRun = true
@@ -89,21 +93,27 @@ export class MachineTarget implements HostingTarget {
     await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained()])
   }
 
-  async start(): Promise<HostedWorkload> {
+  async start({ epoch }: Grant): Promise<HostedWorkload> {
     const { qemu, record } = this.#require()
     const files = this.#site.filesOf(record.id)
     // From here on the disks are the machine's own, whatever fails.
     this.#files = undefined
-    const machine = new Machine(record, files, qemu)
+    const machine = new Machine(record, files, qemu, this.#site.network)
+    await machine.cable?.open()
     await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
+    const { durable: settings } = record.definition
+    // Disks with neither a mark nor this record would pass for the machine's newest after a crash, although a keeper has gone on.
+    if (settings) await writeCopyRecord(files, { id: record.id, settings, position: { term: epoch, index: 0 } })
     await files.removeMark()
     this.#qemu = undefined
+    this.#cable = undefined
     await this.discard()
     return machine
   }
 
   async discard(): Promise<void> {
     this.#connections.abort()
+    this.#cable?.unplug('detached')
     const [qemu, files] = [this.#qemu, this.#files]
     this.#qemu = undefined
     this.#files = undefined
@@ -155,6 +165,8 @@ export class MachineTarget implements HostingTarget {
       this.#files = files
       await Promise.all([files.writeMark({ disks: 'copy', state: former, isArriving: true }), files.writeRecord(record)])
     }
+    // The frames of the pause arrive before the guest does.
+    this.#cable = this.#site.network.cableOf(record, qemu)
     await qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true })
     await qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` })
     this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Deferred, LinkedAbort, messageOf, onAbort } from '@dwcp/base'
 import {
+  type ArchiveOptions,
+  type ArchiveSink,
   type Digest,
   type ExportControl,
   type HostedEnd,
@@ -13,11 +15,11 @@ import {
   type WorkloadTiming,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { LiveBackups } from '../backup/live-backups.js'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, EXPORT_BITMAPS, firstPassBytes, knownStates, readDisks, removeBitmaps, requireDefinedDisks } from '../disk-bitmaps.js'
 import { requireMovable, requireStillMovable } from '../drives/movable.js'
 import { type Drive, describeMedia, digestsOfOpenBases } from '../drives/open-drives.js'
-import { stopOwnServer } from '../drives/own-server.js'
 import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, withConsole } from '../guest/console-transfer.js'
 import { followGrowth, requireSentSizes } from '../guest/disk-growth.js'
@@ -26,8 +28,14 @@ import { GuestOrders } from '../guest/guest-orders.js'
 import { activateDrives, GuestPause, letGuestRun, startGuest } from '../guest/guest-pause.js'
 import { restoreActions } from '../guest/guest-power.js'
 import { SerialConsole } from '../guest/serial-console.js'
+import { isImageName } from '../image-definition.js'
+import { noteCommandEnd } from '../images/command-end.js'
+import { ReplicatedDisks } from '../kept/replicated-disks.js'
 import { lineageRequirements } from '../lineage.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import { type MachineSwitch, portsOf } from '../machine-switch.js'
+import type { Cable } from '../network/cable.js'
+import { stopOwnServer } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
@@ -49,6 +57,11 @@ export class Machine implements HostedWorkload {
   readonly timing: WorkloadTiming = { fixedPauseMs: 30, downtimeMs: 300, patience: 6 }
   readonly finished: Promise<HostedEnd>
   readonly orders: NonNullable<HostedWorkload['orders']>
+  /** Both are present if its definition has "ports". */
+  readonly cable: Cable | undefined
+  readonly network: HostedWorkload['network']
+  /** Present if the machine is durable. */
+  readonly replica: ReplicatedDisks | undefined
   knownStates: readonly Digest[] = []
   pendingBytes: number | undefined
   readonly #run: string
@@ -58,6 +71,7 @@ export class Machine implements HostedWorkload {
   readonly #end = new Deferred<HostedEnd>()
   readonly #condition: GuestCondition
   readonly #orders: GuestOrders
+  readonly #backups: LiveBackups
   #isExporting = false
   #memory: Region = regionOf(0)
   /** The drives as they were described to the target. */
@@ -66,8 +80,13 @@ export class Machine implements HostedWorkload {
   /** The digest of the export that the guest is paused after. */
   #leftAs: Digest | undefined
   #letGo: Promise<void> | undefined
+  /** The end as the guest of an image has told it. */
+  #told: HostedEnd | undefined
 
-  constructor({ definition, id, run }: MachineRecord, files: MachineFiles, qemu: QemuProcess) {
+  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, network: MachineSwitch) {
+    const { definition, id, run } = record
+    this.cable = network.cableOf(record, qemu)
+    this.network = this.cable && portsOf(record)
     this.id = id
     this.#run = run
     this.#definition = definition
@@ -75,19 +94,47 @@ export class Machine implements HostedWorkload {
     this.#qemu = qemu
     this.finished = this.#end.promise
     const isMoving = (): boolean => this.#isExporting || this.#leftAs !== undefined
-    const condition = new GuestCondition(qemu.qmp, isMoving)
+    const { durable: settings } = definition
+    const requirements = (): ReturnType<typeof requirementsOf> => requirementsOf(definition)
+    this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements })
+    if (this.cable && this.replica) this.cable.gate = this.replica.gate
+    this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
+    const condition = new GuestCondition(qemu.qmp, () => isMoving() || this.#backups.isHolding)
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition
-    this.#orders = new GuestOrders({ id, qemu, condition, serial, isMoving, definition: () => this.#definition })
+    this.#orders = new GuestOrders({
+      id,
+      qemu,
+      files,
+      condition,
+      serial,
+      isMoving,
+      gate: this.replica?.gate,
+      definition: () => this.#definition,
+    })
     this.orders = this.#orders.table
     const { closed, events } = qemu.qmp
     let reason: string | undefined
-    events.on('SHUTDOWN', (event) => (reason = shutdownText(event)))
+    // A durable machine is booted again, unless its guest has chosen to end.
+    const isMeant = ({ guest, reason: why }: Readonly<Record<string, unknown>>): boolean =>
+      !settings || (guest === true && why !== 'guest-panic')
+    let hasShutDown = false
+    events.on('SHUTDOWN', (event) => {
+      reason = isMeant(event) ? shutdownText(event) : undefined
+      hasShutDown = event['reason'] === 'guest-shutdown'
+    })
     // A guest that is rebooted shuts down without ending QEMU.
     events.on('RESET', () => (reason = undefined))
     onAbort(closed, () => {
       const error = machineError('ERR_MACHINE_QEMU', messageOf(closed.reason))
-      void this.#leave(reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }, () => qemu.end())
+      const end: HostedEnd = reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }
+      void this.#leave(end, async () => {
+        await qemu.end()
+        if (end.kind !== 'exited' || !hasShutDown || !isImageName(definition.name)) return
+        // Best effort: the disk may be full, and the log has the same.
+        const told = await noteCommandEnd(files).catch(() => undefined)
+        if (told !== undefined) this.#told = { kind: 'exited', reason: told }
+      })
     })
   }
 
@@ -109,6 +156,7 @@ export class Machine implements HostedWorkload {
     // The arguments may have QEMU load a saved machine.
     while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
     await this.#files.removeMark()
+    await this.cable?.open()
     await startGuest(this.#qemu.qmp)
   }
 
@@ -116,8 +164,13 @@ export class Machine implements HostedWorkload {
     return { memoryBytes: this.#definition.memory, pid: this.#qemu.pid, directory: this.#files.directory }
   }
 
+  archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
+    return this.#backups.take(sink, options)
+  }
+
   async describe(): Promise<WorkloadManifest> {
     this.#orders.requireIdle()
+    this.replica?.requireOpen()
     const { qmp } = this.#qemu
     const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
     this.#definition = definition
@@ -137,6 +190,7 @@ export class Machine implements HostedWorkload {
     const requires = {
       definition: definition.name,
       run: this.#run,
+      ...(this.replica && { durable: 'disks' }),
       ...(await lineageRequirements(this.#files)),
       ...defined,
       ...hardwareRequirements(hardware),
@@ -159,6 +213,7 @@ export class Machine implements HostedWorkload {
     let unusedState = prefetchAs
     try {
       this.#isExporting = true
+      await this.#backups.giveWay()
       over.signal.throwIfAborted()
       await activateDrives(qemu.qmp, definition)
       if (prefetchAs !== undefined) {
@@ -174,12 +229,14 @@ export class Machine implements HostedWorkload {
       const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, this.#files.directory) : chunks
       for await (const chunk of readAhead(all, () => over.abort())) {
         digest.add(chunk)
+        if (chunk.kind === 'stopped') this.cable?.hold(pause.standstill?.stoppedForMs ?? 0)
         if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
         if (chunk.kind === 'round') [this.pendingBytes, unusedState] = [chunk.remainingBytes, undefined]
         yield chunk
         control.signal.throwIfAborted()
       }
       await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
+      await this.replica?.handOver(digest.value(), control.signal)
       this.#leftAs = digest.value()
       yield { kind: 'final', digest: this.#leftAs }
     } catch (error) {
@@ -218,12 +275,23 @@ export class Machine implements HostedWorkload {
   }
 
   detach(): Promise<void> {
+    this.cable?.unplug('detached')
     return this.#leave({ kind: 'closed' }, async () => this.#qemu.disconnect())
   }
 
   /** Only the first way of leaving counts. */
   #leave(end: HostedEnd, work: () => Promise<void>): Promise<void> {
-    this.#letGo ??= work().finally(() => this.#end.resolve(end))
+    this.cable?.unplug(end.kind === 'moved' ? 'moved' : 'ended')
+    this.replica?.shut()
+    const leave = async (): Promise<void> => {
+      try {
+        await work()
+      } finally {
+        await this.replica?.close(end.kind === 'moved' ? this.#leftAs : undefined)
+        this.#end.resolve(this.#told ?? end)
+      }
+    }
+    this.#letGo ??= leave()
     return this.#letGo
   }
 
@@ -231,6 +299,7 @@ export class Machine implements HostedWorkload {
   async #undoExport(states: readonly Digest[]): Promise<void> {
     const { qmp } = this.#qemu
     try {
+      await this.cable?.open()
       await letGuestRun(qmp, this.#files)
       await restoreActions(qmp, this.#definition)
       await stopOwnServer(this.#qemu)

@@ -2,6 +2,7 @@
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../drives/disk-images.js'
+import { durableRequirements } from '../durable-definition.js'
 import { differs, machineError, sizeText } from '../errors.js'
 import type { Qmp } from '../qmp.js'
 
@@ -45,7 +46,7 @@ export async function requirementsOf(definition: MachineDefinition, bases?: read
   }
   for (const [index, { base }] of disks.entries())
     all[`disks[${index}].base`] = bases?.[index] ?? (base === undefined ? 'none' : await digestOfBase(base, definition))
-  return all
+  return { ...all, ...durableRequirements(definition) }
 }
 
 /** @throws `ERR_MACHINE_DIFFERS` with the first key in which this node's definition differs */
@@ -57,7 +58,7 @@ export async function requireSameDefinition(definition: MachineDefinition, their
   }
 }
 
-export async function readHardware(qmp: Qmp, { cpu }: MachineDefinition): Promise<Hardware> {
+export async function readHardware(qmp: Qmp, { cpu, ports }: MachineDefinition): Promise<Hardware> {
   const [type, kvm, blocks, [pci], model, [first], ...devices] = await Promise.all([
     qmp.query(v.string(), 'qom-get', { path: '/machine', property: 'type' }),
     qmp.query(v.object({ enabled: v.boolean() }), 'query-kvm'),
@@ -86,6 +87,7 @@ export async function readHardware(qmp: Qmp, { cpu }: MachineDefinition): Promis
     ...lacking.filter((name) => !features.includes(name)).map((name) => `no processor feature ${name}`),
     ...[...new Set(models)].map((name) => `${models.filter((each) => each === name).length} × device ${name}`),
     ...(pci?.devices ?? []).map(({ id, slot, function: part }) => `PCI device ${hex(id.vendor)}:${hex(id.device)} in slot ${slot}.${part}`),
+    ...(ports === undefined ? [] : ['the network of "ports"']),
     // QEMU resizes the tables of the firmware to those of the source.
     ...memories.filter(({ name }) => !name.startsWith('/rom@')).map(({ name, size }) => `memory or ROM ${name} of ${sizeText(size)}`),
   ]

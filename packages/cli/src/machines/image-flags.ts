@@ -1,0 +1,45 @@
+import { basename, resolve } from 'node:path'
+import { withoutUndefined } from '@dwcp/base'
+import type { ImageSpec } from '@dwcp/core'
+import type { WorkloadImage } from '@dwcp/interface'
+import type { Command } from '../command.js'
+import { usageError } from '../errors.js'
+import { wholeNumber } from '../units.js'
+
+export interface ImageFlags {
+  readonly image?: string
+  readonly port?: readonly string[]
+  readonly memory?: string
+  readonly cpus?: number
+  readonly disk?: string
+}
+
+export type OpenedImage = ImageSpec & { readonly image: WorkloadImage }
+
+export function addImageFlags(command: Command): Command {
+  return command
+    .option('--image <path[:tag]>', 'run a container image as a virtual machine: an OCI layout, or the tar file of "docker save"')
+    .repeated('--port <[[host:]port:]port>', 'publish a port of the image; can be repeated (default: those that it exposes, on 127.0.0.1)')
+    .option('--memory <size>', 'the memory of the image’s machine (default: 256MiB)')
+    .parsed('--cpus <count>', 'its processors (default: 1)', wholeNumber(1, 255))
+    .option('--disk <size>', 'its disk, which takes only the room that is used (default: 8GiB)')
+}
+
+/** Opens the image of `--image`. Without that flag it is undefined, and `words` may only name a program. @throws `ERR_CLI_USAGE` */
+export async function readImageFlags(flags: ImageFlags, words: readonly string[]): Promise<OpenedImage | undefined> {
+  const { cpus, disk, image, memory, port = [] } = flags
+  const options = withoutUndefined({ ports: port.length > 0 ? port : undefined, memory, cpus, disk })
+  if (image === undefined) {
+    if (Object.keys(options).length > 0) throw usageError('--port, --memory, --cpus and --disk are for --image')
+    if (words.length > 1) throw usageError(`too many arguments: name one program, not ${words.length}`)
+    return undefined
+  }
+  const { openImage } = await import('@dwcp/core/machines')
+  return { image: await openImage(image), ...options, ...(words.length > 0 && { command: words }) }
+}
+
+/** The name of an image's workload, unless its user gives one: `redis` for `./redis-oci`, `redis.tar.gz` and `redis:7`. */
+export function nameOfImage(source: string): string {
+  const name = basename(resolve(source.replace(/:.*/, '')))
+  return name.replace(/([-._]oci)?(\.(tar|tgz)(\.\w+)?)?$/i, '') || 'image'
+}

@@ -1,0 +1,154 @@
+// A durable machine whose Redis syncs each write goes through kills, cuts and moves, while a client at each node raises one counter.
+// DWCP_DURABLE_FAULTS is the number of faults. DWCP_DURABLE_PLANT=1 lets Redis answer without syncing, which the oracle must find.
+import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { seededRandom } from '@dwcp/base'
+import type { WorkloadStatus } from '@dwcp/core'
+import type { DoorStatus } from '@dwcp/interface'
+import { expect, test, vi } from 'vitest'
+import { connectRedis } from '../../src/guest/redis-connection.ts'
+import { openGuestLab } from '../../src/guest.ts'
+import { CounterJudge } from './counter-judge.ts'
+import { HOSTS, type HostName, ThreeHosts } from './three-hosts.ts'
+import { canRunGuest } from './two-nodes.ts'
+
+const FAULTS = Number(process.env['DWCP_DURABLE_FAULTS'] ?? 2)
+const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const MKE2FS = '/sbin/mke2fs'
+const BOOT_OF_REDIS = "return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')"
+/** A client gives its connection up after this silence. */
+const SILENCE_MS = 10_000
+const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 240_000, interval: 100 })
+
+interface Status {
+  readonly workloads: readonly WorkloadStatus[]
+  readonly doors?: readonly DoorStatus[]
+}
+
+test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
+  `no acknowledged write is missing and no two copies answer, in ${FAULTS} kills, cuts and moves`,
+  { timeout: (FAULTS + 2) * 300_000 },
+  async () => {
+    await using lab = await openGuestLab()
+    // The guest can only make a file system without a journal, which would need a check after each crash.
+    const base = join(lab.directory, 'ext4.raw')
+    execFileSync(MKE2FS, ['-q', '-t', 'ext4', '-b', '4096', base, '64M'])
+    const { folder } = await lab.define({ disks: [{ size: '64MiB', base }], ports: ['0:6379', '0:80'] })
+    await using hosts = new ThreeHosts(lab.directory, folder)
+    await hosts.open()
+    const [judge, random] = [new CounterJudge(), seededRandom(SEED)]
+    const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T
+    const othersOf = (owner: HostName): readonly HostName[] => HOSTS.filter((name) => name !== owner)
+    const portOn = async (name: HostName, wanted: number): Promise<number> => {
+      const port = (await hosts.call<Status>(name, 'status')).doors?.[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port
+      if (!port) throw new Error(`${name} does not publish the port ${wanted}`)
+      return port
+    }
+    /** Waits until one host runs the machine and its keeper has a whole copy. */
+    const settled = (): Promise<HostName> =>
+      eventually(async () => {
+        const all = await Promise.all(HOSTS.map(async (name) => (await hosts.call<Status>(name, 'status')).workloads))
+        const owners = HOSTS.filter((_, at) =>
+          all[at]?.some(({ durable, state }) => state === 'running' && durable?.condition === 'running'),
+        )
+        expect(owners, JSON.stringify(all)).toHaveLength(1)
+        return owners[0] as HostName
+      })
+    const answers = async (more: number): Promise<void> => {
+      const until = judge.answers + more
+      await eventually(() => expect(judge.faults.length > 0 || judge.answers >= until, 'the guest answers').toBe(true))
+    }
+    const takenOver = async (): Promise<void> => {
+      const before = judge.boots.length
+      await eventually(() => expect(judge.boots.length, 'the boots that have answered').toBeGreaterThan(before))
+    }
+    const move = (owner: HostName, to = pick(othersOf(owner))): Promise<unknown> =>
+      hosts.call(owner, 'fleet-migrate', { workload: 'guest', to, exceedDowntime: true })
+    const killFor = async (name: HostName, guest: boolean, meanwhile: () => Promise<unknown>): Promise<void> => {
+      await hosts.kill(name, { node: true, guest })
+      await meanwhile()
+      await hosts.start(name)
+    }
+    const cutFor = async (name: HostName, meanwhile: () => Promise<unknown>): Promise<void> => {
+      hosts.cut(name)
+      await meanwhile()
+      hosts.cut(undefined)
+    }
+    const moment = (): Promise<void> => delay(random() * 4000)
+    // A short run has the first ones.
+    const faults: Readonly<Record<string, (owner: HostName) => Promise<unknown>>> = {
+      move: (owner) => move(owner),
+      'cut off the owner until a keeper answers': (owner) => cutFor(owner, () => takenOver().then(() => answers(20))),
+      'kill the host of the owner': (owner) => killFor(owner, true, takenOver),
+      'kill the node of the owner for a moment': (owner) => killFor(owner, false, moment),
+      'kill the guest': (owner) => Promise.all([takenOver(), hosts.kill(owner, { guest: true })]),
+      'cut off any host for a moment': () => cutFor(pick(HOSTS), moment),
+      'kill another host': (owner) => killFor(pick(othersOf(owner)), true, moment),
+      async 'kill one end of a move'(owner) {
+        const to = pick(othersOf(owner))
+        const moving = move(owner, to).catch(() => undefined)
+        await moment()
+        await killFor(pick([owner, to]), true, moment)
+        await moving
+      },
+      async 'kill all hosts'() {
+        await Promise.all(HOSTS.map((name) => hosts.kill(name, { node: true, guest: true })))
+        await Promise.all(HOSTS.map((name) => moment().then(() => hosts.start(name))))
+      },
+      async 'kill the other hosts in turn, and the owner while they catch up'(owner) {
+        for (const name of othersOf(owner)) await killFor(name, true, () => Promise.resolve())
+        await delay(random() * 1000)
+        await killFor(owner, true, moment)
+      },
+    }
+
+    await eventually(() => hosts.call('a', 'run-machine', { machine: 'guest', durable: true }))
+    const guest = lab.through(await eventually(() => portOn('a', 80)))
+    await guest.bootId()
+    await guest.syncWrites()
+    let isOver = false
+    const clients = HOSTS.map(async (name) => {
+      const raise = async (): Promise<void> => {
+        using redis = await connectRedis(await portOn(name, 6379))
+        const silence = setTimeout(() => redis[Symbol.dispose](), SILENCE_MS)
+        using _timer = { [Symbol.dispose]: () => clearTimeout(silence) }
+        if (process.env['DWCP_DURABLE_PLANT']) await redis.call('CONFIG', 'SET', 'appendfsync', 'no')
+        const boot = await redis.call('EVAL', BOOT_OF_REDIS, '0')
+        for (; !isOver; await delay(20)) {
+          silence.refresh()
+          const question = judge.ask()
+          judge.answer(question, boot, Number(await redis.call('INCR', 'count')))
+        }
+      }
+      // A connection ends with its node, and with the guest's boot.
+      while (!isOver) await raise().catch(() => delay(200))
+    })
+
+    const done = new Map<string, number>()
+    try {
+      const names = Object.keys(faults)
+      // Kills, cuts and moves are equally likely, however many sorts each has.
+      const kinds = ['kill', 'cut', 'move'].map((verb) => names.filter((name) => name.startsWith(verb)))
+      await answers(20)
+      for (let index = 0; index < FAULTS && judge.faults.length === 0; index++) {
+        const name = names[index] ?? pick(pick(kinds))
+        const owner = await settled()
+        if (FAULTS > names.length)
+          process.stderr.write(`${index + 1}: ${name}, with ${owner} as the owner, after ${judge.answers} answers\n`)
+        await faults[name]?.(owner)
+        await settled()
+        await answers(20)
+        done.set(name, (done.get(name) ?? 0) + 1)
+      }
+    } finally {
+      isOver = true
+      for (const name of HOSTS) await hosts.kill(name, { node: true, guest: true })
+      await Promise.all(clients)
+      const counts = [...done].map(([name, count]) => `${count} × ${name}`).join(', ')
+      process.stderr.write(`DWCP_SEED=${SEED}: ${judge.answers} answers of ${judge.boots.length} boots; ${counts}\n`)
+    }
+    expect(judge.faults.slice(0, 5)).toEqual([])
+  },
+)

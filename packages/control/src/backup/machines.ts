@@ -1,0 +1,72 @@
+// Restores the machines of a backup. Their definitions and bases are files of a node, so only the node that has got the order writes them.
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
+import { backupError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { type Bytes, damaged, readPieces } from './directory.js'
+import type { Part } from './manifest.js'
+import type { OpenBackup } from './place.js'
+
+/** The kind of the parts that hold a machine. */
+export const MACHINE = 'qemu'
+
+/** Verifies the files of a machine's part, and gives their contents, the whole archive first. */
+export async function archivesOf(backup: OpenBackup, { name }: Part): Promise<readonly Bytes[]> {
+  return (await backup.files(name)).map(readPieces)
+}
+
+/** @throws `ERR_CONTROL_BACKUP` unless this node can take the disks. `jurisdiction` is where it is declared to be. */
+export function requireHome({ node }: Parts, id: string, { jurisdictions }: Part, jurisdiction: string | undefined): void {
+  const refuse = (what: string): Error => backupError(`${id} is a machine, so give the order on a node that ${what}`)
+  if (!node.fleet.nodes().some(({ isSelf, kinds }) => isSelf && kinds?.includes(MACHINE))) throw refuse('was started with --machines')
+  if (jurisdictions?.includes(jurisdiction ?? '') === false) throw refuse(`is declared to be in ${jurisdictions.join(' or ')}`)
+}
+
+/**
+ * Makes a machine on this node, and boots it if it ran. If this node may not run it, it moves to the best one first.
+ *
+ * @param isThere - Whether an earlier attempt has made it.
+ * @returns what its user has to know. One that does not boot is no failure, since its disks are back.
+ */
+export async function restoreMachine(
+  { node }: Parts,
+  {
+    archives,
+    id,
+    isThere,
+    part,
+  }: { readonly id: string; readonly part: Part; readonly archives: readonly Bytes[]; readonly isThere: boolean },
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal)
+  if (part.isOff) return notes
+  const { machine, ...needs } = await node.backups.machines.startOf(id)
+  const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })
+  try {
+    await run().catch(async (error: unknown) => {
+      if (!isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+      await node.fleet.migrate(id, 'auto', { signal })
+      await run()
+    })
+    return notes
+  } catch (error) {
+    signal.throwIfAborted()
+    return [...notes, `the machine ${id} is restored, but off: ${messageOf(error)}`]
+  }
+}
+
+/** Restores a machine into a temporary folder and reads it back. @returns false if this node has no QEMU, and could only verify it */
+export async function drillMachine({ node }: Parts, backup: OpenBackup, part: Part, signal: AbortSignal): Promise<boolean> {
+  const [archives, directory] = [await archivesOf(backup, part), join(backup.scratch, 'machine')]
+  try {
+    if (await node.backups.machines.rehearse(archives, directory, signal)) return true
+    for (const archive of archives) await node.backups.machines.inspect(archive)
+    return false
+  } catch (error) {
+    throw signal.reason ?? damaged(backup.manifest.id, `${part.name}: ${messageOf(error)}`)
+  } finally {
+    await rm(directory, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,91 @@
+// The machine of an image has no file. The name of its definition says all that a file would, such as
+// "image:memory=256MiB,cpus=1,disk=8GiB,port=6379". So it travels wherever the name does, and it can hold no path and no argument of QEMU.
+import { join } from 'node:path'
+import * as v from 'valibot'
+import { bytesOf, DEFAULT_CPU, isEachOnce, type MachineDefinition, readDefinition } from './definition.js'
+import { machineError } from './errors.js'
+import { PORT_FORMS, parsePort } from './network/addresses.js'
+
+const PREFIX = 'image:'
+const MIB = 1 << 20
+/** The name must fit into one value of a manifest. */
+const MAX_NAME_LENGTH = 1000
+const MAX_PORTS = 32
+/** Under emulation, QEMU before 9.0 cannot move a memory that is a multiple of 256 KiB. */
+const EXTRA_MEMORY_BYTES = 8192
+
+const size = (least: string, most: string): v.GenericSchema<string> => {
+  const expected = `must be a size from ${least} to ${most}, with its unit`
+  const fits = (text: string): boolean => bytesOf(text) >= bytesOf(least) && bytesOf(text) <= bytesOf(most)
+  return v.pipe(v.string(expected), v.check(fits, expected))
+}
+const CPUS = 'must be a whole number from 1 to 255'
+const Port = v.pipe(
+  v.string(`must each be ${PORT_FORMS}`),
+  v.check(
+    (text) => parsePort(text) !== undefined,
+    ({ input }) => `must each be ${PORT_FORMS}, and ${JSON.stringify(input.slice(0, 60))} is none`,
+  ),
+)
+const Options = v.object({
+  memory: v.optional(size('128MiB', '1TiB'), '256MiB'),
+  cpus: v.optional(v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(255, CPUS)), 1),
+  disk: v.optional(size('128MiB', '2TiB'), '8GiB'),
+  ports: v.optional(
+    v.pipe(
+      v.array(Port, 'must be a list'),
+      v.maxLength(MAX_PORTS, `may be ${MAX_PORTS} at most`),
+      v.check(isEachOnce, 'name a port of the host twice'),
+    ),
+    [],
+  ),
+})
+
+export const isImageName = (name: unknown): name is string => typeof name === 'string' && name.startsWith(PREFIX)
+
+/** The name of the definition with these `memory`, `cpus`, `disk` and `ports`. @throws `ERR_MACHINE_DEFINITION` */
+export function imageName(options: object): string {
+  const { cpus, disk, memory, ports } = checked(options)
+  const pairs = [`memory=${memory}`, `cpus=${cpus}`, `disk=${disk}`, ...ports.map((port) => `port=${port}`)]
+  const name = PREFIX + pairs.join(',').replaceAll(/\s/g, '')
+  if (name.length <= MAX_NAME_LENGTH) return name
+  throw machineError(
+    'ERR_MACHINE_DEFINITION',
+    `the options of an image may have ${MAX_NAME_LENGTH} characters together, so name fewer ports`,
+  )
+}
+
+/** The definition of a name, whether that is of an image or of a file in `folder`. */
+export async function definitionOf(folder: string, name: unknown): Promise<MachineDefinition> {
+  return isImageName(name) ? imageDefinition(folder, name) : readDefinition(folder, name)
+}
+
+/** Reads a name of {@link imageName}, which may come from another node. QEMU runs in `folder`. @throws `ERR_MACHINE_DEFINITION` */
+export function imageDefinition(folder: string, name: string): MachineDefinition {
+  const pairs = name.slice(PREFIX.length, MAX_NAME_LENGTH).split(',')
+  const all = (key: string): string[] => pairs.flatMap((pair) => (pair.startsWith(`${key}=`) ? pair.slice(key.length + 1) : []))
+  const options = checked({ memory: all('memory')[0], cpus: Number(all('cpus')[0]), disk: all('disk')[0], ports: all('port') })
+  // A later version may say more, which must not be dropped.
+  if (imageName(options) !== name)
+    throw machineError('ERR_MACHINE_DEFINITION', 'this node does not know all options of the image: upgrade it')
+  const rounded = (text: string): number => Math.ceil(bytesOf(text) / MIB) * MIB
+  return {
+    name,
+    file: join(folder, '(image)'),
+    memory: rounded(options.memory) + EXTRA_MEMORY_BYTES,
+    cpus: options.cpus,
+    type: 'pc',
+    cpu: DEFAULT_CPU,
+    accelerator: 'auto',
+    disks: [{ size: rounded(options.disk) }],
+    ports: options.ports,
+    args: ['-nodefaults', '-device', 'virtio-rng-pci'],
+  }
+}
+
+function checked(options: object): v.InferOutput<typeof Options> {
+  const result = v.safeParse(Options, options, { abortEarly: true })
+  if (result.success) return result.output
+  const [{ message, path }] = result.issues
+  throw machineError('ERR_MACHINE_DEFINITION', `the "${String(path?.[0].key)}" of an image ${message}`)
+}

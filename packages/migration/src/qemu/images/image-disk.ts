@@ -1,0 +1,76 @@
+// Writes the first content of the disk of an image's machine. The layers are only verified and copied: the guest unpacks them.
+import { type FileHandle, open } from 'node:fs/promises'
+import { join } from 'node:path'
+import { readFileLimited, writeAll } from '@dwcp/base'
+import { machineError, sizeText } from '../errors.js'
+import { prepareBoot, withInit } from './boot-loader.js'
+import { decompressed } from './compression.js'
+import { COMMAND_LINE, INIT } from './guest-init.js'
+import { type Extent, type ImageSettings, SETTINGS_END, writesOf } from './image-settings.js'
+import { type Image, verified } from './read-image.js'
+
+export interface DiskPlan {
+  readonly image: Image
+  /** The folder of the kernel. */
+  readonly kernel: string
+  readonly sizeBytes: number
+  readonly settings: Omit<ImageSettings, 'tools' | 'layers' | 'packed'>
+}
+
+const STEP_BYTES = 1 << 20
+const KERNEL_FILE = { maxBytes: 64 << 20 }
+/** The guest looks for this at the beginning of the layers, since it is gone once they are unpacked. */
+const PACKED_MARK = 'layers:'
+/** What the file system needs beside the layers, for its journal and the tools. */
+const SPARE_BYTES = 32 << 20
+
+/** Writes a raw disk to `path`. @throws `ERR_MACHINE_IMAGE` if a layer is damaged; `ERR_MACHINE_NO_ROOM` if the disk is too small */
+export async function writeImageDisk(path: string, { image, kernel, settings, sizeBytes }: DiskPlan): Promise<void> {
+  const read = (name: string): Promise<Buffer> => readFileLimited(join(kernel, name), KERNEL_FILE)
+  const boot = prepareBoot(await read('vmlinuz'), withInit(await read('initrd'), INIT), COMMAND_LINE)
+  await using file = await open(path, 'w', 0o600)
+  const disk = new DiskWriter(file, sizeBytes)
+  const [payloadOffset] = await disk.append([boot.payload])
+  const tools = await disk.append([await read('tools.tar')])
+  const [packedOffset] = await disk.append([Buffer.from(PACKED_MARK)])
+  const layers: Extent[] = []
+  for (const [index, layer] of image.layers.entries()) {
+    const what = `its layer ${index + 1}`
+    const blob = { lengthBytes: layer.lengthBytes, stream: () => verified(layer.stream(), layer.digest, what) }
+    layers.push(await disk.append(verified(decompressed(blob, what), layer.diffId, `the content of ${what}`)))
+  }
+  const all = {
+    ...settings,
+    tools,
+    layers: layers.filter(([, length]) => length > 0),
+    packed: [packedOffset, disk.end - packedOffset] as const,
+  }
+  for (const [offset, bytes] of [...writesOf(all), [0, boot.sector(payloadOffset, disk.end)] as const]) await writeAll(file, bytes, offset)
+}
+
+class DiskWriter {
+  end = SETTINGS_END
+  readonly #file: FileHandle
+  readonly #sizeBytes: number
+
+  constructor(file: FileHandle, sizeBytes: number) {
+    this.#file = file
+    this.#sizeBytes = sizeBytes
+  }
+
+  async append(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Extent> {
+    const start = this.end
+    for await (const piece of pieces) {
+      // The layers lie on the disk twice until they are unpacked. This also ends a small file that decompresses without end.
+      if (2 * (this.end + piece.length) + SPARE_BYTES > this.#sizeBytes) {
+        const message = `a disk of ${sizeText(this.#sizeBytes)} is too small for the image: it needs twice the size of the unpacked layers, and 100 MiB`
+        throw machineError('ERR_MACHINE_NO_ROOM', message)
+      }
+      await writeAll(this.#file, piece, this.end)
+      this.end += piece.length
+    }
+    const length = this.end - start
+    this.end = Math.ceil(this.end / STEP_BYTES) * STEP_BYTES
+    return [start, length]
+  }
+}

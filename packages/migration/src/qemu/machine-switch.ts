@@ -1,0 +1,94 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { disposable } from '@dwcp/base'
+import type { GuestNetwork, GuestNetworkSite, GuestPorts, WorkloadId } from '@dwcp/interface'
+import { machineError } from './errors.js'
+import { isImageName } from './image-definition.js'
+import type { MachineRecord } from './machine-files.js'
+import { CABLE_SOCKET } from './network/addresses.js'
+import { Cable } from './network/cable.js'
+import { FleetSwitch } from './network/fleet-switch.js'
+import { LocalGuest } from './network/local-guest.js'
+import type { QemuProcess } from './qemu-process.js'
+
+/** How long a start waits for a port. A door keeps its ports for a moment after its machine has ended. */
+const PORT_WAIT_MS = 3_000
+const POLL_MS = 10
+
+/** The network of the machines with "ports" on one node. Machines are plugged in before the node has joined its fleet, as at a restart. */
+export class MachineSwitch {
+  readonly #guests = new Map<WorkloadId, LocalGuest>()
+  readonly #readPorts: (definition: string) => Promise<readonly string[]>
+  #fleet: FleetSwitch | undefined
+
+  /** @param readPorts - Reads the ports of this node's definition of a name. */
+  constructor(readPorts: (definition: string) => Promise<readonly string[]>) {
+    this.#readPorts = readPorts
+  }
+
+  open(site: GuestNetworkSite): GuestNetwork {
+    this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts)
+    return this.#fleet
+  }
+
+  /** The cable of a QEMU, which is connected at the first call. It is undefined for a definition without "ports". */
+  cableOf(record: MachineRecord, qemu: QemuProcess): Cable | undefined {
+    const { definition, id } = record
+    if (definition.ports === undefined) return undefined
+    const former = this.#guests.get(id)
+    if (former?.pid === qemu.pid) return former.cable
+    former?.cable.unplug('detached')
+    const cable: Cable = new Cable({
+      async connect(signal) {
+        // QEMU may answer on its monitor a moment before it listens here. This ends with the connection, the signal or QEMU.
+        for (;;) {
+          const socket = await qemu.connect(CABLE_SOCKET, signal, false).catch(() => undefined)
+          if (socket !== undefined) return socket
+          qemu.qmp.closed.throwIfAborted()
+          await sleep(POLL_MS, undefined, { signal })
+        }
+      },
+      onFrames: (frames) => this.#fleet?.fromGuest(guest, frames),
+      onPass: (run) => this.#fleet?.pass(guest, run),
+      onState: () => {
+        if (!cable.isPlugged && this.#guests.get(id) === guest) this.#guests.delete(id)
+        this.#fleet?.follow(guest)
+      },
+    })
+    const guest: LocalGuest = new LocalGuest({ id, cable, pid: qemu.pid, ports: portsOf(record), allow: definition.allow ?? [] })
+    this.#guests.set(id, guest)
+    return cable
+  }
+
+  /**
+   * Listens on the ports of a machine that is about to start, and keeps them at least until the result is disposed.
+   * @throws `ERR_MACHINE_HOST` if one cannot be had, since its clients would reach another program
+   */
+  async reserve({ definition, id, run }: MachineRecord): Promise<Disposable> {
+    const { ports } = definition
+    if (ports === undefined || this.#fleet === undefined) return disposable(() => undefined)
+    const { door, isKnown, release } = this.#fleet.reserve(id, run)
+    const lateAtMs = performance.now() + PORT_WAIT_MS
+    // Repeats until all ports are open, or it is late.
+    for (;;) {
+      await door.listen(ports)
+      const problem = door.status.ports.find((port) => port.problem)?.problem
+      // Another node of this host may have the port for this very machine, which must not keep it from starting again.
+      if (problem === undefined || isKnown) return disposable(release)
+      if (performance.now() > lateAtMs) {
+        release()
+        const where = isImageName(definition.name) ? 'with --port' : `in "ports" of ${definition.file}`
+        const advice =
+          !isImageName(definition.name) && this.#fleet.isShared(definition.name, id)
+            ? `another machine runs with ${definition.file}, so copy that file to NAME.json, name other "ports" there, and run dwcp start --machine NAME --id ${id}`
+            : `free that port, or name another ${where}, as in "16379:6379"`
+        throw machineError('ERR_MACHINE_HOST', `${id} cannot start, since ${problem}: ${advice}`)
+      }
+      await sleep(10 * POLL_MS)
+    }
+  }
+}
+
+/** What the fleet is told of a machine with "ports". */
+export function portsOf({ definition, run }: MachineRecord): GuestPorts {
+  return { run, definition: definition.name, ports: definition.ports ?? [] }
+}

@@ -1,0 +1,99 @@
+import { lookup } from 'node:dns/promises'
+import { connect, type LookupFunction, type Socket } from 'node:net'
+import { SerialQueue } from '@dwcp/base'
+import {
+  type AllowedHost,
+  addressIn,
+  addressOf,
+  addressText,
+  GATEWAY,
+  isForbidden,
+  isIn,
+  NAME_SERVER,
+  NAMES,
+  parseAllowed,
+} from './addresses.js'
+import type { Flow } from './packets.js'
+
+/** How many names that only a pattern allows are remembered. */
+const MAX_NAMES = 1024
+const MAX_LOOKUPS = 512
+
+/**
+ * Decides which connections a guest may open, by the "allow" of its definition. An allowed name gets an address that stands for it, and
+ * the node looks the name up when the guest connects. So no question of a guest reaches a name server unless it may reach that host.
+ */
+export class AllowedCalls {
+  readonly #rules: readonly AllowedHost[]
+  readonly #named = new Map<number, string>()
+  readonly #asked = new Map<number, string>()
+  /** A look-up takes a thread of the node and cannot be cancelled, so a guest gets one at a time. */
+  readonly #lookups = new SerialQueue()
+  #waitingLookups = 0
+
+  constructor(allow: readonly string[]) {
+    this.#rules = allow.flatMap((text) => parseAllowed(text) ?? [])
+    for (const { name } of this.#rules) if (name !== undefined && !name.startsWith('*')) this.#named.set(this.#freeAddress(name), name)
+  }
+
+  /** The address that stands for a name. It is undefined unless the name is allowed. */
+  resolve(name: string): number | undefined {
+    if (!this.#rules.some((rule) => allowsName(rule, name))) return undefined
+    const address = this.#freeAddress(name)
+    this.#asked.delete(address)
+    this.#asked.set(address, name)
+    for (const oldest of this.#asked.keys()) if (this.#asked.size <= MAX_NAMES || !this.#asked.delete(oldest)) break
+    return address
+  }
+
+  /** Begins to connect. It is undefined if that is not allowed. */
+  dial(flow: Flow): Socket | undefined {
+    const host = this.hostOf(flow)
+    if (host === undefined || this.#waitingLookups >= MAX_LOOKUPS) return undefined
+    return connect({ host, port: flow.port, lookup: this.#lookUp, family: 4, allowHalfOpen: true, noDelay: true })
+  }
+
+  /** The name or address to which a connection leads. It is undefined if that is not allowed. */
+  hostOf({ address, port }: Pick<Flow, 'address' | 'port'>): string | undefined {
+    const rules = this.#rules.filter((rule) => (rule.port ?? port) === port)
+    const name = this.#nameOf(address)
+    const isHost = !isForbidden(address) && !isIn(NAMES, address) && address !== GATEWAY && address !== NAME_SERVER
+    const allowsAddress = (rule: AllowedHost): boolean => (rule.range === undefined ? rule.name === '*' : isIn(rule.range, address))
+    const isAllowed = name === undefined ? isHost && rules.some(allowsAddress) : rules.some((rule) => allowsName(rule, name))
+    return isAllowed && port > 0 ? (name ?? addressText(address)) : undefined
+  }
+
+  readonly #lookUp: LookupFunction = (name, _options, done) => {
+    this.#waitingLookups++
+    const answer = async (): Promise<void> => {
+      const found = await lookUpPermitted(name).catch((cause: unknown) => new Error(`${name} cannot be reached`, { cause }))
+      this.#waitingLookups--
+      if (typeof found !== 'string') done(found, '')
+      else done(null, found, 4)
+    }
+    void this.#lookups.run(answer)
+  }
+
+  #nameOf(address: number): string | undefined {
+    return this.#named.get(address) ?? this.#asked.get(address)
+  }
+
+  #freeAddress(name: string): number {
+    let address = addressIn(NAMES, name)
+    while ((this.#nameOf(address) ?? name) !== name) address = isIn(NAMES, address + 1) ? address + 1 : NAMES.first
+    return address
+  }
+}
+
+/** A name that is an address would be dialled without the look-up that checks it. */
+function allowsName({ name: pattern }: AllowedHost, name: string): boolean {
+  if (pattern === undefined || /^[\d.]*$/.test(name)) return false
+  return pattern.startsWith('*') ? name.endsWith(pattern.slice(1)) : name === pattern
+}
+
+/** The address is checked after the look-up, since any name may lead to the node's loopback. */
+async function lookUpPermitted(name: string): Promise<string> {
+  const { address } = await lookup(name, 4)
+  if (isForbidden(addressOf(address))) throw new Error(`${name} is ${address}, which no guest may reach`)
+  return address
+}

@@ -1,0 +1,317 @@
+// The node's end of a guest's TCP connection: RFC 9293 with window scaling (RFC 7323), the timer of RFC 6298, and NewReno (RFC 6582).
+// Positions count the bytes of one direction from its SYN, which is 0, so they never wrap.
+import type { Socket } from 'node:net'
+import type { Clock } from '@dwcp/interface'
+import { ACK, FIN, type Flow, MAX_SEGMENT_BYTES, NO_DATA, PSH, RST, resetFrames, type Segment, SYN, tcpFrame } from './packets.js'
+
+export interface ConnectionParts {
+  /** The socket to the other party. It must allow half-open connections, and may still be connecting. */
+  readonly socket: Socket
+  readonly flow: Flow
+  /** The node's first sequence number. */
+  readonly ownSyn: number
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly send: (frames: readonly Buffer[]) => void
+  readonly onEnd: () => void
+}
+
+/** The most bytes under way in each direction. That fills 200 Mbit/s at 40 ms. */
+const WINDOW_BYTES = 1 << 20
+const SCALE = 5
+const MAX_EARLY_SEGMENTS = 1024
+const RTO_MS = { least: 250, mostForSyn: 1_000, most: 5_000 }
+/** A guest that has booted again answers a probe with a reset. After a restart of its node, the probe also shows the way here. */
+export const PROBE_MS = 15_000
+/** How long a guest may be silent: while it boots, and later, as while it is paused or its node is away. */
+const SILENCE_MS = { opening: 60_000, open: 15 * 60_000 }
+
+/** Joins a socket of the node to a connection of a guest. A slow reader on either side slows the other side's writer down. */
+export class TcpConnection {
+  readonly #parts: ConnectionParts
+  #guestSyn: number | undefined
+  /** The guest's window scale. Undefined if it offers none. */
+  #scale: number | undefined
+  #mss = 536
+  #isOver = false
+  #out: Buffer[] = []
+  #isFlushDue = false
+  #isAckDue = false
+
+  /** Holds the bytes from position `max(1, una)` on, between `#from` and `#to`. */
+  #buffer = NO_DATA
+  #from = 0
+  #to = 0
+  #una = 0
+  #next = 0
+  #highest = 0
+  #finAt: number | undefined
+  #guestWindow = 0
+  #cwnd = 0
+  #ssthresh = WINDOW_BYTES
+  #duplicates = 0
+  #recoverAt = 0
+
+  #received = 1
+  #hasGuestEnded = false
+  #offeredBytes = 0
+  readonly #early = new Map<number, Pick<Segment, 'data' | 'flags'>>()
+
+  #timed: { readonly position: number; readonly atMs: number } | undefined
+  #rtt: { readonly meanMs: number; readonly spreadMs: number } | undefined
+  #backoff = 1
+  #timerAtMs: number
+  #heardAtMs: number
+
+  /** @param syn - The segment with which the guest has opened the connection. Without one, the node opens it. */
+  constructor(parts: ConnectionParts, syn?: Segment) {
+    this.#parts = parts
+    this.#timerAtMs = this.#heardAtMs = parts.clock.monotonicMs()
+    if (syn !== undefined) this.#takeSyn(syn)
+    const { socket } = parts
+    socket.on('data', (bytes: Buffer) => this.#append(bytes))
+    socket.on('end', () => {
+      // libuv reports a reset that comes together with data as the end. Then even an empty write fails, which closes the socket.
+      if (socket.writable && socket.writableLength === 0) socket.write(NO_DATA, (error) => error || this.#takeEnd())
+      else this.#takeEnd()
+    })
+    socket.on('connect', () => this.#flushSoon())
+    socket.on('drain', () => this.#offeredBytes < WINDOW_BYTES / 2 && this.#acknowledge())
+    socket.on('error', () => undefined)
+    socket.on('close', (hadError) => (hadError || !socket.readableEnded || !this.#hasGuestEnded ? this.reset() : this.#flushSoon()))
+    this.#flushSoon()
+  }
+
+  receive(segment: Segment): void {
+    const { ack, flags, seq } = segment
+    const acked = this.#una + ((ack - this.#parts.ownSyn - this.#una) | 0)
+    if (this.#guestSyn === undefined) {
+      if (!(flags & ACK)) return
+      // The guest still has an earlier connection with these ports.
+      if (acked !== 1) return this.#parts.send(resetFrames(this.#parts.flow, segment))
+      if (flags & RST) return this.#abort()
+      if (!(flags & SYN)) return
+      this.#takeSyn(segment)
+    }
+    const position = this.#received + ((seq - (this.#guestSyn ?? 0) - this.#received) | 0)
+    if (Math.abs(position - this.#received) > 2 * WINDOW_BYTES) return this.#acknowledge()
+    // A guest forgets a connection some time after it has closed it. A slow client still gets the rest, and a later probe ends it.
+    if (flags & RST && this.#hasGuestEnded && this.#parts.socket.writableLength > 0)
+      return void (this.#heardAtMs = this.#parts.clock.monotonicMs())
+    if (flags & RST) return this.#abort()
+    if (!(flags & ACK) || acked > this.#highest) return
+    this.#heardAtMs = this.#parts.clock.monotonicMs()
+    this.#takeAck(acked, segment)
+    if (flags & SYN || position < this.#received) this.#isAckDue = true
+    if (!(flags & SYN) && (segment.data.length > 0 || flags & FIN)) this.#takeData(position, segment)
+    this.#flushSoon()
+  }
+
+  /** Repeats what is overdue. It must be called several times a second. */
+  tick(nowMs: number): void {
+    const isOpen = this.#una > 0
+    if (nowMs - this.#heardAtMs > (isOpen ? SILENCE_MS.open : SILENCE_MS.opening)) return this.reset()
+    const { meanMs = 0, spreadMs = 0 } = this.#rtt ?? {}
+    const rtoMs = Math.min((meanMs + Math.max(RTO_MS.least, 4 * spreadMs)) * this.#backoff, isOpen ? RTO_MS.most : RTO_MS.mostForSyn)
+    const isWaiting = this.#highest > this.#una || this.#end > this.#next
+    if (nowMs - this.#timerAtMs < (isWaiting ? rtoMs : PROBE_MS)) return
+    this.#timerAtMs = nowMs
+    if (isWaiting) this.#backoff = Math.min(64, this.#backoff * 2)
+    if (isOpen && (this.#highest === this.#una || this.#guestWindow === 0)) return this.poke()
+    if (isOpen) {
+      if (this.#una >= this.#recoverAt) this.#halveWindow()
+      this.#cwnd = this.#mss
+    }
+    this.#next = this.#una
+    this.#timed = undefined
+    this.#flushSoon()
+  }
+
+  /** Makes the guest answer at once, as when it runs in another place. */
+  poke(): void {
+    if (this.#highest > this.#una) this.#repeatFirst()
+    else if (this.#una > 0) this.#emit(this.#una - 1, ACK)
+    this.#flushSoon()
+  }
+
+  /** Ends the connection at once, on both sides. */
+  reset(): void {
+    if (this.#isOver) return
+    this.#out = []
+    this.#emit(this.#highest, this.#guestSyn === undefined ? RST : RST | ACK)
+    this.#parts.send(this.#out)
+    this.#abort()
+  }
+
+  /** The position after the last byte that the socket has given. */
+  get #end(): number {
+    return Math.max(1, Math.min(this.#una, this.#finAt ?? this.#una)) + this.#to - this.#from
+  }
+
+  #takeSyn({ mss = 536, scale, seq }: Segment): void {
+    this.#guestSyn = seq
+    this.#scale = scale
+    this.#mss = Math.max(64, Math.min(mss, MAX_SEGMENT_BYTES))
+    this.#cwnd = 10 * this.#mss
+  }
+
+  #takeAck(acked: number, { data, flags, window }: Segment): void {
+    if (acked < this.#una) return
+    const formerWindow = this.#guestWindow
+    this.#guestWindow = window * 2 ** (flags & SYN ? 0 : (this.#scale ?? 0))
+    if (acked === this.#una) {
+      // What a closed window has refused is sent again when it opens.
+      if (formerWindow === 0 && acked > 0) this.#next = acked
+      const isDuplicate = this.#highest > acked && data.length === 0 && formerWindow === this.#guestWindow && window > 0
+      if (!isDuplicate || ++this.#duplicates !== 3 || acked < this.#recoverAt) return
+      this.#halveWindow()
+      return this.#repeatFirst()
+    }
+    const bytes = Math.min(acked - Math.max(1, this.#una), this.#to - this.#from)
+    this.#from += bytes
+    if (this.#from === this.#to) [this.#buffer, this.#from, this.#to] = [NO_DATA, 0, 0]
+    if (this.#to - this.#from < WINDOW_BYTES) this.#parts.socket.resume()
+    this.#una = acked
+    this.#next = Math.max(this.#next, acked)
+    this.#cwnd = Math.min(WINDOW_BYTES, this.#cwnd + (this.#cwnd < this.#ssthresh ? bytes : Math.ceil((bytes * this.#mss) / this.#cwnd)))
+    ;[this.#duplicates, this.#backoff, this.#timerAtMs] = [0, 1, this.#heardAtMs]
+    if (this.#timed !== undefined && acked >= this.#timed.position) this.#takeRtt(this.#heardAtMs - this.#timed.atMs)
+    if (acked < this.#recoverAt && this.#next > acked && this.#next === this.#highest) this.#repeatFirst()
+  }
+
+  #takeRtt(sampleMs: number): void {
+    const { meanMs = sampleMs, spreadMs = sampleMs / 2 } = this.#rtt ?? {}
+    this.#rtt = { meanMs: meanMs + (sampleMs - meanMs) / 8, spreadMs: spreadMs + (Math.abs(sampleMs - meanMs) - spreadMs) / 4 }
+    this.#timed = undefined
+  }
+
+  #halveWindow(): void {
+    this.#cwnd = this.#ssthresh = Math.max(2 * this.#mss, Math.floor(this.#cwnd / 2))
+    this.#recoverAt = this.#highest
+  }
+
+  #takeData(position: number, { data, flags }: Segment): void {
+    this.#isAckDue = true
+    if (this.#hasGuestEnded || position + data.length > this.#received + this.#room) return
+    // The bytes are copied, since a view would keep the whole run of frames alive.
+    const piece = { data: Buffer.from(data), flags }
+    if (position > this.#received) {
+      const earlyBytes = [...this.#early.values()].reduce((sum, each) => sum + each.data.length, 0)
+      if (this.#early.size < MAX_EARLY_SEGMENTS && earlyBytes < WINDOW_BYTES) this.#early.set(position, piece)
+      // The guest counts these acknowledgements to notice the gap.
+      return this.#emit(this.#highest, ACK)
+    }
+    this.#deliver(position, piece)
+    for (const [at, early] of [...this.#early].sort(([one], [other]) => one - other)) {
+      if (at > this.#received) break
+      this.#early.delete(at)
+      this.#deliver(at, early)
+    }
+  }
+
+  #deliver(position: number, { data, flags }: Pick<Segment, 'data' | 'flags'>): void {
+    const { socket } = this.#parts
+    if (this.#hasGuestEnded || position + data.length < this.#received) return
+    const fresh = data.subarray(this.#received - position)
+    if (socket.writableCorked === 0) socket.cork()
+    if (fresh.length > 0) socket.write(fresh)
+    this.#received += fresh.length + (flags & FIN)
+    this.#hasGuestEnded = (flags & FIN) !== 0
+    if (this.#hasGuestEnded) socket.end()
+  }
+
+  get #room(): number {
+    return Math.max(0, WINDOW_BYTES - this.#parts.socket.writableLength)
+  }
+
+  #append(bytes: Buffer): void {
+    const heldBytes = this.#to - this.#from
+    if (this.#to + bytes.length > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(2 * heldBytes + bytes.length)
+      this.#buffer.copy(larger, 0, this.#from, this.#to)
+      ;[this.#buffer, this.#from, this.#to] = [larger, 0, heldBytes]
+    }
+    this.#to += bytes.copy(this.#buffer, this.#to)
+    if (heldBytes + bytes.length >= WINDOW_BYTES) this.#parts.socket.pause()
+    this.#flushSoon()
+  }
+
+  #takeEnd(): void {
+    this.#finAt = this.#end
+    this.#flushSoon()
+  }
+
+  #acknowledge(): void {
+    this.#isAckDue = true
+    this.#flushSoon()
+  }
+
+  /** All segments of one run of frames get one answer. */
+  #flushSoon(): void {
+    if (this.#isFlushDue) return
+    this.#isFlushDue = true
+    queueMicrotask(() => this.#flush())
+  }
+
+  #flush(): void {
+    const { clock, send, socket } = this.#parts
+    this.#isFlushDue = false
+    if (this.#isOver || socket.connecting) return
+    socket.uncork()
+    const limit = this.#una === 0 ? 1 : this.#una + Math.min(this.#guestWindow, this.#cwnd)
+    while (this.#next < Math.min(limit, this.#end) || this.#next === this.#finAt) {
+      if (this.#una === 0 && this.#next > 0) break
+      if (this.#highest === this.#una) this.#timerAtMs = clock.monotonicMs()
+      this.#next = this.#sendFrom(this.#next, limit)
+      if (this.#next <= this.#highest) continue
+      this.#highest = this.#next
+      this.#timed ??= { position: this.#next, atMs: clock.monotonicMs() }
+    }
+    if (this.#isAckDue && this.#una > 0) this.#emit(this.#highest, ACK)
+    if (this.#out.length > 0) send(this.#out.splice(0))
+    if (this.#hasGuestEnded && this.#una > (this.#finAt ?? this.#una) && socket.destroyed) this.#finish()
+  }
+
+  #repeatFirst(): void {
+    this.#timed = undefined
+    this.#sendFrom(this.#una, this.#highest)
+  }
+
+  /** Sends one segment. @returns the position after it */
+  #sendFrom(position: number, limit: number): number {
+    if (position === 0) this.#emit(0, this.#guestSyn === undefined ? SYN : SYN | ACK)
+    else if (position === this.#finAt) this.#emit(position, FIN | ACK)
+    else {
+      const end = Math.min(position + this.#mss, limit, this.#end)
+      const at = this.#from + position - this.#una
+      this.#emit(position, ACK | PSH, this.#buffer.subarray(at, at + end - position))
+      return end
+    }
+    return position + 1
+  }
+
+  #emit(position: number, flags: number, data: Buffer = NO_DATA): void {
+    const isScaled = this.#guestSyn === undefined || this.#scale !== undefined
+    this.#offeredBytes = this.#room
+    const window = Math.min(0xffff, this.#offeredBytes >> (isScaled && !(flags & SYN) ? SCALE : 0))
+    const ack = this.#guestSyn === undefined ? 0 : this.#guestSyn + this.#received
+    const options = flags & SYN ? { mss: MAX_SEGMENT_BYTES, scale: isScaled ? SCALE : undefined } : {}
+    this.#out.push(tcpFrame(this.#parts.flow, { seq: this.#parts.ownSyn + position, ack, flags, window, data, ...options }))
+    this.#isAckDue = false
+  }
+
+  #abort(): void {
+    const { socket } = this.#parts
+    // A socket that has written all and is being shut down cannot be reset. Any other must be, or a part would look like the whole.
+    const isShutDown = socket.writableEnded && socket.writableLength === 0
+    socket.uncork()
+    if (socket.connecting || socket.destroyed || isShutDown) socket.destroy()
+    else socket.resetAndDestroy()
+    this.#finish()
+  }
+
+  #finish(): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#parts.onEnd()
+  }
+}

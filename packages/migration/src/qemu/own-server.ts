@@ -1,0 +1,82 @@
+// A QEMU has one NBD server. The driver's listens in the machine's directory, and any other is its user's.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SerialQueue } from '@dwcp/base'
+import * as v from 'valibot'
+import type { QemuProcess } from './qemu-process.js'
+
+export const DISK_SOCKET = 'disks.sock'
+
+/** The exports of one QEMU that are in use, since a move and a keeper may read its disks at the same time. */
+interface Server {
+  readonly ids: Set<string>
+  readonly turns: SerialQueue
+}
+
+const servers = new WeakMap<QemuProcess, Server>()
+const Exports = v.array(v.object({ id: v.string() }))
+
+/**
+ * Exports a disk for reading, under the name `id`, until the result is disposed of.
+ * @param options - The further fields are those of QEMU's `block-export-add`.
+ */
+export async function exportDisk(
+  qemu: QemuProcess,
+  { id, node, ...options }: { readonly id: string; readonly node: string; readonly [option: string]: unknown },
+): Promise<AsyncDisposable> {
+  const { qmp } = qemu
+  const { ids, turns } = serverOf(qemu)
+  await turns.run(async () => {
+    if (ids.size === 0) await startServer(qemu)
+    await qmp.call('block-export-add', { type: 'nbd', id, name: id, 'node-name': node, ...options }).catch(async (error: unknown) => {
+      if (ids.size === 0) await qmp.call('nbd-server-stop')
+      throw error
+    })
+    ids.add(id)
+  })
+  const remove = async (): Promise<void> => {
+    if (!ids.delete(id) || qmp.closed.aborted) return
+    if (ids.size === 0) return void (await qmp.call('nbd-server-stop'))
+    await qmp.call('block-export-del', { id, mode: 'hard' })
+    while ((await qmp.query(Exports, 'query-block-exports')).some((one) => one.id === id)) await sleep(1)
+  }
+  return { [Symbol.asyncDispose]: () => turns.run(remove) }
+}
+
+/** Stops the NBD server if an arrival or an earlier process has left it. */
+export function stopOwnServer(qemu: QemuProcess): Promise<void> {
+  const { ids, turns } = serverOf(qemu)
+  return turns.run(async () => {
+    if (ids.size === 0 && (await ownServerListens(qemu))) await qemu.qmp.call('nbd-server-stop')
+  })
+}
+
+/** QEMU has no query for this, but it refuses a second server. */
+export function hasUserServer(qemu: QemuProcess): Promise<boolean> {
+  return serverOf(qemu).turns.run(async () => {
+    if (await ownServerListens(qemu)) return false
+    const refusal = await startServer(qemu).then(
+      () => undefined,
+      (error: unknown) => error,
+    )
+    qemu.qmp.closed.throwIfAborted()
+    if (refusal === undefined) await qemu.qmp.call('nbd-server-stop')
+    return refusal !== undefined
+  })
+}
+
+function serverOf(qemu: QemuProcess): Server {
+  const server = servers.get(qemu) ?? { ids: new Set(), turns: new SerialQueue() }
+  servers.set(qemu, server)
+  return server
+}
+
+function startServer(qemu: QemuProcess): Promise<unknown> {
+  return qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
+}
+
+function ownServerListens(qemu: QemuProcess): Promise<boolean> {
+  return qemu.connect(DISK_SOCKET, qemu.qmp.closed).then(
+    (socket) => socket.destroy().destroyed,
+    () => false,
+  )
+}

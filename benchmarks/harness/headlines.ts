@@ -17,6 +17,9 @@ const MACHINE_LAN = { suite: 'machines', case: '512 MiB there and back, 1 Gbit/s
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
+const HOST_DEATH = { suite: 'keepers', case: "the host's death, with the keeper 40 ms away" } as const
+const PORT = { suite: 'ports', case: 'a client beside the source, 100 Mbit/s and 40 ms' } as const
+const MACHINE_BACKUP = { suite: 'backup', case: 'a machine with 4 GiB on its disk, 1 % changed' } as const
 const LARGE_DISK = { suite: 'machines', case: 'disk with 10 GiB' } as const
 const OBJECTS = { suite: 'programs', case: '100,000 small objects' } as const
 const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
@@ -132,6 +135,24 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'The most memory that a node holds for the 512 MiB on the slow link', ...MACHINE, metric: 'memory of a node' },
     { what: 'The same for 128 MiB and a disk with 10 GiB of data, over loopback', ...LARGE_DISK, metric: 'memory of a node' },
   ],
+  ports: [
+    { what: "The client's longest wait in a move", ...PORT, metric: 'longest wait in the move' },
+    { what: 'One connection to the guest', ...PORT, metric: 'one connection to the guest' },
+    { what: '… and from it', ...PORT, metric: 'one connection from the guest' },
+  ],
+  images: [
+    {
+      what: 'From the order until Redis answers',
+      suite: 'images',
+      case: 'the second start of an image',
+      metric: 'from the order until Redis answers',
+    },
+  ],
+  keepers: [
+    { what: 'A synced write', suite: 'keepers', case: 'a synced write, with the keeper 40 ms away', metric: 'median write' },
+    { what: "From the host's death until the guest begins to boot on its keeper", ...HOST_DEATH, metric: 'until the guest begins to boot' },
+    { what: '… and until its Redis answers there', ...HOST_DEATH, metric: 'until Redis answers' },
+  ],
   transport: [
     { what: 'One object over loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'The same on one stream', ...LOOPBACK, case: 'loopback, plaintext, amst ×1', like: /×1/ },
@@ -202,6 +223,8 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       metric: 'longest wait',
     },
     { what: 'A restore of 1 GiB: first answer after', suite: 'backup', case: 'restore of 1 GiB', metric: 'time' },
+    { what: 'A machine with 4 GiB on its disk and 1 % changed: the second backup adds', ...MACHINE_BACKUP, metric: 'added' },
+    { what: '… and takes', ...MACHINE_BACKUP, metric: 'time' },
   ],
   durable: [
     { what: 'Nodes were killed, and no answer was lost, repeated or given by two', suite: 'durable', case: 'kills', metric: 'kills' },
@@ -272,7 +295,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|first backup|the test guest|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {
@@ -308,11 +331,17 @@ export function runsOf(headlines: readonly Pick<Headline, 'suite'>[], results: r
   const suites = new Set(headlines.map(({ suite }) => suite))
   const runs = results.filter(({ suite }) => suites.has(suite))
   return runs
-    .map(
-      ({ suite, date, machine: { cpu, cores, node } }) =>
-        `\`pnpm bench ${suite}\`: ${date.slice(0, 10)}, ${cpu}, ${cores} cores, Node ${node}.`,
-    )
+    .map((run) => `\`pnpm bench ${run.suite}\`: ${daysOf(run)}, ${run.machine.cpu}, ${run.machine.cores} cores, Node ${run.machine.node}.`)
     .join('\n')
+}
+
+/** Names the first and the last day, since each case of a suite can be measured by itself. */
+function daysOf({ date, cases = {} }: SuiteResult): string {
+  const last = date.slice(0, 10)
+  const [first = last] = Object.values(cases)
+    .map((run) => run.date.slice(0, 10))
+    .toSorted()
+  return first < last ? `${first} to ${last}` : last
 }
 
 function lineOf(headline: Headline, result: SuiteResult | undefined): string {

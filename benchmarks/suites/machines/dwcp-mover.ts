@@ -44,13 +44,13 @@ export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers' | 
 }
 
 /** With `DWCP_PROFILES`, the process leaves a CPU profile in that folder. */
-function startNodeProcess(stage: Stage, side: WanSide): Peer {
+export function startNodeProcess(stage: Pick<Stage, 'wan'>, side: WanSide): Peer {
   const profiles = process.env['DWCP_PROFILES']
   const flags = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${join(profiles, side)}`]
   return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
 }
 
-function describe({ rounds, pause }: MigrationReport): string {
+export function describe({ rounds, pause }: MigrationReport): string {
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
   return `rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`

@@ -34,6 +34,6 @@ export function hostOf({ wan }: Stage, side: WanSide): string {
   return wan?.address(side) ?? '127.0.0.1'
 }
 
-export function aroundFor({ wan }: Stage, side: WanSide): (command: readonly string[]) => readonly string[] {
+export function aroundFor({ wan }: Pick<Stage, 'wan'>, side: WanSide): (command: readonly string[]) => readonly string[] {
   return (command) => wan?.command(side, command) ?? command
 }

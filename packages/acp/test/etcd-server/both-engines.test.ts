@@ -168,7 +168,7 @@ describe.each(engines)('over %s', (engine) => {
     const rounds = 60
     const reading = (async () => {
       // The watch is opened again after every third batch.
-      for (let next = first; next < first + rounds; ) {
+      for (let next = first; next <= first + rounds; ) {
         let batches = 0
         for await (const { revision, changes } of reader.watch({ prefix: 'a/' }, { from: next })) {
           got.push(...changes.map((change) => `${change.revision - first} ${change.key} ${text(change.value)} ${change.version}`))

@@ -40,12 +40,13 @@ test('no answer is lost when the owner comes back with an old copy of its disk',
   const { nodes, start, all } = await openGroup()
   const [a, ...others] = all
   await eventually(() => a.run(program, { id: 'store', durable: { takeOverMs: 30_000 } }))
-  const keeper = await vi.waitUntil(() => others.find(({ id }) => keepersOn(a).includes(id)), { timeout: 30_000 })
+  await vi.waitUntil(() => others.some(({ id }) => keepersOn(a).includes(id)), { timeout: 30_000 })
   const counter = await Counter.connect(all.map(({ address }) => formatAddress(address)))
   const restore = snapshotOfA(nodes)
   await counter.raise()
-  // In this order no majority is left to change the keepers.
-  for (const node of [...others.filter((other) => other !== keeper), keeper, a]) await node.close()
+  // A keeper that closes says so while it still votes, and its owner would have the group drop it.
+  await Promise.all(all.map(({ group }) => group.close()))
+  for (const node of [...others, a]) await node.close()
   restore()
   await Promise.all(members.map((id) => start(id)))
   await counter.raise()

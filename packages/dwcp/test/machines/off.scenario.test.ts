@@ -49,6 +49,8 @@ test('the fleet remembers the disks through a restart of all nodes, and refuses 
   await stop(a)
   await a.node.migrate('vm', 'b')
   await runAndWrite(b, 2)
+  // The machine was off on b before, and news of that time must not be taken for news of this stop.
+  await expectOff([a, b, c])
   await stop(b)
   await expectOff([a, b, c], 'b')
   await Promise.all([a, b, c].map(({ node }) => node.close()))

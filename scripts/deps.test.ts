@@ -93,7 +93,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Private packages that tests may use as well. */
-const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/process']
+const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/nat', '@dwcp/sim/process']
 /** A hand-over is tested with a class and with its callers, and the loop with a machine. */
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/control': ['@dwcp/core/machines'],

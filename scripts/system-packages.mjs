@@ -53,6 +53,7 @@ const PACKAGES = [
   { name: 'g++-aarch64-linux-gnu', for: ['release'], present: () => onPath('aarch64-linux-gnu-g++'), without: 'the addon for arm64' },
   { name: 'qemu-user', for: ['release'], present: () => onPath('qemu-aarch64'), without: 'the test of the addon for arm64' },
   { name: 'iproute2', for: LABS, present: () => onPath('ip'), without: 'the WAN lab' },
+  { name: 'nftables', for: LABS, present: () => onPath('nft'), without: 'the NAT lab' },
   { name: 'qemu-system-x86', for: MACHINES, present: () => onPath('qemu-system-x86_64'), without: 'virtual machines' },
   { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },
   { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },

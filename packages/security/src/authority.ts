@@ -16,7 +16,7 @@ import { writeBundle } from './bundle.js'
 import { type Issuer, issueAuthority, issueNode, readRequest } from './certificates.js'
 import { readAuthority } from './chain.js'
 import { securityError } from './errors.js'
-import { createKey, keyIdOf, keyPem, publicKeyOf, rawPublicKey, readKey } from './keys.js'
+import { createKey, keyIdOf, keyIdOfText, keyPem, rawPublicKey, readKey } from './keys.js'
 import { checkName, checkRights } from './names.js'
 import {
   hasRecord,
@@ -175,7 +175,7 @@ class DirectoryAuthority implements Authority {
     checkName(nodeId, 'the node')
     checkRights(node)
     if (!v.is(PublicKeyText, publicKey)) throw wrongType('publicKey', 'the 32 bytes of a key in base64url', publicKey)
-    checkNameAndKey(this.#read(), { nodeId, keyId: keyIdOf(publicKeyOf(Buffer.from(publicKey, 'base64url'))) }, this.#clock.nowMs())
+    checkNameAndKey(this.#read(), { nodeId, keyId: keyIdOfText(publicKey) }, this.#clock.nowMs())
     return signStatement({ kind: 'admit', cluster, nodeId, publicKey, roles: [...roles], domain }, privateKeyOf(generations[0]), order)
   }
 

@@ -39,11 +39,24 @@ export const publicKeyDer = (key: KeyObject): Buffer =>
 /** The raw 32 bytes of an Ed25519 public key. */
 export const rawPublicKey = (key: KeyObject): Buffer => publicKeyDer(key).subarray(SPKI_HEAD.byteLength)
 
+/** OpenSSL takes seven times as long for DER, and a trust store reads the keys of all members at each change. */
 export const publicKeyOf = (raw: Uint8Array): KeyObject =>
-  createPublicKey({ key: Buffer.concat([SPKI_HEAD, raw]), format: 'der', type: 'spki' })
+  createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: Buffer.from(raw).toString('base64url') }, format: 'jwk' })
+
+/** Exporting a key costs as much as verifying a signature, and each statement asks for the id of the authority's. */
+const keyIds = new WeakMap<KeyObject, KeyId>()
 
 /** The key's id, which is the SHA-256 of its SubjectPublicKeyInfo. */
-export const keyIdOf = (key: KeyObject): KeyId => `sha-256:${createHash('sha256').update(publicKeyDer(key)).digest('hex')}`
+export function keyIdOf(key: KeyObject): KeyId {
+  const id = keyIds.get(key) ?? idOfDer(publicKeyDer(key))
+  keyIds.set(key, id)
+  return id
+}
+
+/** The id of an Ed25519 public key that is given as its raw bytes in base64url. */
+export const keyIdOfText = (text: string): KeyId => idOfDer(Buffer.concat([SPKI_HEAD, Buffer.from(text, 'base64url')]))
+
+const idOfDer = (der: Uint8Array): KeyId => `sha-256:${createHash('sha256').update(der).digest('hex')}`
 
 /** Signs `message` for one purpose, on libuv's thread pool. The signature is not valid for another purpose. */
 export const signFor = (domain: SigningDomain, message: Uint8Array, key: KeyObject): Promise<Uint8Array> =>

@@ -5,7 +5,7 @@ import type { ClusterId, KeyId, NodeId, TrustChange, TrustDomain } from '@dwcp/i
 import * as v from 'valibot'
 import { readAuthority } from './chain.js'
 import { type SecurityError, securityError } from './errors.js'
-import { keyIdOf, publicKeyOf } from './keys.js'
+import { keyIdOfText } from './keys.js'
 import type { Member } from './node-trust.js'
 import type { RecordKind } from './record-file.js'
 import { orderOf } from './signed-text.js'
@@ -154,8 +154,7 @@ export function applyStatement(state: TrustState, statement: Statement, text: st
   switch (statement.kind) {
     case 'admit': {
       const { publicKey, roles, domain } = statement
-      const id = keyIdOf(publicKeyOf(Buffer.from(publicKey, 'base64url')))
-      return admit(state, { nodeId, keyId: id, publicKey, roles, domain, admittedAtMs: nowMs, statement: text })
+      return admit(state, { nodeId, keyId: keyIdOfText(publicKey), publicKey, roles, domain, admittedAtMs: nowMs, statement: text })
     }
     case 'revoke':
       return revokeKey(state, { nodeId, keyId, revokedAtMs: nowMs, statement: text })

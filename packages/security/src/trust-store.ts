@@ -1,6 +1,6 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { checkArray, checkBytes, checkObject, checkString, messageOf, wrongType } from '@dwcp/base'
+import { checkArray, checkBytes, checkObject, checkString, messageOf, SerialQueue, wrongType } from '@dwcp/base'
 import {
   type Clock,
   type ClusterId,
@@ -75,6 +75,8 @@ class DirectoryTrust implements NodeTrust {
   readonly #logger: Logger
   readonly #changeStreams: ChangeStreams<TrustChange>
   readonly #statementStreams: ChangeStreams<readonly string[]>
+  /** Changes of this process take turns here. Otherwise they would poll for the lock, and some would give up. */
+  readonly #updates = new SerialQueue()
   #snapshot: TrustSnapshot
   #lastReadError = ''
 
@@ -175,6 +177,9 @@ class DirectoryTrust implements NodeTrust {
 
   async accept(statements: readonly string[]): Promise<readonly SecurityError[]> {
     checkStatements(statements)
+    // Each peer of a fleet that forms sends the same statements.
+    const known = new Set(this.statements())
+    if (statements.every((text) => known.has(text))) return []
     const nowMs = this.#clock.nowMs()
     return this.#update(async (state) => {
       const { next, skipped } = applyStatements(state, this.#snapshot.authorities, statements, nowMs)
@@ -202,13 +207,15 @@ class DirectoryTrust implements NodeTrust {
 
   /** Changes the file under the lock. Every process then sees the new state. */
   #update<T>(change: (state: TrustState) => Promise<readonly [TrustState, T]>): Promise<T> {
-    return withLock(this.#place, async () => {
-      const { state } = this.#refresh()
-      const [next, result] = await change(state)
-      if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
-      this.#refresh()
-      return result
-    })
+    return this.#updates.run(() =>
+      withLock(this.#place, async () => {
+        const { state } = this.#refresh()
+        const [next, result] = await change(state)
+        if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
+        this.#refresh()
+        return result
+      }),
+    )
   }
 
   /** Gives the present content of the file. An older one is never used. */

@@ -3,6 +3,7 @@ import type { Clock, Logger, NodeId } from '@dwcp/interface'
 import type { AmstLimits } from '../limits.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
 import type { RateOptions } from '../scheduling/rate-limit.js'
+import type { Session } from '../session/session-types.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { CarrierOptions } from './carrier-negotiation.js'
 
@@ -44,6 +45,11 @@ export interface ConnectOptions extends SecurityOptions, SessionOptions {
    * everything else is ready. If the connection turns out to be dead, a new one is made.
    */
   readonly socket?: Socket
+  /**
+   * The homes of the node `expect`, which are tried if the address fails or is silent for 250 ms. Each function is called when it is
+   * needed, and gives a session with that home. Keep it open: the relayed session ends with it. Needs `tls`. @defaultValue none
+   */
+  readonly relays?: readonly (() => Promise<Session>)[]
   /** Uses datagrams over UDP if the listener offers them too. @defaultValue false */
   readonly datagrams?: boolean
   readonly signal?: AbortSignal

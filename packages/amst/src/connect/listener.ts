@@ -143,6 +143,7 @@ export class Listener implements Server {
       ...this.#common,
       peer,
       remote,
+      origin: { isCaller: false, offersRelay: hello.relays === true },
       keyExchange: keyExchangeOf(socket, this.#options.postQuantum),
       wireVersion,
       allowance: hello.allowance,

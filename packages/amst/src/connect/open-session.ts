@@ -118,6 +118,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     const session = new TcpSession({
       peer,
       remote: address,
+      origin: { isCaller: true, offersRelay: answer.relays === true },
       security,
       keyExchange: keyExchangeOf(socket, options.postQuantum),
       wireVersion: agreeVersion([answer.version, answer.version]),

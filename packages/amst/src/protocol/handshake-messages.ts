@@ -41,6 +41,8 @@ interface Party {
   readonly allowance: TransportParameters
   /** The services that its transport offers. */
   readonly services?: readonly string[]
+  /** Whether it is a relay. */
+  readonly relays?: boolean
 }
 
 export type Hello =
@@ -215,6 +217,7 @@ class Fields {
       streams: this.integer('streams', 1),
       allowance: parametersOf((name, least) => (name === 'reconnectMs' && !allowed.has(name) ? 0 : allowed.integer(name, least))),
       ...(this.has('services') && { services: this.names('services') }),
+      ...(this.#values.get('relays') === true && { relays: true }),
     }
   }
 

@@ -1,11 +1,20 @@
-import type { Address, ClassShares, Logger } from '@dwcp/interface'
+import type { Address, ClassShares, Logger, NodeId } from '@dwcp/interface'
 import type { ObjectsEnvironment } from '../objects/objects-environment.js'
 import type { Security } from '../protocol/credentials.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 
+/** How a session came about. */
+export interface SessionOrigin {
+  /** The relay through which it runs. */
+  readonly relay?: NodeId
+  readonly isCaller: boolean
+  readonly offersRelay: boolean
+}
+
 /** What a session gets from the end that opens it. */
 export interface SessionEnvironment extends ObjectsEnvironment {
   readonly remote: Address
+  readonly origin: SessionOrigin
   readonly security: Security
   readonly keyExchange?: string | undefined
   readonly wireVersion: number

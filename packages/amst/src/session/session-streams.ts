@@ -145,7 +145,8 @@ export class SessionStreams {
     const { clock, limits } = this.#environment
     const mode = index === DIRECT_INDEX ? 'datacenter' : this.#mode
     this.#lastSerial += 1
-    return new Stream({ index, serial: this.#lastSerial, clock, limits, mode }, carrier, {
+    const isRelayed = this.#environment.origin.relay !== undefined
+    return new Stream({ index, serial: this.#lastSerial, clock, limits, mode, isRelayed }, carrier, {
       proven: (proven) => this.#attach(proven),
       frame: this.#events.frame,
       drained: this.#events.ready,

@@ -15,7 +15,7 @@ import type { Stream } from '../streams/stream.js'
 import { ControlQueue } from './control-queue.js'
 import { type ChannelHandler, type RequestOptions, Requests } from './requests.js'
 import { SendLoop } from './send-loop.js'
-import type { SessionEnvironment } from './session-environment.js'
+import type { SessionEnvironment, SessionOrigin } from './session-environment.js'
 import { SessionStreams } from './session-streams.js'
 import type { NotifyOptions, Session } from './session-types.js'
 
@@ -25,6 +25,7 @@ const ACKNOWLEDGE_FRAMES = 32
 export class TcpSession implements Session {
   readonly peer: Principal
   readonly remote: Address
+  readonly origin: SessionOrigin
   readonly #closed = new Deferred<Error | undefined>()
   readonly closed: Promise<Error | undefined> = this.#closed.promise
   readonly streams: SessionStreams
@@ -51,6 +52,7 @@ export class TcpSession implements Session {
     this.#environment = environment
     this.peer = environment.peer
     this.remote = environment.remote
+    this.origin = environment.origin
     this.#controlQueue = new ControlQueue(environment.limits.queueBytes)
     this.streams = new SessionStreams(environment, this.#controlQueue, {
       frame: (stream, frame) => this.#receive(stream, frame),
@@ -192,6 +194,7 @@ export class TcpSession implements Session {
       ...(this.#environment.keyExchange && { keyExchange: this.#environment.keyExchange }),
       wireVersion: this.#environment.wireVersion,
       ...(this.#environment.services && { services: [...this.#environment.services] }),
+      ...this.origin,
       mode: this.mode,
       carrier: this.streams.carrier,
       carrierProblems: this.carrierProblems,

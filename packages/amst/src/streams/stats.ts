@@ -36,6 +36,12 @@ export interface SessionStats {
   readonly wireVersion: number
   /** The `services` of the peer's transport, if it has any. */
   readonly services?: readonly string[]
+  /** The relay through which the session runs; undefined if it is direct. */
+  readonly relay?: NodeId
+  /** Whether this end has dialled. */
+  readonly isCaller?: boolean
+  /** Whether the peer is a relay. */
+  readonly offersRelay?: boolean
   /** The mode that both ends have agreed on. */
   readonly mode: SessionMode
   /** What carries objects now. Messages always travel over TCP. */

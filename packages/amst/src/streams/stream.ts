@@ -30,6 +30,7 @@ export interface StreamEnvironment {
   readonly clock: Clock
   readonly limits: AmstLimits
   readonly mode: SessionMode
+  readonly isRelayed: boolean
 }
 
 export interface StreamEvents {
@@ -51,6 +52,7 @@ export class Stream {
   readonly path: string
   readonly congestion: CongestionControl
   readonly #carrier: Carrier
+  readonly #isRelayed: boolean
   readonly #clock: Clock
   readonly #limits: AmstLimits
   readonly #events: StreamEvents
@@ -79,11 +81,12 @@ export class Stream {
   /** The rest that both ends have offered in their pings. */
   restMs = 0
 
-  constructor({ index, serial, clock, limits, mode }: StreamEnvironment, carrier: Carrier, events: StreamEvents) {
+  constructor({ index, serial, clock, limits, mode, isRelayed }: StreamEnvironment, carrier: Carrier, events: StreamEvents) {
     this.index = index
     this.serial = serial
     this.path = carrier.path
     this.#carrier = carrier
+    this.#isRelayed = isRelayed
     this.#clock = clock
     this.#limits = limits
     this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: index === 0 })
@@ -241,9 +244,10 @@ export class Stream {
     })
   }
 
+  /** The kernel's measurements. A relayed stream has none, since they would describe only the way to the relay. */
   info(): TcpInfo | undefined {
     const descriptor = this.#descriptor
-    return descriptor === undefined ? undefined : tcpInfo(descriptor)
+    return descriptor === undefined || this.#isRelayed ? undefined : tcpInfo(descriptor)
   }
 
   stats(): StreamStats {

@@ -36,10 +36,11 @@ import { type Listener, openListener } from '../connect/listener.js'
 import { openSession } from '../connect/open-session.js'
 import type { ListenOptions } from '../connect/server-types.js'
 import { DATAGRAM_CHANNEL_MAX, DATAGRAM_PAYLOAD_MAX } from '../datagram/datagram-path.js'
-import { amstError } from '../errors.js'
+import { type AmstError, amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
 import { deliver } from '../objects/incoming-objects.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
+import type { RelayOptions } from '../relay/relay-options.js'
 import { RateLimit } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions, Session } from '../session/session-types.js'
@@ -82,6 +83,10 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
   readonly idle?: { readonly afterMs: number; readonly mayClose: (peer: NodeId) => boolean }
   /** How many messages to one peer may wait for a session. @defaultValue 1024 */
   readonly waitingMessages?: number
+  /** Lets the transport use relays, and be reached through those with which it has a session. @defaultValue only direct sessions */
+  readonly relay?: RelayOptions
+  /** Called each time that all addresses and homes of a peer have been tried in vain. The error names the reason for each. */
+  readonly dialFailed?: (peer: NodeId, error: AmstError) => void
 }
 
 /** A {@link MessageTransport} that keeps one session with each peer, whichever end dialled. */

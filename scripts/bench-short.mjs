@@ -14,6 +14,7 @@ const SLOW = [
   'migration',
   'machines',
   'keepers',
+  'crowd',
   'soak',
   'flags',
   'upgrade',

@@ -17,6 +17,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   choice: () => import('../suites/choice.js'),
   chunks: () => import('../suites/chunks.js'),
   consensus: () => import('../suites/consensus.js'),
+  crowd: () => import('../suites/crowd.js'),
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
   documents: () => import('../suites/documents.js'),

@@ -44,6 +44,12 @@ export interface NodeMetadata {
   readonly level?: number
   /** For people only: nothing is decided by it. */
   readonly version?: string
+  /** Whether it is a relay. */
+  readonly relays?: boolean
+  /** Whether it needs a relay: a node that it has dialled could not dial it back. */
+  readonly isHidden?: boolean
+  /** The relays through which it can be reached. */
+  readonly homes?: readonly NodeId[]
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
@@ -159,6 +165,9 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     holds: v.exactOptional(v.boolean()),
     level: v.exactOptional(Amount),
     version: v.exactOptional(Name),
+    relays: v.exactOptional(v.boolean()),
+    isHidden: v.exactOptional(v.boolean()),
+    homes: v.exactOptional(v.array(Name)),
   }),
 )
 

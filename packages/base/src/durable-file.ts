@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { asError, isSystemError, messageOf } from './error-text.js'
+import { renameOver, syncDirectory } from './system/files.js'
 
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
@@ -10,16 +11,6 @@ export async function writeAll(file: FileHandle, bytes: Uint8Array, position: nu
   for (let done = 0; done < bytes.length; ) {
     const { bytesWritten } = await file.write(bytes, done, bytes.length - done, position === null ? null : position + done)
     done += bytesWritten
-  }
-}
-
-/** Puts the names in a directory on stable storage. Only then does a new or renamed file survive a power failure under its name. */
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r')
-  try {
-    await directory.sync()
-  } finally {
-    await directory.close()
   }
 }
 
@@ -54,7 +45,7 @@ export async function replaceFile(
     } finally {
       await file.close()
     }
-    await rename(temporary, path)
+    await renameOver(temporary, path)
   } catch (error) {
     await rm(temporary, { force: true })
     throw error

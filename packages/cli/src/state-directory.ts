@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { unlessAborted } from '@dwcp/base'
+import { unlessAborted, whyNoFileName } from '@dwcp/base'
 import type { ControlCaller } from './control/call.js'
 import { callNode } from './control/control-socket.js'
 import { cliError, usageError } from './errors.js'
@@ -18,7 +18,9 @@ export function stateRoot(): string {
 
 /** @throws `ERR_CLI_USAGE` if the name is not usable as a file name. */
 export function stateDirectory(nodeId: string): string {
-  return join(stateRoot(), checkNodeId(nodeId))
+  const why = whyNoFileName(checkNodeId(nodeId))
+  if (why !== undefined) throw usageError(`--node-id ${nodeId} cannot name a directory, since ${why}: choose another, or give --dir`)
+  return join(stateRoot(), nodeId)
 }
 
 export function checkNodeId(nodeId: string): string {

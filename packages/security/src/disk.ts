@@ -1,5 +1,5 @@
-import { open, rename, rm } from 'node:fs/promises'
-import { disposeOnError, syncDirectory } from '@dwcp/base'
+import { open, rm } from 'node:fs/promises'
+import { disposeOnError, renameOver, syncDirectory } from '@dwcp/base'
 
 /** A temporary file that later replaces the real one. */
 export interface DraftFile {
@@ -26,7 +26,7 @@ export const nodeDisk: Disk = {
     await disposeOnError(file, () => file.chmod(OWNER_ONLY))
     return { write: (bytes) => file.writeFile(bytes), sync: () => file.sync(), close: () => file.close() }
   },
-  rename,
+  rename: renameOver,
   syncDirectory,
   remove: (path) => rm(path, { force: true }),
 }

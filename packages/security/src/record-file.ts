@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
 import { chmod, mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkObject, checkString, isSystemError } from '@dwcp/base'
+import { checkObject, checkString, isSystemError, system } from '@dwcp/base'
 import { type Clock, isDwcpError, systemClock } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import * as v from 'valibot'
@@ -194,7 +194,7 @@ function readSafely(directory: string, path: string): Buffer | undefined {
     const stat = fstatSync(file)
     if (!stat.isFile()) throw unsafe(path, 'it is no regular file')
     checkOwner(path, stat)
-    if ((stat.mode & OTHERS_ACCESS) !== 0)
+    if (allows(stat, OTHERS_ACCESS))
       throw unsafe(path, `its mode is ${octal(stat.mode)}: chmod 600 it, and replace the keys if others read it`)
     if (stat.size > FILE_BYTES_MAX) throw corrupt(path, `its ${stat.size} bytes are past ${FILE_BYTES_MAX}`)
     return readFileSync(file)
@@ -208,13 +208,16 @@ function checkDirectory(directory: string): void {
   if (stat === undefined) return
   if (!stat.isDirectory()) throw unsafe(directory, 'it is no directory, or a symbolic link to one')
   checkOwner(directory, stat)
-  if ((stat.mode & OTHERS_WRITE_ACCESS) !== 0) throw unsafe(directory, `others may write to it (mode ${octal(stat.mode)}): chmod 700 it`)
+  if (allows(stat, OTHERS_WRITE_ACCESS)) throw unsafe(directory, `others may write to it (mode ${octal(stat.mode)}): chmod 700 it`)
 }
 
 function checkOwner(path: string, { uid }: Stats): void {
   const own = process.geteuid?.()
   if (own !== undefined && uid !== own && uid !== 0) throw unsafe(path, `it belongs to user ${uid} and this process is user ${own}`)
 }
+
+/** The access lists of Windows are not checked. */
+const allows = ({ mode }: Stats, access: number): boolean => system().hasModes && (mode & access) !== 0
 
 const octal = (mode: number): string => (mode & 0o7777).toString(8).padStart(3, '0')
 

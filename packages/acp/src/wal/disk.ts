@@ -1,6 +1,6 @@
 import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { asError, Deferred, isSystemError } from '@dwcp/base'
+import { asError, Deferred, isSystemError, system } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -39,7 +39,7 @@ export const isFull = (error: unknown): boolean => isSystemError(error, 'ENOSPC'
  */
 const THREAD = `
 const fs = require('node:fs')
-const { parentPort } = require('node:worker_threads')
+const { parentPort, workerData } = require('node:worker_threads')
 const steps = {
   create: (path) => fs.openSync(path, 'w+', 0o600),
   open: (path) => fs.openSync(path, 'r+'),
@@ -52,6 +52,7 @@ const steps = {
   rename: (from, to) => fs.renameSync(from, to),
   remove: (path) => fs.rmSync(path, { force: true }),
   syncDirectory(path) {
+    if (!workerData.syncsDirectories) return
     const directory = fs.openSync(path, 'r')
     try { fs.fsyncSync(directory) } finally { fs.closeSync(directory) }
   },
@@ -70,7 +71,7 @@ type Answer = { readonly result: number } | { readonly error: Error; readonly co
 
 /** Runs lists of steps one after the other on a worker thread. Commits run on a native thread if there is one, because that is faster. */
 export class DiskThread implements Disk {
-  readonly #worker: Worker = new Worker(THREAD, { eval: true, name: 'dwcp wal', execArgv: [] })
+  readonly #worker: Worker = new Worker(THREAD, { eval: true, name: 'dwcp wal', execArgv: [], workerData: system() })
   readonly #waiting: Deferred<number>[] = []
   readonly #writer: SyncWriter | undefined
   #writing: Promise<unknown> | undefined

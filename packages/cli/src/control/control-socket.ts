@@ -1,8 +1,6 @@
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { connect } from 'node:net'
 import { join } from 'node:path'
-import { controlPath, isSystemError } from '@dwcp/base'
+import { connectPrivately, isSystemError } from '@dwcp/base'
 import { cliError } from '../errors.js'
 import { type ControlCaller, createCaller } from './call.js'
 
@@ -14,17 +12,14 @@ export const onlyApiIn = ([first = '', second]: readonly string[]): string | und
 /** @throws `ERR_CLI_NO_NODE` if no node listens there. */
 export async function callNode(directory: string): Promise<ControlCaller> {
   if (isApi(directory)) return (await import('../gateway/api-caller.js')).callApi(directory)
-  const socket = connect(controlPath(directory))
-  try {
-    await once(socket, 'connect')
-  } catch (cause) {
+  const socket = await connectPrivately(directory).catch(async (cause: unknown) => {
     throw cliError('ERR_CLI_NO_NODE', await whyNoSocket(directory, cause), cause)
-  }
+  })
   return createCaller({ input: socket, output: socket }, `the node in ${directory}`)
 }
 
 async function whyNoSocket(directory: string, cause: unknown): Promise<string> {
-  if (isSystemError(cause, 'EACCES')) return `this user may not ask the node in ${directory}: type the command as the node's user`
+  if (isSystemError(cause, 'EACCES', 'EPERM')) return `this user may not ask the node in ${directory}: type the command as the node's user`
   const journal = join(directory, 'ownership')
   const pid = existsSync(join(journal, 'lock')) ? await (await import('@dwcp/native-rdma')).lockOwner(journal) : undefined
   if (pid === undefined) return `no node runs in ${directory}: start one with dwcp node, or give the --dir of one that runs`
@@ -33,13 +28,8 @@ async function whyNoSocket(directory: string, cause: unknown): Promise<string> {
 
 /** @throws `ERR_CLI_NODE_RUNNING` if a node already runs in `directory`. */
 export async function requireNoLiveNode(directory: string): Promise<void> {
-  const socket = connect(controlPath(directory))
-  try {
-    await once(socket, 'connect')
-  } catch {
-    return
-  } finally {
-    socket.destroy()
-  }
+  const socket = await connectPrivately(directory).catch(() => undefined)
+  if (socket === undefined) return
+  socket.destroy()
   throw cliError('ERR_CLI_NODE_RUNNING', `a node runs in ${directory} already: choose another --dir or --node-id, or end that one`)
 }

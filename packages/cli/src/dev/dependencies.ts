@@ -1,9 +1,9 @@
 // Gives a new project the DWCP that is running, whether that came from a registry, tarballs, a git URL or a clone.
 import { existsSync } from 'node:fs'
-import { mkdir, symlink } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve, sep } from 'node:path'
-import { isRecord, readFileLimited } from '@dwcp/base'
+import { isRecord, linkCommand, linkDirectory, readFileLimited } from '@dwcp/base'
 import { packageFolder } from '../package-folder.js'
 
 /** What a project imports or runs. */
@@ -12,7 +12,7 @@ const MAX_MANIFEST_BYTES = 16 << 20
 
 /** The `dependencies` of a project in `directory`, with which `npm install` gets the same DWCP again. */
 export async function dependenciesFor(directory: string): Promise<Record<string, string>> {
-  const fileFrom = (path: string): string => `file:${relative(directory, path)}`
+  const fileFrom = (path: string): string => `file:${relative(directory, path).replaceAll(sep, '/')}`
   const [application = '', inside] = packageFolder().split(`${sep}node_modules${sep}`)
   const declared = inside === undefined ? [] : await declaredIn(application)
   // A clone and a global installation have no manifest that says where they came from.
@@ -27,14 +27,14 @@ export async function dependenciesFor(directory: string): Promise<Record<string,
 /** Links the packages that the project would not find in a folder above it, so that it runs before any `npm install`. */
 export async function linkPackages(directory: string): Promise<void> {
   const modules = join(directory, 'node_modules')
-  const link = async (target: string, path: string): Promise<void> => {
+  const link = async (make: typeof linkDirectory, target: string, path: string): Promise<void> => {
     await mkdir(dirname(path), { recursive: true })
-    await symlink(target, path)
+    await make(target, path)
   }
   const isFound = (name: string, folder = directory): boolean =>
     existsSync(join(folder, 'node_modules', name)) || (dirname(folder) !== folder && isFound(name, dirname(folder)))
-  for (const name of NEEDED) if (!isFound(name)) await link(folderOf(name), join(modules, name))
-  if (!isFound('.bin/dwcp')) await link(join(packageFolder(), 'dist', 'main.js'), join(modules, '.bin', 'dwcp'))
+  for (const name of NEEDED) if (!isFound(name)) await link(linkDirectory, folderOf(name), join(modules, name))
+  if (!isFound('.bin/dwcp')) await link(linkCommand, join(packageFolder(), 'dist', 'main.js'), join(modules, '.bin', 'dwcp'))
 }
 
 function folderOf(name: string): string {

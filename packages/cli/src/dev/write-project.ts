@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { mkdir, readdir, realpath, writeFile } from 'node:fs/promises'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative, sep } from 'node:path'
 import { readFileLimited } from '@dwcp/base'
 import { usageError } from '../errors.js'
 import { packageFolder } from '../package-folder.js'
@@ -65,7 +65,9 @@ async function sourcesOf(template: TemplateName): Promise<(readonly [name: strin
   const folder = join(packageFolder(), 'dist', 'templates', template)
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const paths = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
-  return Promise.all(paths.map(async (path) => [relative(folder, path), await readFileLimited(path, { maxBytes: MAX_TEMPLATE_BYTES })]))
+  return Promise.all(
+    paths.map(async (path) => [relative(folder, path).replaceAll(sep, '/'), await readFileLimited(path, { maxBytes: MAX_TEMPLATE_BYTES })]),
+  )
 }
 
 const json = (value: object): string => `${JSON.stringify(value, undefined, 2)}\n`

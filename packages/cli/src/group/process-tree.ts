@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'
-import { readKernelFile } from '@dwcp/base'
+import { isRunning, readKernelFile } from '@dwcp/base'
 
 const POLL_MS = 20
 
@@ -33,7 +33,7 @@ function signalAll(tree: ReadonlySet<number>, signal: NodeJS.Signals): void {
 /** The processes of `roots` that still run, and all their descendants. */
 function withDescendants(roots: Iterable<number>): ReadonlySet<number> {
   const parents = parentsOfAll()
-  if (parents.size === 0) return new Set(roots)
+  if (parents.size === 0) return new Set([...roots].filter(isRunning))
   const tree = new Set([...roots].filter((pid) => parents.has(pid)))
   // The loop also visits the processes that it adds.
   for (const pid of tree) for (const [child, parent] of parents) if (parent === pid) tree.add(child)

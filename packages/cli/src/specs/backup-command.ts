@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { isAbsoluteAnywhere } from '@dwcp/base'
 import type { BackupReport } from '@dwcp/control'
 import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
@@ -145,7 +146,7 @@ function printList(answer: unknown, output: Output, { from }: BackupFlags): void
       : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), cluster, schedule, problem],
   )
   // The address of a repository may have a password.
-  const none = `there is no backup${from?.startsWith('/') ? ` in ${from}` : ''}`
+  const none = `there is no backup${isAbsoluteAnywhere(from ?? '') ? ` in ${from}` : ''}`
   output.lines(rows.length === 0 ? [none] : formatTable(['TIME', 'KIND', 'ADDED', 'WORKLOADS', 'CLUSTER', 'SCHEDULE', 'PROBLEM'], rows))
   for (const one of backups) output.record(one)
 }

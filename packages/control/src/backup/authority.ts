@@ -1,9 +1,9 @@
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { checkObject, checkString, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
+import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory } from '@dwcp/base'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
@@ -92,7 +92,7 @@ export async function restoreAuthority(
   await mkdir(parent, { recursive: true })
   const draft = await mkdtemp(join(parent, '.identity-'))
   for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
-  await rename(draft, directory)
+  await renameOver(draft, directory)
   await syncDirectory(parent)
   return { id, node }
 }

@@ -1,9 +1,9 @@
 // Backups in a plain directory. docs/wire/backup.md describes the files.
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { codeOf, ignoring, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
@@ -172,7 +172,7 @@ export class Draft implements AsyncDisposable {
     const [file, base, signal] = [fileOf(part.name), this.#bases.get(part.name), this.#signal]
     const [whole, delta] = [join(this.#path, file), join(this.#path, `${file}.delta`)]
     if (part.baseDigest !== undefined) {
-      await rename(whole, delta)
+      await renameOver(whole, delta)
       await sync(delta)
       return { ...part, base }
     }
@@ -193,14 +193,14 @@ export class Draft implements AsyncDisposable {
     await this.add(MANIFEST, [Buffer.from(manifest)])
     await sync(join(this.#path, MANIFEST))
     await syncDirectory(this.#path)
-    await rename(this.#path, join(this.#root, id))
+    await renameOver(this.#path, join(this.#root, id))
     await Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)])
   }
 
   /** Deletes these backups, except the bases of any that stay. The newer go first, so that none is ever left without its base. */
   async delete(unwanted: readonly string[]): Promise<void> {
     for (const id of await deletable(this.#root, unwanted))
-      await rename(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
+      await renameOver(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
-import { isRecord, readAddress, similarWord } from '@dwcp/base'
+import { isAbsoluteAnywhere, isRecord, readAddress, similarWord } from '@dwcp/base'
 import { readCores } from '@dwcp/interface'
 import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
 import * as v from 'valibot'
@@ -196,11 +196,14 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
   backup: fields({
     kind: v.literal('backup'),
     name: Name,
-    to: textThat((text) => /^(\/|restic:(\/|\w+:))/.test(text), 'an absolute path, or restic: and a repository'),
+    to: textThat(
+      (text) => isAbsoluteAnywhere(text) || /^restic:(\/|\\\\|\w+:)/.test(text),
+      'an absolute path, or restic: and a repository',
+    ),
     every: durationThat((ms) => ms >= 1000, 'a duration of a second or more, such as 30m or 1h'),
     node: v.optional(Name),
     keep: v.optional(integer(1, 1e6)),
-    passphraseFile: v.optional(textThat((text) => text.startsWith('/'), 'an absolute path')),
+    passphraseFile: v.optional(textThat(isAbsoluteAnywhere, 'an absolute path')),
     jurisdiction: v.optional(Name),
     tenant: v.optional(TenantName),
   }),

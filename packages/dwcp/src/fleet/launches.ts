@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LinkedAbort, messageOf, withoutUndefined, writeAll } from '@dwcp/base'
+import { LinkedAbort, messageOf, renameOver, withoutUndefined, writeAll } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -165,7 +165,7 @@ export class Launches implements AsyncDisposable {
         await writeAll(file, piece)
       }
       const digest = hash.digest('hex')
-      await rename(join(directory, name), join(directory, digest))
+      await renameOver(join(directory, name), join(directory, digest))
       closing.throwIfAborted()
       this.#keep(digest)
     } finally {

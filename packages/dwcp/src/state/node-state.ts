@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import { openState, type State, type StateGroup, type StateOptions, type SystemState } from '@dwcp/ass'
+import { isDistinctFileName } from '@dwcp/base'
 import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
 import { membersOf } from '../membership/group-members.js'
 
@@ -44,7 +45,7 @@ export async function openNodeState(options: NodeStateOptions): Promise<NodeStat
 
 /** Each fleet has a directory of its own, because records are signed for one fleet and the nodes of another would refuse them. */
 const directoryOf = (dataDirectory: string, fleet: string): string =>
-  join(dataDirectory, 'state', /^\w[\w.-]{0,62}$/.test(fleet) ? fleet : hash('sha256', fleet))
+  join(dataDirectory, 'state', /^\w[\w.-]{0,62}$/.test(fleet) && isDistinctFileName(fleet) ? fleet : hash('sha256', fleet))
 
 function stateGroup(group: Group, { roster, transport }: NodeStateOptions): StateGroup {
   const gossips = (member: NodeId): boolean => roster.members().some(({ id, state }) => id === member && state !== 'gone')

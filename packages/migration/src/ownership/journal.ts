@@ -1,6 +1,16 @@
-import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { checkString, disposeOnError, isSystemError, messageOf, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import {
+  checkString,
+  disposeOnError,
+  isSystemError,
+  messageOf,
+  readFileLimited,
+  renameOver,
+  syncDirectory,
+  system,
+  writeAll,
+} from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { encodeJournal, encodeRecord, MAX_WRITE_BYTES, readRecords } from './journal-format.js'
@@ -86,7 +96,12 @@ async function openFile(path: string, lock: AsyncDisposable): Promise<Journal> {
     const live = new Map(state)
     for (const { record } of batch) live.set(record.workload, record)
     const whole = encodeJournal(live.values())
-    const fresh = await replaceFile(path, whole, () => (mustRewrite = true))
+    const fresh = await replaceFile(path, whole, async () => {
+      mustRewrite = true
+      if (system().replacesOpenFiles) return
+      await file?.close().catch(() => undefined)
+      file = undefined
+    })
     const former = file
     file = fresh
     lengthBytes = whole.length
@@ -180,15 +195,15 @@ function rewriteThreshold(liveBytes: number): number {
  * Replaces the file at `path` by one that holds `bytes`. If this fails before `onReplacing` is called, the old file is unchanged. If it
  * fails later, either file may be there after a crash.
  */
-async function replaceFile(path: string, bytes: Uint8Array, onReplacing?: () => void): Promise<FileHandle> {
+async function replaceFile(path: string, bytes: Uint8Array, onReplacing?: () => Promise<void>): Promise<FileHandle> {
   const temporary = `${path}.new`
   await rm(temporary, { force: true })
   const file = await open(temporary, 'wx+', 0o600)
   try {
     await writeAll(file, bytes, 0)
     await file.datasync()
-    onReplacing?.()
-    await rename(temporary, path)
+    await onReplacing?.()
+    await renameOver(temporary, path)
     await syncDirectory(dirname(path))
     return file
   } catch (error) {

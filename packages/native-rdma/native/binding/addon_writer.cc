@@ -144,6 +144,11 @@ class Writer final : LoopReader::Owner {
 #ifdef __linux__
     return fdatasync(file_) == 0 ? 0 : errno;
 #else
+#ifdef F_FULLFSYNC
+    // On macOS, fsync leaves the bytes in the drive's cache. It is used only on file systems that have nothing better.
+    if (fcntl(file_, F_FULLFSYNC) == 0) return 0;
+    if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return errno;
+#endif
     return fsync(file_) == 0 ? 0 : errno;
 #endif
   }

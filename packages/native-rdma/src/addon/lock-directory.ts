@@ -1,9 +1,9 @@
 import { closeSync, fstatSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { link, readFile, rename, rm } from 'node:fs/promises'
+import { link, rename, rm } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { checkString, isSystemError, readStartSync } from '@dwcp/base'
+import { checkString, isFileBusy, isMarkAlive, isSystemError, markProcess, readStartSync } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { loadAddon } from './addon.js'
 
@@ -36,17 +36,35 @@ const RETRY_PAUSE_MS = 25
 export async function lockDirectory(directory: string, code: string): Promise<AsyncDisposable> {
   checkString('directory', directory)
   checkString('code', code)
+  const mark = await markProcess()
+  try {
+    const release = await takeLock(directory, code, mark.text)
+    return { [Symbol.asyncDispose]: () => release().finally(() => mark[Symbol.dispose]()) }
+  } catch (error) {
+    mark[Symbol.dispose]()
+    throw error
+  }
+}
+
+/** @returns the function that releases the lock. */
+async function takeLock(directory: string, code: string, self: string): Promise<() => Promise<void>> {
   const path = join(directory, 'lock')
-  const self = await processIdentity(process.pid)
   const claim = join(directory, `lock.${self.replaceAll(' ', '_')}.${crypto.randomUUID()}`)
   let owner: string | undefined
   // A further attempt follows after a dead owner's lock was removed.
   for (let round = 0; round < MAX_ATTEMPTS; round++) {
-    const file = tryCreate(path, claim, self)
-    if (file !== undefined) return { [Symbol.asyncDispose]: releaseOnce(path, claim, file) }
-    owner = await removeIfStale(path, `${claim}.stale`)
+    try {
+      const file = tryCreate(path, claim, self)
+      if (file !== undefined) return releaseOnce(path, claim, file)
+      owner = await removeIfStale(path, `${claim}.stale`)
+    } catch (error) {
+      // On Windows a lock that is being removed can be neither opened nor created.
+      if (!isFileBusy(error) || round === MAX_ATTEMPTS - 1) throw error
+      await setTimeout(RETRY_PAUSE_MS)
+      continue
+    }
     if (owner === undefined) continue
-    if (await isAlive(owner)) {
+    if (await isMarkAlive(owner)) {
       const text = `${directory} is in use by process ${owner.split(' ')[0]}: use another directory, or end that process`
       throw new DwcpError(code, text, { details: { directory, owner } })
     }
@@ -67,7 +85,8 @@ export async function lockOwner(directory: string): Promise<number | undefined> 
   checkString('directory', directory)
   try {
     const text = readStartSync(join(directory, 'lock'), OWNER_BYTES_MAX)
-    for (const owner of text === '' ? claimsIn(directory).values() : [text]) if (await isAlive(owner)) return Number(owner.split(' ')[0])
+    for (const owner of text === '' ? claimsIn(directory).values() : [text])
+      if (await isMarkAlive(owner)) return Number(owner.split(' ')[0])
   } catch (error) {
     if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
   }
@@ -111,7 +130,9 @@ function tryWrite(file: number, text: string): boolean {
   }
 }
 
-const isNamed = (file: number, path: string): boolean => fstatSync(file).ino === statSync(path, { throwIfNoEntry: false })?.ino
+/** The ids of files on Windows have 64 bits, which a number would round. */
+const isNamed = (file: number, path: string): boolean =>
+  fstatSync(file, { bigint: true }).ino === statSync(path, { bigint: true, throwIfNoEntry: false })?.ino
 
 function releaseOnce(path: string, claim: string, file: number): () => Promise<void> {
   let release: Promise<void> | undefined
@@ -145,7 +166,7 @@ async function removeIfStale(path: string, aside: string): Promise<string | unde
     // The owner removes its claim only after it has written the text, so the text is read last.
     const claimed = fstatSync(file).size === 0 ? await claimant(dirname(path)) : undefined
     const owner = readStartSync(file, OWNER_BYTES_MAX) || (claimed ?? '')
-    if (!tryFlock(file) || (await isAlive(owner))) return owner
+    if (!tryFlock(file) || (await isMarkAlive(owner))) return owner
     // Only a process that has locked the file removes it, so no two do so at once. Another process may have removed and replaced it before.
     if (isNamed(file, path)) await removeStaleLock(path, file, aside)
     return undefined
@@ -157,7 +178,7 @@ async function removeIfStale(path: string, aside: string): Promise<string | unde
 /** The living process that has a claim in the directory. The claims of others are removed. */
 async function claimant(directory: string): Promise<string | undefined> {
   for (const [name, owner] of claimsIn(directory)) {
-    if (await isAlive(owner)) return owner
+    if (await isMarkAlive(owner)) return owner
     await rm(join(directory, name), { force: true })
   }
   return undefined
@@ -183,34 +204,4 @@ async function removeStaleLock(path: string, file: number, aside: string): Promi
   if (!isNamed(file, aside))
     await link(aside, path).catch((error: unknown) => (isSystemError(error, 'EEXIST') ? undefined : rename(aside, path)))
   await rm(aside, { force: true })
-}
-
-async function isAlive(owner: string): Promise<boolean> {
-  const pid = Number(owner.split(' ')[0])
-  if (!Number.isInteger(pid) || pid <= 0) return false
-  return (await processIdentity(pid)) === owner
-}
-
-/** Identifies a process as `<pid> <boot id> <start time in ticks>`. Without /proc it is `<pid>` alone while the process lives. */
-async function processIdentity(pid: number): Promise<string> {
-  try {
-    const stat = await readFile(`/proc/${pid}/stat`, 'utf8')
-    // The name in parentheses may contain any character, even blanks and parentheses, so the fields are counted from the last one.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    if (fields[0] === 'Z' || fields[0] === 'X') return `${pid} gone`
-    const boot = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
-    return `${pid} ${boot} ${fields[19]}`
-  } catch (error) {
-    if (!isSystemError(error, 'ENOENT', 'ESRCH')) throw error
-    return process.platform !== 'linux' && isRunning(pid) ? `${pid}` : `${pid} gone`
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch (error) {
-    return isSystemError(error, 'EPERM')
-  }
 }

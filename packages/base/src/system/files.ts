@@ -1,0 +1,44 @@
+import { open, rename, symlink, writeFile } from 'node:fs/promises'
+import { setTimeout } from 'node:timers/promises'
+import { isSystemError } from '../error-text.js'
+import { system } from './system.js'
+
+/** The pauses between the attempts of a rename, about 1.3 s in all. Virus scanners and indexers hold a new file for less. */
+const RENAME_PAUSES_MS = [10, 20, 40, 80, 160, 320, 640]
+
+/** Puts the names in a directory on stable storage. Only then does a new or renamed file survive a power failure under its name. */
+export async function syncDirectory(path: string): Promise<void> {
+  if (!system().syncsDirectories) return
+  const directory = await open(path, 'r')
+  try {
+    await directory.sync()
+  } finally {
+    await directory.close()
+  }
+}
+
+/** Whether an error may only mean that somebody has the file open, or is deleting it. Windows reports both as a lack of permission. */
+export function isFileBusy(error: unknown): boolean {
+  return !system().replacesOpenFiles && isSystemError(error, 'EPERM', 'EACCES', 'EBUSY')
+}
+
+/** Renames a file or a directory, and on Windows waits a moment for other processes to close it. The caller must have closed `to`. */
+export async function renameOver(from: string, to: string): Promise<void> {
+  for (const pauseMs of RENAME_PAUSES_MS) {
+    try {
+      return await rename(from, to)
+    } catch (error) {
+      if (!isFileBusy(error)) throw error
+    }
+    await setTimeout(pauseMs)
+  }
+  return rename(from, to)
+}
+
+/** Links to the absolute path of a directory. On Windows the link is a junction, which needs no privilege. */
+export const linkDirectory = (target: string, path: string): Promise<void> => symlink(target, path, 'junction')
+
+/** Makes `path` a command that runs a script of Node. On Windows that is a batch file, since scripts are not executable there. */
+export function linkCommand(script: string, path: string): Promise<void> {
+  return system().hasModes ? symlink(script, path) : writeFile(`${path}.cmd`, `@node "${script.replaceAll('%', '%%')}" %*\r\n`)
+}

@@ -1,0 +1,94 @@
+// Tells whether the process that has written a mark still lives. A pid alone does not: it is used again, above all after a boot.
+import { execFile } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { connect, createServer } from 'node:net'
+import { promisify } from 'node:util'
+import { isSystemError } from '../error-text.js'
+import { pipePath, system } from './system.js'
+
+/** Identifies this process until it ends or disposes of the mark. */
+export interface ProcessMark extends Disposable {
+  /** The pid, and after a blank what tells this process from others with that pid. It has only letters, digits, dashes and blanks. */
+  readonly text: string
+}
+
+/** How long a pipe may take to accept a caller. After that its process counts as alive, and busy. */
+const PIPE_WAIT_MS = 1000
+
+let ownStart: Promise<string | undefined> | undefined
+
+/**
+ * On Linux the text has the boot's id and the start time in ticks. On macOS it has the date of the start, which also tells the boot. Windows
+ * gives neither, so there it names a pipe that lasts as long as the process.
+ */
+export async function markProcess(): Promise<ProcessMark> {
+  const { isLinux, socketPathBytesMax } = system()
+  const { pid } = process
+  if (socketPathBytesMax !== undefined) {
+    const start = isLinux ? await startInProc(pid) : await (ownStart ??= startByPs(pid))
+    return { text: start === undefined ? `${pid}` : `${pid} ${start}`, [Symbol.dispose]: () => undefined }
+  }
+  const name = randomBytes(16).toString('hex')
+  const server = createServer((socket) => socket.destroy()).unref()
+  await once(server.listen({ path: pipePath(name), exclusive: true }), 'listening')
+  return { text: `${pid} ${name}`, [Symbol.dispose]: () => void server.close() }
+}
+
+/** Whether the process of a mark's text lives. Where the system does not say, one that has the pid counts as that process. */
+export async function isMarkAlive(text: string): Promise<boolean> {
+  const [first, ...rest] = text.split(' ')
+  const [pid, start] = [Number(first), rest.join(' ')]
+  if (!Number.isInteger(pid) || pid <= 0) return false
+  const { isLinux, socketPathBytesMax } = system()
+  if (isLinux) return (await startInProc(pid)) === start
+  if (!isRunning(pid)) return false
+  if (start === '') return true
+  if (socketPathBytesMax === undefined) return /^[\da-f]{32}$/.test(start) && hasPipe(start)
+  return ((await startByPs(pid)) ?? start) === start
+}
+
+/** Whether any process has this pid. */
+export function isRunning(pid: number): boolean {
+  try {
+    process.kill(pid, 0)
+    return true
+  } catch (error) {
+    return isSystemError(error, 'EPERM')
+  }
+}
+
+async function startInProc(pid: number): Promise<string> {
+  try {
+    const stat = await readFile(`/proc/${pid}/stat`, 'utf8')
+    // The name in parentheses may contain any character, even blanks and parentheses, so the fields are counted from the last one.
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    if (fields[0] === 'Z' || fields[0] === 'X') return 'gone'
+    const boot = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
+    return `${boot} ${fields[19]}`
+  } catch (error) {
+    if (!isSystemError(error, 'ENOENT', 'ESRCH')) throw error
+    return 'gone'
+  }
+}
+
+/** @returns a text such as `Mon-Dec-28-18-04-05-2026`, or undefined if `ps` does not tell. */
+async function startByPs(pid: number): Promise<string | undefined> {
+  const options = { env: { LC_ALL: 'C', TZ: 'UTC' } }
+  const answer = await promisify(execFile)('/bin/ps', ['-o', 'stat=', '-o', 'lstart=', '-p', `${pid}`], options).catch(() => undefined)
+  const [state, ...date] = answer?.stdout.trim().split(/[\s:]+/) ?? []
+  return state?.startsWith('Z') ? 'gone' : date.join('-') || undefined
+}
+
+async function hasPipe(name: string): Promise<boolean> {
+  const socket = connect(pipePath(name)).on('error', () => undefined)
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(PIPE_WAIT_MS) })
+    return true
+  } catch (error) {
+    return !isSystemError(error, 'ENOENT')
+  } finally {
+    socket.destroy()
+  }
+}

@@ -112,6 +112,7 @@ test('--restrict names who keeps a right', () => {
     send: 'trusted',
     deploy: { roles: ['ops', 'ci'] },
   })
-  for (const text of ['deploy', 'deploy=ops', 'view=nobody']) expect(() => addRestriction(text)).toThrow('write request, send or deploy')
+  for (const text of ['deploy', 'deploy=ops', 'view=nobody'])
+    expect(() => addRestriction(text)).toThrow('write request, send, deploy or relay')
   expect(() => addRestriction('send=nobody', { send: 'trusted' })).toThrow('given twice')
 })

@@ -51,6 +51,7 @@ export interface NodeFlags
   readonly drainTimeout?: number
   readonly logLevel: LogLevel
   readonly log?: 'text' | 'json'
+  readonly relay?: boolean
   readonly restrict?: NodeRights
 }
 
@@ -118,6 +119,7 @@ export function nodeFlags(command: Command): Command {
     )
     .repeated('--join <host:port>', 'join the fleet of the node at this address; can be repeated', parseAddress)
     .option('--advertise <host[:port]>', 'where other nodes reach this one (default: where it listens, or the address of this host)')
+    .option('--no-relay', 'do not let others reach hidden nodes, such as those behind NAT, through this one')
     .parsed('--capacity <resources>', 'what workloads may reserve, such as cpu=4,memory=8GiB (default: all of this host)', parseResources)
     .option('--labels <pairs>', 'describe this node, such as region=eu,disk=ssd; can be repeated', (text, before: object = {}) => ({
       ...before,
@@ -160,7 +162,7 @@ export function nodeFlags(command: Command): Command {
     )
     .option(
       '--restrict <right=who>',
-      'take request, send or deploy from all peers but the trusted, those with a role, or nobody, such as deploy=role:ops; can be repeated',
+      'take request, send, deploy or relay from all peers but the trusted, those with a role, or nobody, such as deploy=role:ops; can be repeated',
       addRestriction,
     )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')
@@ -177,7 +179,7 @@ export async function startForeground(
   program?: ForegroundOptions['program'],
   attend?: ForegroundOptions['attend'],
 ): Promise<void> {
-  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, restrict: rights } = flags
+  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, relay, restrict: rights } = flags
   const cluster = flags.group === undefined ? flags.cluster : undefined
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
     throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
@@ -195,7 +197,7 @@ export async function startForeground(
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
     preferredPort,
     peers: flags.peer,
-    fleet: withoutUndefined({ join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, rights, cluster }),
+    fleet: withoutUndefined({ join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, relay, rights, cluster }),
     mode: flags.mode,
     security,
     securityFlags: flags,

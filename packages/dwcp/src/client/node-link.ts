@@ -1,8 +1,9 @@
-import { type ConnectOptions, connect } from '@dwcp/amst'
+import { type ConnectOptions, connect, type Session } from '@dwcp/amst'
+import { LinkedAbort } from '@dwcp/base'
 import type { Address, NodeId } from '@dwcp/interface'
-import { CLIENT_SERVICE } from '../links/link-monitor.js'
+import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'
 import { RESULTS_CHANNEL } from '../workloads/batch-messages.js'
-import { refuseObjects, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
+import { type NodePlace, refuseObjects, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 
 /** A client's connection to one node. Messages arrive in order, and none is lost while it is open. */
 export interface NodeLink {
@@ -21,20 +22,20 @@ export interface LinkTarget {
   readonly address: Address
   readonly name: NodeId | undefined
   readonly as: string | undefined
+  /** The relays that are tried if the address does not answer at once. */
+  readonly homes: readonly NodePlace[]
 }
 
 export type OpenLink = (target: LinkTarget, signal: AbortSignal) => Promise<NodeLink>
 
 /** Links that are sessions of their own. */
 export function sessionLinks(options: ConnectOptions): OpenLink {
-  return async ({ address, name, as = options.nodeId }, signal) => {
-    const session = await connect(address, {
-      ...options,
-      ...(name !== undefined && { expect: name }),
-      nodeId: as,
-      service: CLIENT_SERVICE,
-      signal,
-    })
+  const open = new Map<NodeId, Session>()
+  return async (target, signal) => {
+    const session = await reach(target, { ...options, signal }, open)
+    const { nodeId } = session.peer
+    open.set(nodeId, session)
+    void session.closed.then(() => open.get(nodeId) === session && open.delete(nodeId))
     void refuseObjects(session)
     return {
       name: session.peer.nodeId,
@@ -51,5 +52,37 @@ export function sessionLinks(options: ConnectOptions): OpenLink {
       },
       close: () => session.close(),
     }
+  }
+}
+
+/** Opens a session, directly or through a home. A home is asked over the session in `open`, or else over one that ends with the link. */
+async function reach(target: LinkTarget, options: ConnectOptions, open: ReadonlyMap<NodeId, Session>): Promise<Session> {
+  const { address, homes, name, as = options.nodeId } = target
+  const extra = new Map<NodeId, Promise<Session>>()
+  const unneeded = new AbortController()
+  using dialling = new LinkedAbort(options.signal, unneeded.signal)
+  const sessionWith = async (home: NodePlace): Promise<Session> => {
+    const known = open.get(home.name) ?? extra.get(home.name)
+    if (known !== undefined) return known
+    const session = connect(home.address, { ...options, expect: home.name, service: RELAY_SERVICE, signal: dialling.signal })
+    extra.set(home.name, session)
+    return session
+  }
+  const close = (session: Promise<Session> | undefined): void => void session?.then((each) => each.close()).catch(() => undefined)
+  let relay: NodeId | undefined
+  try {
+    const session = await connect(address, {
+      ...options,
+      ...(name !== undefined && { expect: name }),
+      ...(homes.length > 0 && { relays: homes.map((home) => () => sessionWith(home)) }),
+      nodeId: as,
+      service: CLIENT_SERVICE,
+    })
+    relay = session.stats().relay
+    void session.closed.then(() => close(extra.get(relay ?? '')))
+    return session
+  } finally {
+    unneeded.abort()
+    for (const [home, session] of extra) if (home !== relay) close(session)
   }
 }

@@ -38,6 +38,7 @@ export async function keepJoined(address: Address, parts: ContactParts, onAttemp
       try {
         peer = await network.resolve(address, signal)
         network.links.use(peer, 'joining')
+        network.homes.addSeed(peer)
         network.greetings.dial(peer)
       } catch (error) {
         // A node that was away may now answer and refuse, which is news.

@@ -41,6 +41,8 @@ const FEATURES = [
   'machine-images',
   // It takes machines whose definition has `ports`.
   'machine-ports',
+  // It reaches hidden nodes through their homes.
+  'homes',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { type Member, type Membership, startMembership } from '@dwcp/acp/swim'
 import { readAddress } from '@dwcp/base'
 import type { Clock, Logger, NodeId, Signer } from '@dwcp/interface'
@@ -7,7 +8,8 @@ import { setBounded } from '../links/bounded-map.js'
 import type { Network } from '../links/network.js'
 import { formatAddress } from '../links/peer-directory.js'
 import type { Own } from '../owned.js'
-import type { NodeMetadata } from './fleet-messages.js'
+import { supports } from './features.js'
+import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
 
 interface GossipParts {
   readonly network: Network
@@ -20,9 +22,9 @@ interface GossipParts {
   readonly logger: Logger
 }
 
-/** Starts the membership protocol with the nodes that greet in the name of this fleet, and learns the addresses of all members from it. */
+/** Starts the membership protocol with the nodes that greet in the name of this fleet, and learns the addresses and homes of all members from it. */
 export function startGossip({ network, metadata, region, signer, reputation, own, clock, logger }: GossipParts): Membership {
-  const { advertised, fleet, greetings, links, peers, transport } = network
+  const { advertised, fleet, greetings, homes, links, peers, transport } = network
   const address = formatAddress(advertised.address)
   const membership = own(
     startMembership(transport, {
@@ -43,9 +45,24 @@ export function startGossip({ network, metadata, region, signer, reputation, own
     if (announced.get(id) === text) return
     setBounded(announced, id, text)
     const parsed = readAddress(text)
-    // A connected node tells its address itself, and its session shows which of its hosts can be reached from here.
-    if (parsed !== undefined && !(network.isConnected(id) && greetings.fleets.has(id))) peers.learn(id, parsed)
+    const session = transport.sessionStats(id)
+    // A connected node tells its address itself, and a direct session shows which of its hosts can be reached from here.
+    if (parsed !== undefined && !(session && session.relay === undefined && greetings.fleets.has(id))) peers.learn(id, parsed)
   }
+  const profiles = new Map<NodeId, NodeMetadata | undefined>()
+  const learnHomes = ({ id, metadata: bytes }: Member): void => {
+    const [former, profile] = [profiles.get(id), parseMetadata(bytes)]
+    setBounded(profiles, id, profile)
+    // A greeting or the address book may know of homes that a node which has just started has yet to announce.
+    if (!isDeepStrictEqual(profile?.homes, former?.homes)) peers.setHomes(id, profile?.homes ?? [])
+  }
+  const isRelay = (id: NodeId): boolean => profiles.get(id)?.relays === true && !profiles.get(id)?.isHidden
+  homes.gossip = {
+    relays: () => membership.members().flatMap(({ id, state }) => (state === 'alive' && isRelay(id) ? [id] : [])),
+    isHidden: (id) => profiles.get(id)?.isHidden === true,
+    usesHomes: (id) => supports(profiles.get(id), 'homes'),
+  }
+  own(membership.onChange(learnHomes))
   own(membership.onChange(learnAddress))
   own(membership.onChange(({ id, state }) => state === 'gone' && links.lose(id)))
 

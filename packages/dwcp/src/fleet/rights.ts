@@ -16,8 +16,11 @@ export type Right = 'view' | 'request' | 'send' | 'deploy' | 'administer'
 /** The peers that keep a right: none, those of the trusted domain, or those with one of these roles in the trust store. */
 export type RightHolders = 'nobody' | 'trusted' | { readonly roles: readonly string[] }
 
-/** Takes rights from peers that have them by default. It never grants one. */
-export type NodeRights = { readonly [Name in 'request' | 'send' | 'deploy']?: RightHolders }
+/**
+ * Takes rights from peers that have them by default. It never grants one. `relay` is the right to reach a hidden node through this one,
+ * which nodes and clients have along with `view`.
+ */
+export type NodeRights = { readonly [Name in 'request' | 'send' | 'deploy' | 'relay']?: RightHolders }
 
 interface RightsParts {
   readonly self: NodeId
@@ -66,6 +69,11 @@ export class Rights {
     return (!this.#parts.hasTrustStore || peer.domain === 'trusted') && this.#whyNot(peer, 'view') === undefined
   }
 
+  /** Whether this node may join a caller to a hidden node. A caller asks again and again, so a refusal is not reported. */
+  mayRelay(caller: Principal, target: Principal): boolean {
+    return this.#whyNot(caller, 'relay') === undefined && this.#whyNot(target, 'view') === undefined
+  }
+
   #check(peer: Principal, right: Right): void {
     const why = this.#whyNot(peer, right)
     if (why === undefined) return
@@ -75,10 +83,10 @@ export class Rights {
     })
   }
 
-  #whyNot({ domain, nodeId, roles }: Principal, right: Right): string | undefined {
+  #whyNot({ domain, nodeId, roles }: Principal, right: Right | 'relay'): string | undefined {
     const { hasTrustStore, isExcluded, isInOtherFleet, restrictions } = this.#parts
     if (right === 'administer') return 'is not its own user'
-    if (right === 'view' || right === 'deploy') {
+    if (right === 'view' || right === 'deploy' || right === 'relay') {
       if (isExcluded(nodeId)) return 'is excluded'
       if (isInOtherFleet(nodeId)) return 'is in another fleet'
     }
@@ -96,7 +104,8 @@ export function checkRights(rights: NodeRights | undefined, hasTrustStore: boole
   if (rights === undefined) return
   checkObject('rights', rights)
   for (const [right, holders] of Object.entries(rights)) {
-    if (!['request', 'send', 'deploy'].includes(right)) throw new RangeError(`rights has no "${right}": choose from request, send, deploy`)
+    if (!['request', 'send', 'deploy', 'relay'].includes(right))
+      throw new RangeError(`rights has no "${right}": choose from request, send, deploy, relay`)
     if (holders === undefined || holders === 'nobody') continue
     const roles: unknown = holders === 'trusted' ? [holders] : holders?.roles
     if (!Array.isArray(roles) || roles.length === 0 || !roles.every((role) => typeof role === 'string'))

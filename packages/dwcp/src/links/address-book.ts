@@ -11,13 +11,18 @@ export interface AddressBook extends AsyncDisposable {
   readonly formerNodes: readonly NodeId[]
   /** Calls `open` with the former port if `listen` names none and that port is free. */
   listenAgain<T>(listen: { readonly port?: number } | undefined, open: (port: { readonly port?: number }) => Promise<T>): Promise<T>
-  /** Adds the former addresses of `nodes` that `peers` does not know, and saves all addresses of `peers` from now on. */
+  /** Adds the former addresses and homes of `nodes` that `peers` does not know, and saves all that `peers` has from now on. */
   saveFrom(peers: PeerList, nodes: Iterable<NodeId>, self: Address | undefined): void
 }
 
 /** The most addresses that are saved. The newest ones are kept. */
 const MAX_PEERS = 1024
-const BookSchema = v.object({ port: v.optional(v.number()), peers: v.record(v.string(), v.string()) })
+const BookSchema = v.object({
+  port: v.optional(v.number()),
+  peers: v.record(v.string(), v.string()),
+  // Former versions ignore this field.
+  homes: v.optional(v.record(v.string(), v.array(v.string()))),
+})
 
 /** Opens the address book. It only saves the operator some work, so the node runs without it if the file cannot be read or written. */
 export async function openAddressBook(directory: string, logger: Logger): Promise<AddressBook> {
@@ -30,7 +35,9 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
   let saving: Promise<void> = Promise.resolve()
   const save = async (peers: PeerList, port: number | undefined): Promise<void> => {
     const known = peers.nodes().flatMap((node) => peers.lookup(node).map((address) => [node, formatAddress(address)] as const))
-    const next = JSON.stringify({ port, peers: Object.fromEntries(known.slice(-MAX_PEERS)) })
+    const kept = known.slice(-MAX_PEERS)
+    const homes = kept.map(([node]) => [node, peers.homes(node)] as const).filter(([, names]) => names.length > 0)
+    const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...(homes.length > 0 && { homes: Object.fromEntries(homes) }) })
     if (next === text || signal.aborted) return
     await writeFile(`${path}.new`, next, { mode: 0o600 })
     await rename(`${path}.new`, path)
@@ -49,9 +56,14 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
       return open({})
     },
     saveFrom(peers, nodes, self) {
+      const formerHomes = new Map(Object.entries(former.homes ?? {}))
       for (const node of nodes) {
-        const address = former.peers[node]
-        if (address !== undefined && peers.lookup(node).length === 0) peers.set(node, parseAddress(address))
+        const homes = formerHomes.get(node) ?? []
+        if (peers.homes(node).length === 0) peers.setHomes(node, homes)
+        for (const each of [node, ...homes]) {
+          const address = former.peers[each]
+          if (address !== undefined && peers.lookup(each).length === 0) peers.set(each, parseAddress(address))
+        }
       }
       const keep = async (): Promise<void> => {
         const changes = peers.changes()[Symbol.asyncIterator]()

@@ -22,6 +22,13 @@ export const isAnyHost = (host: string): boolean => /^(0\.0\.0\.0|[0:]*:[0:]*)$/
 export const isLoopback = ({ host }: Host): boolean =>
   /(^|\.)localhost\.?$/i.test(host) || /^[0:]*:0*1$/.test(host) || (isIPv4(plainHost(host)) && plainHost(host).startsWith('127.'))
 
+/** Whether a host is an address that means something only in its own network, as one behind NAT does. A name is not. */
+export function isPrivate({ host }: Host): boolean {
+  const plain = plainHost(host)
+  if (isIPv4(plain)) return /^(10|127|192\.168|169\.254|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./.test(plain)
+  return isLoopback({ host }) || /^(f[cd][\da-f]{2}|fe[89ab][\da-f]):/i.test(host)
+}
+
 /** A socket that listens on `::` shows an IPv4 address as `::ffff:192.0.2.1`, which a host without IPv6 cannot dial. */
 export const plainHost = (host: string): string => host.replace(/^::ffff:(?=\d+\.)/i, '')
 
@@ -90,6 +97,15 @@ export function doubtAbout(
     return `${announces}, but listens on ${bound}, which takes no IPv6: listen on :: unless a proxy forwards to it`
   if (address.host.includes('%')) return `${announces}, whose interface has another name on other machines: set "advertise"`
   return isGuess && others.length > 0 ? `${announces}, which is a guess: set "advertise" if others cannot reach it there` : undefined
+}
+
+/** Says why a node that cannot be dialled has no home, and what to do about it. */
+export function whyNoHome(address: Address, hasTls: boolean): string {
+  const hidden = `other nodes cannot dial this one at ${formatAddress(address)}`
+  const otherwise = 'or set "advertise" to an address at which they can'
+  return hasTls
+    ? `${hidden}, and it reaches no relay: let a node that all can dial be one, ${otherwise}`
+    : `${hidden}, and a relay needs TLS: give each node an identity, ${otherwise}`
 }
 
 function listInterfaces(): readonly NetworkInterfaceInfo[] {

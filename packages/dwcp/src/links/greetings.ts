@@ -1,10 +1,13 @@
 import type { AmstTransport } from '@dwcp/amst'
 import type { Address, NodeId } from '@dwcp/interface'
+import { encode } from '@msgpack/msgpack'
+import * as v from 'valibot'
+import { messageParser, Name } from '../workloads/message-parser.js'
 import { isAnyHost, plainHost } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
-/** The greetings that two nodes exchange when they connect: the name of the fleet, and then the address. Clients send none. */
+/** The greetings that two nodes exchange when they connect: the name of the fleet, any homes, and then the address. Clients send none. */
 export interface Greetings extends AsyncDisposable {
   /** The fleet of each node that has greeted. It is undefined for a node of a version without gossip, which sends only its address. */
   readonly fleets: ReadonlyMap<NodeId, string | undefined>
@@ -17,13 +20,20 @@ export interface Greetings extends AsyncDisposable {
 const ADDRESS_CHANNEL = 'address'
 /** Nodes of former versions ignore this channel. */
 const FLEET_CHANNEL = 'fleet'
+/** Nodes of former versions ignore this one too. */
+const HOMES_CHANNEL = 'homes'
 const MAX_BYTES = 300
+const parseHomes = messageParser(v.array(Name))
+
+interface GreetingParts {
+  readonly peers: PeerList
+  readonly fleet: string
+  readonly address: Address
+  readonly homes: () => readonly NodeId[]
+}
 
 /** Tells each peer where this node listens, so that the peer can connect to it. An address from the configuration takes precedence. */
-export function exchangeGreetings(
-  transport: AmstTransport,
-  { peers, fleet, address }: { readonly peers: PeerList; readonly fleet: string; readonly address: Address },
-): Greetings {
+export function exchangeGreetings(transport: AmstTransport, { peers, fleet, address, homes }: GreetingParts): Greetings {
   const closing = new AbortController()
   const fleets = new Map<NodeId, string | undefined>()
   /** The fleets of peers whose address is still to come. */
@@ -33,15 +43,16 @@ export function exchangeGreetings(
     transport.receive(FLEET_CHANNEL, ({ nodeId }, payload) => {
       if (payload.length <= MAX_BYTES) setBounded(named, nodeId, new TextDecoder().decode(payload))
     }),
+    transport.receive(HOMES_CHANNEL, ({ nodeId }, payload) => {
+      if (payload.length <= MAX_BYTES) peers.setHomes(nodeId, parseHomes(payload) ?? [])
+    }),
     transport.receive(ADDRESS_CHANNEL, ({ nodeId }, payload) => {
       if (payload.length > MAX_BYTES) return
       try {
         const { host, port } = parseAddress(new TextDecoder().decode(payload))
-        // A peer that listens on all addresses can be reached at the one from which it has connected.
-        peers.learn(nodeId, {
-          host: (isAnyHost(host) && plainHost(transport.sessionStats(nodeId)?.streams[0]?.remoteHost ?? '')) || host,
-          port,
-        })
+        const session = isAnyHost(host) ? transport.sessionStats(nodeId) : undefined
+        // A peer that listens on all addresses can be reached at the one from which it has connected, unless that is a relay's.
+        if (session?.relay === undefined) peers.learn(nodeId, { host: plainHost(session?.streams[0]?.remoteHost ?? '') || host, port })
       } catch {
         // A peer that names no address cannot be dialled; nothing else changes.
         return
@@ -55,8 +66,9 @@ export function exchangeGreetings(
     transport.send(peer, FLEET_CHANNEL, new TextEncoder().encode(fleet), { expiresAtMs })
   const follow = async (): Promise<void> => {
     for await (const { kind, peer } of transport.peers({ signal: closing.signal })) {
-      if (kind === 'up' && sendFleet(peer.nodeId))
-        transport.send(peer.nodeId, ADDRESS_CHANNEL, new TextEncoder().encode(formatAddress(address)))
+      if (kind !== 'up' || !sendFleet(peer.nodeId)) continue
+      if (homes().length > 0) transport.send(peer.nodeId, HOMES_CHANNEL, encode(homes()))
+      transport.send(peer.nodeId, ADDRESS_CHANNEL, new TextEncoder().encode(formatAddress(address)))
     }
   }
   const following = follow().catch(() => undefined)

@@ -68,6 +68,8 @@ export interface Links extends Disposable {
 export const CLIENT_NAME_PREFIX: string = 'client-'
 /** The service of a node that takes batches of requests, and gives each client a session of its own. */
 export const CLIENT_SERVICE: string = 'requests/2'
+/** The service of a client's session that serves only to reach a hidden node through this one. */
+export const RELAY_SERVICE: string = 'relay/1'
 
 /** A link with this rate carries pages about as fast as two nodes can copy them into images, so no baseline is worth keeping. */
 export const FASTER_THAN_PACKING_BYTES_PER_SECOND: number = 400e6

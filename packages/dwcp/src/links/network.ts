@@ -7,9 +7,19 @@ import {
   type Session,
   type TransportOptions,
 } from '@dwcp/amst'
-import { type Address, type Clock, DwcpError, type Logger, type NetworkMode, type NodeId, type RateAdvisor } from '@dwcp/interface'
+import {
+  type Address,
+  type Clock,
+  DwcpError,
+  type Logger,
+  type NetworkMode,
+  type NodeId,
+  type Principal,
+  type RateAdvisor,
+} from '@dwcp/interface'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
+import { refuseObjects } from '../workloads/request-messages.js'
 import type { AddressBook } from './address-book.js'
 import {
   type Advertised,
@@ -21,10 +31,12 @@ import {
   needsIPv6,
   parseAdvertised,
   resolveHost,
+  whyNoHome,
 } from './advertised-address.js'
 import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
-import { CLIENT_SERVICE, createLinks, type Links } from './link-monitor.js'
+import { Homes } from './homes.js'
+import { CLIENT_SERVICE, createLinks, type Links, RELAY_SERVICE } from './link-monitor.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
@@ -38,7 +50,10 @@ export interface Network {
   readonly advisor: RateAdvisor
   readonly greetings: Greetings
   readonly advertised: Advertised
-  /** Says why other machines may not reach this node at the address that it announces. */
+  readonly homes: Homes
+  /** Whether this node is a relay. */
+  readonly relays: boolean
+  /** Says why other machines may not reach this node, at the address that it announces or through a home. */
   doubt(): string | undefined
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
@@ -62,6 +77,8 @@ interface NetworkParts {
   readonly fleet: string
   readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'plaintext' | 'postQuantum' | 'domainOf'>
   readonly addresses: AddressBook
+  /** Whether a caller may be joined to a node. Undefined if relaying is switched off. */
+  readonly mayRelay: ((caller: Principal, target: Principal) => boolean) | undefined
   readonly isV1: (component: FlaggedComponent) => boolean
   readonly onLinkChange: (peer: NodeId) => void
   readonly own: Own
@@ -84,7 +101,7 @@ const IDLE_MS = 30_000
 const CONTACTS_LOOKED_AT = 32
 
 export async function openNetwork(options: NetworkOptions, parts: NetworkParts): Promise<Network> {
-  const { addresses, clock, fleet, isV1, logger, own, security } = parts
+  const { addresses, clock, fleet, isV1, logger, mayRelay, own, security } = parts
   const peers = createPeerList(options.peers)
   const seeds = (options.join ?? []).map((seed) => (typeof seed === 'string' ? parseAddress(seed) : seed))
   const given = options.advertise === undefined ? undefined : parseAdvertised(options.advertise)
@@ -106,6 +123,9 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const usesIPv6 = hasIPv6() && [...resolved, given ? await resolveHost(given) : []].some(needsIPv6)
   const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
   let serveClient = (session: Session): void => void setImmediate(() => session.destroy())
+  const relays = security.tls !== undefined && mayRelay !== undefined
+  const isMember = (peer: NodeId): boolean => greetings.fleets.get(peer) === fleet
+  const allows = (caller: Principal, target: Principal): boolean => isMember(target.nodeId) && mayRelay?.(caller, target) === true
   const transport = own(
     await addresses.listenAgain(options.listen, (port) =>
       createTransport({
@@ -115,7 +135,11 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
         // Without TLS, everyone who can connect is trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
-        services: { [CLIENT_SERVICE]: (session) => serveClient(session) },
+        services: {
+          [CLIENT_SERVICE]: (session) => serveClient(session),
+          ...(security.tls && { [RELAY_SERVICE]: (session) => void refuseObjects(session) }),
+        },
+        relay: { homesOf: (peer) => peers.homes(peer), ...(relays && { allows }) },
         idle: { afterMs: IDLE_MS, mayClose: (peer) => mayClose(peer) },
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
@@ -128,18 +152,28 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const bound = addressOf(transport)
   const told = given === undefined ? bound : { host: given.host, port: given.port || bound.port }
   // This comes before any further `await`: a peer that connects at once greets only once.
-  const greetings = own(exchangeGreetings(transport, { peers, fleet, address: told }))
+  const greetings: Greetings = own(exchangeGreetings(transport, { peers, fleet, address: told, homes: () => homes.own }))
   const chosen = isAnyHost(told.host) ? chooseHost(resolved.flat(), undefined, isIPv6(bound.host)) : undefined
   const advertised = { address: { host: chosen?.host ?? told.host, port: told.port }, isGuess: chosen?.isGuess ?? false }
+  const homes = own(new Homes({ transport, peers, address: advertised.address, isMember, dial: (peer) => greetings.dial(peer), clock, logger }))
+  greetings.follow((peer) => homes.meet(peer))
   const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
   const others = (): readonly Pick<Address, 'host'>[] => [
     ...resolved.flat().filter((contact) => !isLoopback(contact)),
     ...[...greetings.fleets.keys()].flatMap((peer) => peers.lookup(peer)).filter((address) => !contacts.includes(address)),
   ]
-  const doubt = (): ReturnType<Network['doubt']> => doubtAbout(advertised, { named: host, bound: bound.host }, others())
-  // A node that others may be unable to dial keeps all of its sessions.
+  const doubt = (): ReturnType<Network['doubt']> => {
+    if (homes.own.length > 0 || (security.tls && seeds.length > 0 && homes.isUndecided)) return undefined
+    const reason = doubtAbout(advertised, { named: host, bound: bound.host }, others())
+    return homes.isHidden
+      ? [whyNoHome(advertised.address, security.tls !== undefined), ...(reason ? [reason] : [])].join('; also, ')
+      : reason
+  }
+  /** Whether a peer could open a new session. One that may be unable to keeps the session that it has. */
+  const canComeBack = (peer: NodeId): boolean =>
+    homes.own.length === 0 ? doubt() === undefined : !homes.own.includes(peer) && homes.gossip?.usesHomes(peer) === true
   const mayClose = (peer: NodeId): boolean =>
-    greetings.fleets.get(peer) === fleet && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && doubt() === undefined
+    isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer)
   own(watchClocks({ transport, greetings, clock, logger }))
   const dialling = { nodeId: options.id, streams: 1, ...security }
   const isOwn = (address: Address): boolean => isSame(address, bound) || isSame(address, advertised.address)
@@ -151,6 +185,8 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     advisor,
     greetings,
     advertised,
+    homes,
+    relays,
     doubt,
     seeds: seeds.filter((seed) => !isOwn(seed)),
     isConnected,

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { LatestQueue, readAddress, writeAddress } from '@dwcp/base'
 import { type Address, DwcpError, type NodeId, type PeerDirectory } from '@dwcp/interface'
+import { setBounded } from './bounded-map.js'
 
 /** The addresses of peers: those of the configuration, and those that were learned. */
 export interface PeerList extends PeerDirectory {
@@ -7,10 +9,17 @@ export interface PeerList extends PeerDirectory {
   /** Sets an address that another node has told, unless the configuration has one. */
   learn(node: NodeId, address: Address): void
   nodes(): readonly NodeId[]
+  /** The relays through which a node can be reached. */
+  homes(node: NodeId): readonly NodeId[]
+  setHomes(node: NodeId, homes: readonly NodeId[]): void
 }
+
+/** With a second home a node can still be reached while one is down. */
+export const MAX_HOMES = 2
 
 export function createPeerList(initial: Readonly<Record<NodeId, Address | string>> = {}): PeerList {
   const addresses = new Map<NodeId, Address>()
+  const homes = new Map<NodeId, readonly NodeId[]>()
   const watchers = new Set<LatestQueue<NodeId>>()
   for (const [node, address] of Object.entries(initial)) addresses.set(node, typeof address === 'string' ? parseAddress(address) : address)
   return {
@@ -27,6 +36,14 @@ export function createPeerList(initial: Readonly<Record<NodeId, Address | string
     },
     learn(node, address) {
       if (!Object.hasOwn(initial, node)) this.set(node, address)
+    },
+    homes: (node) => homes.get(node) ?? [],
+    setHomes(node, given) {
+      const next = given.filter((home) => home !== node).slice(0, MAX_HOMES)
+      if (isDeepStrictEqual(next, this.homes(node))) return
+      if (next.length === 0) homes.delete(node)
+      else setBounded(homes, node, next)
+      for (const watcher of watchers) watcher.push(node, node)
     },
     changes() {
       const watcher = new LatestQueue<NodeId>(() => watchers.delete(watcher))

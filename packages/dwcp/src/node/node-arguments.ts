@@ -45,6 +45,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
     for (const [index, seed] of Object.entries(value ?? [])) address(`${name}[${index}]`, seed)
   },
   advertise: address,
+  relay: checkBoolean,
   capacity: checkObject,
   cluster: checkString,
   mode: oneOf(['auto', 'datacenter', 'hybrid', 'internet']),

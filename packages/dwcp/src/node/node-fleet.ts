@@ -84,6 +84,7 @@ export function openFleet(
     if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
     else publisher.publish()
   })
+  network.homes.changes.follow(() => publisher.publish())
   local.changes.follow(() => publisher.publish())
   greetings.follow(() => {
     publisher.publishSoon()
@@ -159,7 +160,7 @@ function ownBuild(): Pick<NodeMetadata, 'version'> {
   return build
 }
 
-export function metadataOf({ flags, group, kinds, options, room }: NodeContext): NodeMetadata {
+export function metadataOf({ flags, group, kinds, network: { homes, relays }, options, room }: NodeContext): NodeMetadata {
   const { capacity, labels, isDraining } = room
   const hasJoined = (options.join ?? []).length > 0
   const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
@@ -174,6 +175,9 @@ export function metadataOf({ flags, group, kinds, options, room }: NodeContext):
     holds: true,
     level: FEATURE_LEVEL,
     ...ownBuild(),
+    relays,
+    ...(homes.isHidden && { isHidden: true }),
+    ...(homes.own.length > 0 && { homes: homes.own }),
   }
 }
 

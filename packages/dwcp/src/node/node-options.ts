@@ -62,6 +62,11 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * network of `join` or `peers`, or its only one
    */
   readonly advertise?: Address | string
+  /**
+   * Whether nodes and clients may reach hidden nodes through this one (docs/guides/anywhere.md). It needs `tls`. A node that is no relay
+   * can still have homes itself. @defaultValue true
+   */
+  readonly relay?: boolean
   /** What the demands of this node's workloads may add up to. @defaultValue the cores and the memory that this process may use */
   readonly capacity?: Partial<NodeResources>
   /** Describes the node to people and to `nodeLabels` of `run`, in at most 512 bytes. The label `region` names its region. */

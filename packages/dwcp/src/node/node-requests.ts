@@ -40,6 +40,11 @@ export function serveRequests(
       incoming: (workload) => migrator.arrival(workload),
       migratingTo: (workload) => migrator.destination(workload),
       address: (node) => peers.lookup(node)[0],
+      homes: (node) =>
+        peers.homes(node).flatMap((name) => {
+          const [known] = name === transport.self ? [network.advertised.address] : peers.lookup(name)
+          return known === undefined ? [] : [{ name, address: { host: known.host, port: known.port } }]
+        }),
       standbys: (workload) => {
         if (!table.isDurable(workload)) return undefined
         const connected = peers.nodes().filter((peer) => network.isConnected(peer))

@@ -116,6 +116,16 @@ async function openParts(
   const flags = own(await openNodeFlags({ path: options.flags, dataDirectory, fleet: name, formerFleet, onChange, logger }))
   const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)
 
+  const reputation = createReputation({ clock })
+  const rights: Rights = new Rights({
+    self: id,
+    restrictions: options.rights,
+    hasTrustStore: trust !== undefined,
+    isExcluded: (peer) => reputation.isExcluded(peer),
+    isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
+    requireMember: (peer) => group?.requireMember(peer),
+  })
+  const isRelayOff = options.relay === false || options.rights?.relay === 'nobody'
   const addresses = own(await openAddressBook(ownershipDirectory, logger))
   let certificates: Membership | undefined
   // The listener opens before the part that renews certificates, which needs its transport.
@@ -128,6 +138,7 @@ async function openParts(
       ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}),
     },
     addresses,
+    mayRelay: isRelayOff ? undefined : (caller, target) => rights.mayRelay(caller, target),
     isV1,
     onLinkChange: (peer) => changes.send({ kind: 'link', peer }),
     own,
@@ -148,15 +159,6 @@ async function openParts(
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
-  const reputation = createReputation({ clock })
-  const rights = new Rights({
-    self: id,
-    restrictions: options.rights,
-    hasTrustStore: trust !== undefined,
-    isExcluded: (peer) => reputation.isExcluded(peer),
-    isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
-    requireMember: (peer) => group?.requireMember(peer),
-  })
   const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }

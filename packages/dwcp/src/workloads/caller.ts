@@ -3,7 +3,7 @@ import type { Clock, Principal, WorkloadId } from '@dwcp/interface'
 import { beginResults, laneOwner, RESULTS_CHANNEL, withMark, writeResult } from './batch-messages.js'
 import { BATCH_BYTES, BatchStream } from './batch-stream.js'
 import type { Result } from './batch-types.js'
-import { encodeMessage, type StandbyReply, WORKLOAD_CHANNEL, type WorkloadReply } from './request-messages.js'
+import { encodeMessage, type NodeReply, WORKLOAD_CHANNEL } from './request-messages.js'
 
 /** The way back to a client. */
 export interface CallerLink {
@@ -43,7 +43,7 @@ export class Caller {
     return this.#owner.name
   }
 
-  reply(message: WorkloadReply | StandbyReply): void {
+  reply(message: NodeReply): void {
     this.#link.send(WORKLOAD_CHANNEL, encodeMessage(message))
   }
 

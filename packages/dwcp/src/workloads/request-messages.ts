@@ -41,8 +41,24 @@ interface StandbyQuestion {
 }
 
 export interface StandbyReply extends StandbyQuestion {
-  readonly nodes: readonly { readonly name: NodeId; readonly address: Address }[]
+  readonly nodes: readonly NodePlace[]
 }
+
+/** A node and where it listens. */
+export interface NodePlace {
+  readonly name: NodeId
+  readonly address: Address
+}
+
+/** Comes before each reply that names a node with homes. Clients of former versions ignore it. */
+export interface HomesNotice {
+  readonly kind: 'homes'
+  readonly node: NodeId
+  readonly homes: readonly NodePlace[]
+}
+
+/** All that a node sends to a client on {@link WORKLOAD_CHANNEL}. */
+export type NodeReply = WorkloadReply | StandbyReply | HomesNotice
 
 /** The most nodes in a {@link StandbyReply}. One that is alive is enough, since it names the owner. */
 export const MAX_STANDBYS = 8
@@ -89,6 +105,7 @@ export const AddressSchema: v.GenericSchema<Address> = v.strictObject({
   host: v.pipe(v.string(), v.maxLength(255)),
   port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
 })
+const Places = v.pipe(v.array(v.strictObject({ name: Name, address: AddressSchema })), v.maxLength(MAX_STANDBYS))
 
 export const parseQuestion: MessageParser<Question> = messageParser(
   v.variant('kind', [
@@ -98,7 +115,7 @@ export const parseQuestion: MessageParser<Question> = messageParser(
     v.strictObject({ kind: v.literal('locate'), workload: Name }),
   ]),
 )
-export const parseReply: MessageParser<WorkloadReply | StandbyReply> = messageParser(
+export const parseReply: MessageParser<NodeReply> = messageParser(
   v.variant('kind', [
     v.strictObject({ kind: v.literal('answer'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('here'), workload: Name, epoch: Count }),
@@ -114,15 +131,12 @@ export const parseReply: MessageParser<WorkloadReply | StandbyReply> = messagePa
       state: v.picklist(['ended', 'lost', 'unknown']),
       reason: v.exactOptional(Text),
     }),
-    v.strictObject({
-      kind: v.literal('standbys'),
-      workload: Name,
-      nodes: v.pipe(v.array(v.strictObject({ name: Name, address: AddressSchema })), v.maxLength(MAX_STANDBYS)),
-    }),
+    v.strictObject({ kind: v.literal('standbys'), workload: Name, nodes: Places }),
+    v.object({ kind: v.literal('homes'), node: Name, homes: Places }),
   ]),
 )
 
-export function encodeMessage(message: Question | WorkloadReply | StandbyReply): Uint8Array {
+export function encodeMessage(message: Question | NodeReply): Uint8Array {
   return encode(message)
 }
 

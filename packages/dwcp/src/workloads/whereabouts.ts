@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface'
 import { setBounded } from '../links/bounded-map.js'
 import type { Caller } from './caller.js'
-import { type Fate, MAX_STANDBYS } from './request-messages.js'
+import { type Fate, MAX_STANDBYS, type NodePlace } from './request-messages.js'
 
 export interface WorkloadLocation {
   readonly owner: NodeId
@@ -20,6 +20,7 @@ export interface WhereaboutsParts {
   /** The node to which a workload is migrating. */
   readonly migratingTo: (workload: WorkloadId) => NodeId | undefined
   readonly address: (node: NodeId) => Address | undefined
+  readonly homes: (node: NodeId) => readonly NodePlace[]
   /** The nodes that may take a workload over or know who has, best first. Undefined unless it is a durable workload of this node. */
   readonly standbys: (workload: WorkloadId) => readonly NodeId[] | undefined
   readonly ownership: Pick<Ownership, 'current'> & { known(workload: WorkloadId): Grant | undefined }
@@ -63,11 +64,12 @@ export class Whereabouts {
   /** Replies for a workload that is not here. */
   async sendOn(caller: Caller, workload: WorkloadId, sequence: number): Promise<void> {
     const there = this.#parts.location(workload)
-    caller.reply(there === undefined ? { kind: 'unknown', workload, sequence } : { kind: 'moved', workload, ...there })
+    if (there === undefined) caller.reply({ kind: 'unknown', workload, sequence })
+    else this.#tellMoved(caller, workload, there)
     // After `unknown` a client accepts any epoch. It may remember a higher one from an earlier workload of this name.
     const found = there === undefined ? await this.#parts.search(workload) : undefined
     // A node to which the workload is only on its way may never get it, and would then say that there is none.
-    if (found !== undefined && found.epoch > 0) caller.reply({ kind: 'moved', workload, ...found })
+    if (found !== undefined && found.epoch > 0) this.#tellMoved(caller, workload, found)
   }
 
   /** Replies for a workload that has stopped. */
@@ -77,6 +79,7 @@ export class Whereabouts {
     if (callers.size < MAX_WAITING) callers.add(caller)
     const toward = this.#parts.migratingTo(workload)
     const address = toward === undefined ? undefined : this.#parts.address(toward)
+    if (toward !== undefined) this.#tellHomes(caller, toward)
     caller.reply({ kind: 'wait', workload, sequence, ...withoutUndefined({ toward, address }) })
   }
 
@@ -115,8 +118,18 @@ export class Whereabouts {
     const callers = this.#waiting.get(workload) ?? []
     this.#waiting.delete(workload)
     if (there === undefined) return
-    for (const caller of callers) caller.reply({ kind: 'moved', workload, ...there })
+    for (const caller of callers) this.#tellMoved(caller, workload, there)
     for (const [caller, followed] of this.#followers) if (followed.delete(workload)) this.#tellStandbys(caller, workload, [there.owner])
+  }
+
+  #tellMoved(caller: Caller, workload: WorkloadId, there: WorkloadLocation): void {
+    this.#tellHomes(caller, there.owner)
+    caller.reply({ kind: 'moved', workload, ...there })
+  }
+
+  #tellHomes(caller: Caller, node: NodeId): void {
+    const homes = this.#parts.homes(node)
+    if (homes.length > 0) caller.reply({ kind: 'homes', node, homes })
   }
 
   #tellStandbys(caller: Caller, workload: WorkloadId, names: readonly NodeId[]): void {
@@ -124,6 +137,8 @@ export class Whereabouts {
       const known = this.#parts.address(name)
       return known === undefined || name === this.#self ? [] : [{ name, address: { host: known.host, port: known.port } }]
     })
-    caller.reply({ kind: 'standbys', workload, nodes: nodes.slice(0, MAX_STANDBYS) })
+    const told = nodes.slice(0, MAX_STANDBYS)
+    for (const { name } of told) this.#tellHomes(caller, name)
+    caller.reply({ kind: 'standbys', workload, nodes: told })
   }
 }

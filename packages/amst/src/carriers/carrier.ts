@@ -16,6 +16,8 @@ export interface Carrier {
   readonly remoteHost: string
   /** Whether a round trip is so long that the path counts as wide-area. */
   readonly isFar: boolean
+  /** This end's private address, if a NAT lies between it and the peer. */
+  readonly hostBehindNat?: string | undefined
   /**
    * Set if the caller has yet to prove that it has the session's keys. Called when its first frame could be decrypted; returns false if
    * another stream has used the same keys.

@@ -7,6 +7,7 @@ import type { StreamStats } from '../streams/stats.js'
 import { Stream } from '../streams/stream.js'
 import { type Connection, tcpCarrier } from '../streams/tcp-carrier.js'
 import type { ControlQueue } from './control-queue.js'
+import { checkPaths } from './path-check.js'
 import type { SessionEnvironment } from './session-environment.js'
 
 export interface SessionStreamsEvents {
@@ -19,6 +20,8 @@ export interface SessionStreamsEvents {
   readonly ended: (stream: Stream, reason: Error) => void
   /** The direct stream has ended before the session. */
   readonly directEnded: (stream: Stream, reason: Error) => void
+  /** The path of the control stream is dead. That stream has ended already. */
+  readonly pathLost: (reason: Error) => void
   /** Whether an object or a request is open, so that no stream may rest. */
   readonly isBusy: () => boolean
 }
@@ -161,6 +164,12 @@ export class SessionStreams {
     this.#events.ready()
   }
 
+  /** Checks the streams after this host has slept or changed its addresses. @param lostHosts - The addresses that it has lost. */
+  checkPaths(lostHosts: readonly string[]): void {
+    const { clock } = this.#environment
+    void checkPaths([...this.#streams.values()], lostHosts, { clock, giveUp: (stream, reason) => this.#giveUp(stream, reason, true) })
+  }
+
   setMode(mode: SessionMode): void {
     this.#mode = mode
     for (const stream of this.#all()) stream.congestion.setMode(mode)
@@ -177,6 +186,12 @@ export class SessionStreams {
 
   #all(): readonly Stream[] {
     return [...this.#streams.values(), ...this.#unproven]
+  }
+
+  #giveUp(stream: Stream, reason: Error, isPathLost: boolean): void {
+    const wasControl = stream === this.#control
+    stream.fail(reason)
+    if (wasControl && isPathLost) this.#events.pathLost(reason)
   }
 
   #attach(stream: Stream): void {
@@ -225,8 +240,9 @@ export class SessionStreams {
       for (const stream of [...this.#streams.values(), ...(this.#direct ? [this.#direct.stream] : [])]) {
         if (!this.#events.isBusy() && stream.rest(extraMs)) continue
         const silentMs = stream.probe()
-        if (silentMs > limits.idleTimeoutMs && !isLate)
-          stream.fail(amstError('ERR_AMST_TIMEOUT', `nothing has arrived for ${Math.round(silentMs)} ms`, { retryable: true }))
+        if (silentMs <= limits.idleTimeoutMs || isLate) continue
+        const reason = amstError('ERR_AMST_TIMEOUT', `nothing has arrived for ${Math.round(silentMs)} ms`, { retryable: true })
+        this.#giveUp(stream, reason, !stream.isDelivering)
       }
       // BBR slows a connection down every ten seconds to measure the round trip (PROBE_RTT). That would delay the messages on this stream.
       if (this.#control?.congestion.isWideArea && this.#streams.size > 1) this.#control.congestion.renew()

@@ -63,6 +63,8 @@ export class TcpSession implements Session {
       },
       ended: (stream, reason) => this.#streamEnded(stream, reason),
       directEnded: (stream, reason) => this.#directEnded(stream, reason),
+      // Streams that rest would keep the dead session for minutes, and with it keep the transport from opening a new one.
+      pathLost: (reason) => this.#reconnectMs === 0 && this.lose(reason),
       isBusy: () => this.#outgoing.open + this.#incoming.open + this.#requests.pending > 0,
     })
     this.sender = new SendLoop(environment, this.streams, this.#controlQueue, {
@@ -340,7 +342,7 @@ export class TcpSession implements Session {
   }
 
   #streamEnded(stream: Stream, reason: Error): void {
-    const { allowance, clock, limits, logger, streamDied } = this.#environment
+    const { clock, logger, streamDied } = this.#environment
     if (!stream.isRetired) this.sender.chunks.requeue(stream)
     if (!stream.isRetiring) {
       this.#streamsLost += 1
@@ -350,12 +352,15 @@ export class TcpSession implements Session {
       logger[level]({ peer: this.peer.nodeId, stream: stream.index, reason: reason.message }, 'a stream was lost')
     }
     if (this.streams.isEmpty) {
-      const reconnectMs = Math.min(limits.reconnectMs, allowance.reconnectMs)
-      if (reconnectMs === 0) return this.lose(reason)
-      this.#reconnectTimer = clock.after(reconnectMs, () => this.lose(reason))
+      if (this.#reconnectMs === 0) return this.lose(reason)
+      this.#reconnectTimer = clock.after(this.#reconnectMs, () => this.lose(reason))
     }
     streamDied?.(stream.index)
     this.sender.pump()
+  }
+
+  get #reconnectMs(): number {
+    return Math.min(this.#environment.limits.reconnectMs, this.#environment.allowance.reconnectMs)
   }
 
   #refusal(): Error {

@@ -20,6 +20,8 @@ export class Liveness {
   /** The last round trip that a ping has measured. */
   rttMs: number | undefined
   minRttMs: number | undefined
+  /** Whether the peer's kernel has acknowledged anything between the last two pings. It does so even while the peer's process is paused. */
+  isDelivering = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -55,6 +57,7 @@ export class Liveness {
   ping({ deliveredSegments, isSending, receivedBytes }: StreamProgress): number {
     const last = this.#last
     if (receivedBytes > last.receivedBytes || (isSending && deliveredSegments > last.deliveredSegments)) this.heard()
+    this.isDelivering = deliveredSegments > last.deliveredSegments
     this.#last = { receivedBytes, deliveredSegments }
     this.#pings = (this.#pings + 1) >>> 0
     this.#pingSentMs = this.#clock.monotonicMs()

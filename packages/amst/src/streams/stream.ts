@@ -8,6 +8,7 @@ import type { AmstLimits } from '../limits.js'
 import { EMPTY, FRAME, type Frame, type ReceivedFrame } from '../protocol/frame.js'
 import { CongestionControl, SEND_QUEUE_BYTES } from './congestion-control.js'
 import { Liveness } from './liveness.js'
+import { NAT_REST_MS } from './nat.js'
 import type { SessionMode } from './path-mode.js'
 import type { PathSample } from './path-rate.js'
 import type { StreamStats } from './stats.js'
@@ -50,9 +51,11 @@ export class Stream {
   readonly serial: number
   /** Streams with the same path are taken to share one bottleneck. */
   readonly path: string
+  /** This end's private address, if a NAT lies between it and the peer or the relay. */
+  readonly hostBehindNat: string | undefined
+  readonly isRelayed: boolean
   readonly congestion: CongestionControl
   readonly #carrier: Carrier
-  readonly #isRelayed: boolean
   readonly #clock: Clock
   readonly #limits: AmstLimits
   readonly #events: StreamEvents
@@ -78,6 +81,7 @@ export class Stream {
   /** The peer was the one that began to retire this stream. */
   #answersLast = false
   #damaged = 0
+  readonly #offeredRestMs: number
   /** The rest that both ends have offered in their pings. */
   restMs = 0
 
@@ -85,8 +89,10 @@ export class Stream {
     this.index = index
     this.serial = serial
     this.path = carrier.path
+    this.hostBehindNat = carrier.hostBehindNat
+    this.#offeredRestMs = isRelayed || carrier.hostBehindNat !== undefined ? Math.min(limits.restMs, NAT_REST_MS) : limits.restMs
     this.#carrier = carrier
-    this.#isRelayed = isRelayed
+    this.isRelayed = isRelayed
     this.#clock = clock
     this.#limits = limits
     this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: index === 0 })
@@ -191,8 +197,18 @@ export class Stream {
     const receivedBytes = this.#frames?.receivedBytes ?? 0
     const deliveredSegments = this.info()?.deliveredSegments ?? 0
     const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#awaitsRoom })
-    this.write({ type: FRAME.ping, id, sequence: this.#limits.restMs, body: EMPTY })
+    this.write({ type: FRAME.ping, id, sequence: this.#offeredRestMs, body: EMPTY })
     return this.#liveness.silentMs
+  }
+
+  /** Whether TCP shows that the path works, whether or not the peer answers. False if the kernel does not report that. */
+  get isDelivering(): boolean {
+    return this.#liveness.isDelivering
+  }
+
+  /** A count that grows with all that the peer sends or its kernel acknowledges. */
+  get signsOfLife(): number {
+    return (this.#frames?.receivedBytes ?? 0) + (this.info()?.deliveredSegments ?? 0)
   }
 
   /** Counts a damaged chunk, and gives the stream up after `limit` of them. */
@@ -247,7 +263,7 @@ export class Stream {
   /** The kernel's measurements. A relayed stream has none, since they would describe only the way to the relay. */
   info(): TcpInfo | undefined {
     const descriptor = this.#descriptor
-    return descriptor === undefined || this.#isRelayed ? undefined : tcpInfo(descriptor)
+    return descriptor === undefined || this.isRelayed ? undefined : tcpInfo(descriptor)
   }
 
   stats(): StreamStats {
@@ -287,7 +303,7 @@ export class Stream {
     if (type === FRAME.endOfStream) this.#takeEndOfStream(id)
     else if (type === FRAME.pong) this.#liveness.pong(id)
     else if (type === FRAME.ping) {
-      this.restMs = Math.min(this.#limits.restMs, sequence)
+      this.restMs = Math.min(this.#offeredRestMs, sequence)
       // No answer while the queue is full: what is queued proves to the peer that this end is alive, and a peer that never reads cannot
       // fill it.
       if (this.writable) this.write({ type: FRAME.pong, id, sequence: 0, body: EMPTY })

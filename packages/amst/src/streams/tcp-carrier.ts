@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { openFrameStream, type StreamSecrets } from '@dwcp/native-rdma/stream'
 import type { Carrier } from '../carriers/carrier.js'
+import { crossesNat, plainHost } from './nat.js'
 import { isFar } from './path-mode.js'
 
 /** A connection after its handshake. */
@@ -18,6 +19,7 @@ export function tcpCarrier({ prove, rest, secrets, socket }: Connection): Carrie
     path: `${localAddress} ${remoteAddress}`,
     remoteHost: remoteAddress,
     isFar: isFar(socket),
+    hostBehindNat: crossesNat(socket) ? plainHost(localAddress) : undefined,
     prove,
     open: (limits) => openFrameStream(socket, { ...limits, received: rest, ...(secrets && { secrets }) }),
     unref: () => void socket.unref(),

@@ -48,6 +48,7 @@ import type { IncomingTransfer } from '../storage/incoming-transfer.js'
 import { checkSource } from '../storage/sources.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
+import { watchHost } from './host-watch.js'
 import { IDLE_CHANNEL, IDLE_LOOKS } from './idle-release.js'
 import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
@@ -81,6 +82,8 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
    * the next one opens a new session. `peers` reports the end with the reason `idle`. @defaultValue sessions stay open
    */
   readonly idle?: { readonly afterMs: number; readonly mayClose: (peer: NodeId) => boolean }
+  /** Called within 2 s after this host has woken or changed its addresses. The transport then checks its sessions by itself. */
+  readonly hostChanged?: () => void
   /** How many messages to one peer may wait for a session. @defaultValue 1024 */
   readonly waitingMessages?: number
   /** Lets the transport use relays, and be reached through those with which it has a session. @defaultValue only direct sessions */
@@ -144,6 +147,7 @@ class SessionTransport implements AmstTransport {
   #listener: Listener | undefined
   #changes: AsyncIterator<NodeId> | undefined
   #idleTimer: Disposable | undefined
+  #hostWatch: Disposable | undefined
   #closing: Promise<void> | undefined
 
   constructor(options: TransportOptions) {
@@ -200,6 +204,13 @@ class SessionTransport implements AmstTransport {
         },
       )
     }
+    this.#hostWatch = watchHost(clock, (lostHosts) => {
+      for (const link of this.#links.values()) {
+        link.session?.streams.checkPaths(lostHosts)
+        link.addressesChanged()
+      }
+      this.#options.hostChanged?.()
+    })
     if (idle) {
       this.receive(IDLE_CHANNEL, ({ nodeId }, payload) => this.#links.get(nodeId)?.idle?.receive(payload))
       this.#idleTimer = every(clock, idle.afterMs / IDLE_LOOKS, () => {
@@ -298,6 +309,7 @@ class SessionTransport implements AmstTransport {
   async #close(): Promise<void> {
     this.#advice?.[Symbol.dispose]()
     this.#idleTimer?.[Symbol.dispose]()
+    this.#hostWatch?.[Symbol.dispose]()
     // Not awaited: a directory without further changes may never answer.
     this.#changes?.return?.()?.catch(() => undefined)
     await Promise.all([this.#listener?.close(), ...[...this.#links.values()].map((link) => link.close())])

@@ -15,7 +15,8 @@ import { connectClient } from '../../src/index.ts'
 import { type Chance, openChance } from '../chance.ts'
 import { NodeFleet } from '../node-fleet.ts'
 import type Ledger from './ledger.ts'
-import type { Entry, Way } from './ledger.ts'
+import type { Way } from './ledger.ts'
+import { LedgerJudge, SHARED } from './ledger-judge.ts'
 
 const MEMBERS = ['a', 'b', 'c']
 /** The clients that have a number of their own, by its key. Calls to another workload overlap, since their order matters. */
@@ -43,12 +44,9 @@ class Oracle {
   readonly #failures: unknown[] = []
   readonly #working: Promise<unknown>[] = []
   readonly #ending = new AbortController()
-  /** How far each client and reader has come. */
-  readonly #progress = new Map<string, number>()
-  readonly #read: Entry[] = []
+  readonly #judge = new LedgerJudge()
   /** What came with each `Idempotency-Key`. */
   readonly #fetched = new Map<string, string>()
-  readonly #shared = new Set<number>()
   #isOver = false
 
   constructor(fleet: NodeFleet, chance: Chance) {
@@ -69,14 +67,14 @@ class Oracle {
       this.retry(`the start of ${name}`, () => fleet.node(id).call('run', { workload: name, program, seed: 1, durable }))
     const [url] = await Promise.all([this.#serve(), run('a', workload), run('b', 'other')])
     for (const [key, way] of Object.entries(WAYS)) this.#watch(this.#raise(key, key, way, url))
-    for (const name of ['one', 'two']) this.#watch(this.#raise(`racer ${name}`, 'shared', 'at once', url), this.#follow(`reader ${name}`))
+    for (const name of ['one', 'two']) this.#watch(this.#raise(`racer ${name}`, SHARED, 'at once', url), this.#follow(`reader ${name}`))
     await this.answers()
   }
 
   /** Waits until each client and reader has got further. */
   async answers(): Promise<void> {
-    const before = [...this.#progress]
-    const behind = async () => before.flatMap(([name, count]) => ((this.#progress.get(name) ?? 0) < count + 2 ? [name] : []))
+    const before = [...this.#judge.progress]
+    const behind = async () => before.flatMap(([name, count]) => ((this.#judge.progress.get(name) ?? 0) < count + 2 ? [name] : []))
     await this.fleet.until('progress', behind, (names) => this.#failures.length > 0 || names.length === 0, PATIENCE_MS)
     expect(this.#failures).toEqual([])
   }
@@ -122,18 +120,10 @@ class Oracle {
     await ledger.raise('end', 'at once')
     await this.#follow('the last reader', 'end')
     expect(this.#failures).toEqual([])
-    const entriesOf = (key: string): Entry[] => this.#read.filter((entry) => entry.key === key)
-    for (const key of Object.keys(WAYS)) expect(entriesOf(key), key).toHaveLength(this.#progress.get(key) ?? -1)
-    expect(entriesOf('shared')).toHaveLength(this.#shared.size)
-    expect(entriesOf('spin')).toEqual([])
+    const counts = this.#judge.finish(Object.keys(WAYS))
+    expect(this.#judge.entriesOf('spin')).toEqual([])
     // A fetch that had left before its state was durable would have a secret that the class has forgotten.
-    expect([...this.#fetched.values()]).toEqual(entriesOf('fetch').map(({ secret }) => secret))
-    expect(new Set(this.#read.map(({ secret }) => secret)).size).toBe(this.#read.length)
-    const counts = new Map<string, number>()
-    for (const [at, { key, count, atMs }] of this.#read.entries()) {
-      counts.set(key, (counts.get(key) ?? 0) + 1)
-      if (count !== counts.get(key) || atMs < (this.#read[at - 1]?.atMs ?? 0)) expect.fail(`entry ${at} is out of order`)
-    }
+    expect([...this.#fetched.values()]).toEqual(this.#judge.entriesOf('fetch').map(({ secret }) => secret))
     Object.assign(this.counts, Object.fromEntries([...counts].map(([key, count]) => [`entries: ${key}`, count])))
   }
 
@@ -142,23 +132,15 @@ class Oracle {
   }
 
   async #raise(name: string, key: string, way: Way, url: string): Promise<void> {
-    this.#progress.set(name, 0)
+    this.#judge.progress.set(name, 0)
     const ledger = await this.connect()
-    for (let told = 0; !this.#isOver; await wait(REST_MS)) {
-      const count = await ledger.raise(key, way, url)
-      if (key === 'shared') expect(this.#shared.size, `${count} was given twice`).toBeLessThan(this.#shared.add(count).size)
-      else expect(count, `a call was lost or repeated: ${name}`).toBe(told + 1)
-      this.#progress.set(name, ++told)
-    }
+    for (; !this.#isOver; await wait(REST_MS)) this.#judge.answered(name, key, await ledger.raise(key, way, url))
   }
 
-  /** Each reader must get what any other has got at that position, so nothing that was not durable. */
   async #follow(name: string, lastKey?: string): Promise<void> {
-    let position = 0
-    this.#progress.set(name, 0)
+    this.#judge.progress.set(name, 0)
     for await (const entry of (await this.connect()).entries) {
-      expect(entry, `entry ${position} of ${name}`).toEqual((this.#read[position] ??= entry))
-      this.#progress.set(name, ++position)
+      this.#judge.read(name, entry)
       if (lastKey === undefined ? this.#isOver : entry.key === lastKey) return
     }
   }

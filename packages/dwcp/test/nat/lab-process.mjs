@@ -15,7 +15,7 @@ const clock = {
   nowMs: () => Date.now() + time.aheadMs,
   monotonicMs: () => time.atMs + (performance.now() - time.realMs) * time.speed,
   after(delayMs, callback) {
-    const timer = setTimeout(callback, Math.min(delayMs / time.speed, 2 ** 31 - 1)).unref()
+    const timer = setTimeout(() => callback(), Math.min(delayMs / time.speed, 2 ** 31 - 1)).unref()
     return { [Symbol.dispose]: () => clearTimeout(timer) }
   },
 }

@@ -62,6 +62,7 @@ export function startGossip({ network, metadata, region, signer, reputation, own
     isHidden: (id) => profiles.get(id)?.isHidden === true,
     usesHomes: (id) => supports(profiles.get(id), 'homes'),
   }
+  advertised.changes.follow((next) => membership.update({ address: formatAddress(next) }))
   own(membership.onChange(learnHomes))
   own(membership.onChange(learnAddress))
   own(membership.onChange(({ id, state }) => state === 'gone' && links.lose(id)))

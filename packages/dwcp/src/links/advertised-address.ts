@@ -108,7 +108,8 @@ export function whyNoHome(address: Address, hasTls: boolean): string {
     : `${hidden}, and a relay needs TLS: give each node an identity, ${otherwise}`
 }
 
-function listInterfaces(): readonly NetworkInterfaceInfo[] {
+/** The addresses that this host has now. */
+export function listInterfaces(): readonly NetworkInterfaceInfo[] {
   try {
     return Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   } catch {

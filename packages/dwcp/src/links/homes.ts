@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { AmstTransport } from '@dwcp/amst'
 import { every } from '@dwcp/base'
-import type { Address, Clock, Logger, NodeId } from '@dwcp/interface'
+import type { Clock, Logger, NodeId } from '@dwcp/interface'
 import { Broadcast } from '../broadcast.js'
-import { isPrivate } from './advertised-address.js'
+import { type Advertised, isPrivate } from './advertised-address.js'
 import { type DialBack, openDialBack } from './dial-back.js'
 import { MAX_HOMES, type PeerList } from './peer-directory.js'
 
@@ -20,8 +20,7 @@ export interface RelayGossip {
 interface HomesParts {
   readonly transport: Pick<AmstTransport, 'send' | 'receive' | 'sessionStats'>
   readonly peers: Pick<PeerList, 'lookup'>
-  /** The address that this node announces. */
-  readonly address: Address
+  readonly advertised: Advertised
   /** Whether a peer has greeted in the name of this fleet. */
   readonly isMember: (peer: NodeId) => boolean
   readonly dial: (peer: NodeId) => void
@@ -171,7 +170,7 @@ export class Homes implements Disposable {
   }
 
   #isNeeded(): boolean {
-    const isBesidePublic = isPrivate(this.#parts.address) && [...this.#chosen.values()].some(({ isPublic }) => isPublic)
+    const isBesidePublic = isPrivate(this.#parts.advertised.address) && [...this.#chosen.values()].some(({ isPublic }) => isPublic)
     return isBesidePublic || [...this.#answers.values()].includes(false)
   }
 

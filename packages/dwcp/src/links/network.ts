@@ -21,22 +21,12 @@ import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
 import { refuseObjects } from '../workloads/request-messages.js'
 import type { AddressBook } from './address-book.js'
-import {
-  type Advertised,
-  chooseHost,
-  doubtAbout,
-  hasIPv6,
-  isAnyHost,
-  isLoopback,
-  needsIPv6,
-  parseAdvertised,
-  resolveHost,
-  whyNoHome,
-} from './advertised-address.js'
+import { doubtAbout, hasIPv6, isLoopback, needsIPv6, parseAdvertised, resolveHost, whyNoHome } from './advertised-address.js'
 import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { Homes } from './homes.js'
 import { CLIENT_SERVICE, createLinks, type Links, RELAY_SERVICE } from './link-monitor.js'
+import { OwnAddress } from './own-address.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
@@ -49,7 +39,7 @@ export interface Network {
   readonly links: Links
   readonly advisor: RateAdvisor
   readonly greetings: Greetings
-  readonly advertised: Advertised
+  readonly advertised: OwnAddress
   readonly homes: Homes
   /** Whether this node is a relay. */
   readonly relays: boolean
@@ -141,6 +131,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         },
         relay: { homesOf: (peer) => peers.homes(peer), ...(relays && { allows }) },
         idle: { afterMs: IDLE_MS, mayClose: (peer) => mayClose(peer) },
+        hostChanged: () => advertised.renew(),
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
@@ -153,9 +144,8 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const told = given === undefined ? bound : { host: given.host, port: given.port || bound.port }
   // This comes before any further `await`: a peer that connects at once greets only once.
   const greetings: Greetings = own(exchangeGreetings(transport, { peers, fleet, address: told, homes: () => homes.own }))
-  const chosen = isAnyHost(told.host) ? chooseHost(resolved.flat(), undefined, isIPv6(bound.host)) : undefined
-  const advertised = { address: { host: chosen?.host ?? told.host, port: told.port }, isGuess: chosen?.isGuess ?? false }
-  const homes = own(new Homes({ transport, peers, address: advertised.address, isMember, dial: (peer) => greetings.dial(peer), clock, logger }))
+  const advertised = new OwnAddress(told, { contacts: resolved.flat(), listensOnIPv6: isIPv6(bound.host) })
+  const homes = own(new Homes({ transport, peers, advertised, isMember, dial: (peer) => greetings.dial(peer), clock, logger }))
   greetings.follow((peer) => homes.meet(peer))
   const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
   const others = (): readonly Pick<Address, 'host'>[] => [

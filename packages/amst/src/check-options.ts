@@ -25,10 +25,22 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each(checkString, 'host', 'expect', 'service', 'name', 'resume', 'staging'),
   ...each(checkName, 'nodeId', 'self'),
   ...each(checkBoolean, 'datagram', 'datagrams', 'paths', 'comparesContents', 'resumes', 'isReadOnly', 'allowsLinksOut'),
-  ...each(checkFunction, 'accept', 'enroll', 'carriers', 'domainOf', 'request', 'onProgress', 'onRefused'),
+  ...each(
+    checkFunction,
+    'accept',
+    'enroll',
+    'carriers',
+    'domainOf',
+    'request',
+    'onProgress',
+    'onRefused',
+    'dialFailed',
+    'homesOf',
+    'allows',
+  ),
   ...each(checkArray, 'addresses', 'from'),
   ...each(checkBytes, 'metadata'),
-  ...each(withMethods(), 'tls', 'limits', 'classes', 'logger', 'advisor', 'socket', 'listen'),
+  ...each(withMethods(), 'tls', 'limits', 'classes', 'logger', 'advisor', 'socket', 'listen', 'relay'),
   ...each(withMethods('nowMs', 'monotonicMs', 'after'), 'clock'),
   ...each(withMethods('authenticate', 'changes'), 'trust'),
   ...each(withMethods('enter', 'leave'), 'journal'),
@@ -44,6 +56,7 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each(oneOf([true, false, 'trusted-network']), 'plaintext'),
   ...each(oneOf(['require']), 'postQuantum'),
   ...each(checkServices, 'services'),
+  ...each(checkFunctions, 'relays'),
 ])
 /** A hello has room for no more. */
 const SERVICES_MAX = 16
@@ -83,6 +96,11 @@ export function checkName(name: string, value: unknown): void {
 /** Accepts the digits of a port as text too, as Node does. It would take any other text for the path of a socket. */
 export function checkPort(name: string, value: unknown, min: number): void {
   checkInteger(name, typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value, { min, max: 65_535 })
+}
+
+function checkFunctions(name: string, values: unknown): void {
+  checkArray(name, values)
+  if (Array.isArray(values)) for (const value of values) checkFunction(`each of ${name}`, value)
 }
 
 function checkServices(name: string, services: unknown): void {

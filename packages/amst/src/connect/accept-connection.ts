@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
 import { asError, codeOf, messageOf } from '@dwcp/base'
-import { type Clock, type CredentialSource, isDwcpError, type Logger, type TlsCredentials } from '@dwcp/interface'
+import { type Clock, type CredentialSource, isDwcpError, type Logger, type NodeId, type TlsCredentials } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
 import { checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/credentials.js'
@@ -19,7 +19,9 @@ export interface AcceptorEnvironment {
   readonly logger: Logger
   readonly sessions: JoinableSessions
   /** Opens a session for an authenticated caller. @throws the refusal to send instead. */
-  readonly open: (socket: Socket, rest: Buffer, hello: HelloOf<'open'>) => void
+  readonly open: (socket: Socket, rest: Buffer, hello: HelloOf<'open'>, relay: NodeId | undefined) => void
+  /** Takes a connection that is to be relayed, if this node is a relay. @throws the refusal to send on it. */
+  readonly relay: ((socket: Socket, hello: HelloOf<'relay' | 'callBack'>) => Promise<void>) | undefined
 }
 
 /** Tells a TLS client that this end speaks no TLS: the fatal alert 70, which OpenSSL reports as "protocol version". */
@@ -34,8 +36,10 @@ export class ConnectionAcceptor {
   readonly #environment: AcceptorEnvironment
   readonly #tlsServer: TlsServer | undefined
   readonly #enroll: ((socket: Socket) => Promise<void>) | undefined
-  /** Connections that are not authenticated yet, by remote address and port. */
+  /** Connections that are not authenticated yet, by {@link keyOf}. */
   readonly #unauthenticated = new Map<string, { destroy(): unknown }>()
+  /** The relay of each connection that has come through one, by {@link keyOf}. */
+  readonly #relays = new Map<string, NodeId>()
   #rotations: AsyncIterator<TlsCredentials> | undefined
   #warnedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
@@ -62,17 +66,20 @@ export class ConnectionAcceptor {
     if ('rotations' in options.tls) this.#rotate(this.#tlsServer, options.tls)
   }
 
-  accept(socket: Socket): void {
+  /** @param relay - The relay at its other end, if this node has called back. */
+  accept(socket: Socket, relay?: NodeId): void {
     const { clock, limits } = this.#environment
     socket.on('error', () => undefined)
-    const key = remoteKey(socket)
+    const key = keyOf(socket)
     if (this.#isClosed || this.#unauthenticated.size >= limits.unauthenticatedConnections) return void socket.destroy()
     this.#unauthenticated.set(key, socket)
+    if (relay !== undefined) this.#relays.set(key, relay)
     const timer = clock.after(limits.handshakeTimeoutMs, () => {
       if (this.#unauthenticated.get(key) === socket) socket.destroy()
     })
     socket.once('close', () => {
       timer[Symbol.dispose]()
+      this.#relays.delete(key)
       if (this.#unauthenticated.get(key) === socket) this.#unauthenticated.delete(key)
     })
     if (this.#tlsServer) this.#secure(socket, this.#tlsServer)
@@ -111,7 +118,7 @@ export class ConnectionAcceptor {
         tlsServer.emit('connection', socket)
       } else if (first[0] === 'A'.charCodeAt(0)) {
         socket.unshift(first)
-        void this.#receiveSealedStream(socket)
+        void this.#receiveWithoutTls(socket)
       } else socket.destroy()
     })
     socket.resume()
@@ -131,7 +138,7 @@ export class ConnectionAcceptor {
       checkTrust(socket, this.#environment.options)
       void this.#receiveHello(socket)
     } catch (error) {
-      this.#unauthenticated.delete(remoteKey(socket))
+      this.#unauthenticated.delete(keyOf(socket))
       if (dates !== undefined || codeOf(asError(error).cause) === 'ERR_SECURITY_EXPIRED')
         this.#warn(socket, error, 'a caller was refused for the dates of its certificate')
       this.#refuse(socket, error)
@@ -147,10 +154,10 @@ export class ConnectionAcceptor {
   }
 
   async #receiveHello(socket: Socket): Promise<void> {
-    const key = remoteKey(socket)
+    const key = keyOf(socket)
     try {
       const { hello, rest } = await readHello(socket)
-      if (hello.kind === 'open') this.#environment.open(socket, rest, hello)
+      if (hello.kind === 'open') this.#environment.open(socket, rest, hello, this.#relays.get(key))
       else if (hello.kind === 'join') this.#environment.sessions.join(socket, rest, hello)
       else throw amstError('ERR_AMST_HANDSHAKE', `a caller sent an unexpected hello "${hello.kind}"`)
     } catch (error) {
@@ -160,11 +167,12 @@ export class ConnectionAcceptor {
     }
   }
 
-  /** A TLS listener accepts a connection without TLS only if it is encrypted with the keys of an open session. */
-  async #receiveSealedStream(socket: Socket): Promise<void> {
-    const key = remoteKey(socket)
+  /** A TLS listener accepts a connection without TLS only if it is encrypted with the keys of an open session, or is to be relayed. */
+  async #receiveWithoutTls(socket: Socket): Promise<void> {
+    const key = keyOf(socket)
     try {
       const { hello, rest } = await readHello(socket)
+      if (hello.kind === 'relay' || hello.kind === 'callBack') return await this.#relay(key, socket, rest, hello)
       if (hello.kind !== 'seal') throw amstError('ERR_AMST_SECURITY_MISMATCH', 'this listener speaks TLS 1.3 only')
       const stream = this.#environment.sessions.joinSealed(socket, rest, hello)
       // No refusal is sent: the caller would take it for encrypted frames.
@@ -174,6 +182,15 @@ export class ConnectionAcceptor {
       this.#unauthenticated.delete(key)
       this.#refuse(socket, error)
     }
+  }
+
+  /** The relay has limits of its own, so the connection no longer counts as unauthenticated. */
+  #relay(key: string, socket: Socket, rest: Buffer, hello: HelloOf<'relay' | 'callBack'>): Promise<void> {
+    const { relay } = this.#environment
+    if (relay === undefined || this.#relays.has(key)) throw amstError('ERR_AMST_RELAY', 'this node is no relay')
+    if (rest.byteLength > 0) throw amstError('ERR_AMST_HANDSHAKE', 'bytes came before the connection was joined')
+    this.#unauthenticated.delete(key)
+    return relay(socket, hello)
   }
 
   /** The caller stays unauthenticated until its first frame could be decrypted. */
@@ -204,4 +221,5 @@ export class ConnectionAcceptor {
   }
 }
 
-const remoteKey = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort}`
+/** Names a connection, also under TLS. All calls back have the relay's address and port, and differ only in the local one. */
+const keyOf = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort} ${socket.localPort}`

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { connect as connectTcp, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { asError, codeOf, LinkedAbort, writeAddress } from '@dwcp/base'
-import type { Address, Clock } from '@dwcp/interface'
+import type { Address, Clock, NodeId } from '@dwcp/interface'
 import { amstError } from '../errors.js'
-import { checkTrust, dateFault, type SecurityOptions, TLS_VERSIONS, tlsOptions } from '../protocol/credentials.js'
+import { certifiedName, checkTrust, dateFault, type SecurityOptions, secureContextOf, TLS_VERSIONS } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
 
@@ -13,6 +13,8 @@ export interface DialSecurity extends Pick<SecurityOptions, 'trust'> {
   readonly tls?: SecurityOptions['tls'] | 'anonymous'
   readonly postQuantum?: 'require' | undefined
   readonly clock?: Clock
+  /** With TLS, any other node is left before it gets a hello, which would replace a session that it has with this end. */
+  readonly expect?: NodeId
 }
 
 /** Aborts with `outer`, or when the address has not answered in time. Dispose of it as soon as it has. */
@@ -31,7 +33,8 @@ export const answerLimit = (
  *
  * @param there - An open TCP connection to that address, from {@link connectedOne}, to be used instead of a new one.
  * @param connected - Called with the socket as soon as TCP is connected.
- * @throws `ERR_AMST_UNREACHABLE`, `ERR_AMST_TLS`, `ERR_AMST_UNTRUSTED`, `ERR_AMST_SECURITY_MISMATCH`, or the signal's reason.
+ * @throws `ERR_AMST_UNREACHABLE`, `ERR_AMST_TLS`, `ERR_AMST_UNTRUSTED`, `ERR_AMST_IDENTITY`, `ERR_AMST_SECURITY_MISMATCH`, or the
+ * signal's reason.
  */
 export function dial(
   address: Address,
@@ -42,7 +45,10 @@ export function dial(
   const { tls, postQuantum } = security
   const where = writeAddress(address)
   return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(asError(signal.reason))
+    if (signal.aborted) {
+      there?.destroy()
+      return reject(asError(signal.reason))
+    }
     const { host, port } = address
     // Peers are named by their certificates (identify), not by the host that was dialled.
     const socket = tls
@@ -78,13 +84,19 @@ export function dial(
     else begin()
     socket.once('secureConnect', () => {
       try {
-        checkTrust(socket, security)
+        const trusted = checkTrust(socket, security)
+        if (security.expect !== undefined) checkExpected(security.expect, trusted?.nodeId ?? certifiedName(socket), address)
         settle()
       } catch (error) {
         settle(asError(error))
       }
     })
   })
+}
+
+/** @throws `ERR_AMST_IDENTITY` if another node than the expected one has answered. */
+export function checkExpected(expected: NodeId, found: NodeId, { host, port }: Address): void {
+  if (found !== expected) throw amstError('ERR_AMST_IDENTITY', `"${expected}" was expected at ${host}:${port} and "${found}" answered`)
 }
 
 /**
@@ -106,7 +118,7 @@ export async function connectedOne(socket: Socket | undefined, signal: AbortSign
 const callerOptions = (tls: NonNullable<DialSecurity['tls']>, postQuantum: 'require' | undefined): ConnectionOptions =>
   tls === 'anonymous'
     ? { ...TLS_VERSIONS, ...keyExchangeOptions(postQuantum), rejectUnauthorized: false }
-    : { ...tlsOptions(tls, postQuantum), rejectUnauthorized: true, checkServerIdentity: () => undefined }
+    : { secureContext: secureContextOf(tls, postQuantum), rejectUnauthorized: true, checkServerIdentity: () => undefined }
 
 /** The listener's alert gives no reason, so a caller that requires nothing can only name the likely one. */
 function noCommonGroup(where: string, postQuantum: 'require' | undefined, cause: Error): Error {

@@ -11,6 +11,8 @@ import { type DialSecurity, dial, tlsFailure } from './dial.js'
 /** What the dialling end needs to add streams to its session. */
 export interface JoinableSession {
   readonly security: DialSecurity
+  /** Makes the TCP connections of a relayed session. */
+  readonly throughRelay?: ((signal: AbortSignal) => Promise<Socket>) | undefined
   readonly secret: Uint8Array
   readonly tag: Uint8Array
   /** Keying material exported from the session's TLS connection; undefined for plaintext. */
@@ -35,7 +37,9 @@ export async function joinStream(
 ): Promise<Connection> {
   const { security, secret, tag, key } = session
   const isSealed = index > 0 && key !== undefined
-  const socket = (await dialled?.catch(() => undefined)) ?? (await dial(address, isSealed ? {} : security, signal))
+  const socket =
+    (await dialled?.catch(() => undefined)) ??
+    (await dial(address, isSealed ? {} : security, signal, { there: await session.throughRelay?.(signal) }))
   if (!isSealed)
     return { socket, rest: (await exchangeHellos(socket, { address, security }, { kind: 'join', secret, index }, signal)).rest }
   session.serial += 1

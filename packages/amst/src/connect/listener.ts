@@ -18,7 +18,7 @@ import { RateLimit } from '../scheduling/rate-limit.js'
 import { TcpSession } from '../session/session.js'
 import type { SessionEnvironment } from '../session/session-environment.js'
 import type { Session } from '../session/session-types.js'
-import { ConnectionAcceptor } from './accept-connection.js'
+import { type AcceptorEnvironment, ConnectionAcceptor } from './accept-connection.js'
 import { CarrierNegotiation } from './carrier-negotiation.js'
 import { JoinableSessions } from './joinable-sessions.js'
 import { routeDatagrams } from './open-datagrams.js'
@@ -34,6 +34,9 @@ export interface ListenHooks {
   readonly opened?: (opened: OpenedSession) => void
   /** Each gets the sessions that are opened with it, for which neither `admit` nor `opened` is called. */
   readonly services?: ReadonlyMap<string, (session: Session) => void>
+  /** Gets every new session first, also one of a service. */
+  readonly created?: (session: TcpSession) => void
+  readonly relay?: AcceptorEnvironment['relay']
   readonly sharedRate?: RateLimit
   readonly unhandled?: (peer: Principal, instance: string) => (channel: string, payload: Uint8Array) => void
 }
@@ -74,7 +77,8 @@ export class Listener implements Server {
       clock,
       logger,
       sessions: this.#sessions,
-      open: (socket, rest, hello) => this.#open(socket, rest, hello),
+      open: (socket, rest, hello, relay) => this.#open(socket, rest, hello, relay),
+      relay: hooks.relay,
     })
   }
 
@@ -91,6 +95,11 @@ export class Listener implements Server {
 
   [Symbol.asyncIterator](): AsyncIterator<Session> {
     return this.#queue[Symbol.asyncIterator]()
+  }
+
+  /** Takes a connection with which this node has called a relay back. */
+  acceptRelayed(socket: Socket, relay: NodeId): void {
+    this.#acceptor.accept(socket, relay)
   }
 
   setRate(bytesPerSecond: number): void {
@@ -119,7 +128,7 @@ export class Listener implements Server {
     this.#queue.end()
   }
 
-  #open(socket: Socket, rest: Buffer, hello: HelloOf<'open'>): void {
+  #open(socket: Socket, rest: Buffer, hello: HelloOf<'open'>, relay: NodeId | undefined): void {
     const { clock, limits, logger } = this.#common
     const remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
     const peer = identify(socket, hello.node, this.#options)
@@ -143,7 +152,7 @@ export class Listener implements Server {
       ...this.#common,
       peer,
       remote,
-      origin: { isCaller: false, offersRelay: hello.relays === true },
+      origin: { isCaller: false, offersRelay: hello.relays === true, ...(relay !== undefined && { relay }) },
       keyExchange: keyExchangeOf(socket, this.#options.postQuantum),
       wireVersion,
       allowance: hello.allowance,
@@ -151,7 +160,8 @@ export class Listener implements Server {
       unhandled: serve ? undefined : this.#hooks.unhandled?.(peer, instance),
     })
     const key = exportedKey(socket, secret)
-    const carriers = new CarrierNegotiation(session, { carriers: this.#options.carriers, socket, key, isCaller: false, clock, logger })
+    const [allowed, datagrams] = relay === undefined ? [this.#options.carriers, this.#datagrams] : []
+    const carriers = new CarrierNegotiation(session, { carriers: allowed, socket, key, isCaller: false, clock, logger })
     carriers.listen()
     this.#sessions.add(secret, tag, { session, fingerprint: fingerprint(socket), streams, key, serials: new ReplayWindow() })
     const { port } = this.address
@@ -166,14 +176,16 @@ export class Listener implements Server {
         secret,
         tag,
         version: wireVersion,
-        ...(this.#datagrams && { datagramPort: this.#datagrams.port === port ? 0 : this.#datagrams.port }),
+        ...(datagrams && { datagramPort: datagrams.port === port ? 0 : datagrams.port }),
         ...(addresses.length > 0 && { addresses }),
         ...(carriers.kinds.length > 0 && { carriers: carriers.kinds }),
         ...(services && { services: [...services.keys()] }),
+        ...(this.#hooks.relay && { relays: true }),
       }),
     )
-    if (this.#datagrams) routeDatagrams(session, this.#datagrams, { clock, secret: { shared: key ?? secret, tag, isCaller: false } })
+    if (datagrams) routeDatagrams(session, datagrams, { clock, secret: { shared: key ?? secret, tag, isCaller: false } })
     endWhenRevoked(session, this.#options.trust)
+    this.#hooks.created?.(session)
     if (serve) serve(session)
     else if (this.#hooks.opened) this.#hooks.opened({ session, instance, tag })
     else this.#queue.push(session)

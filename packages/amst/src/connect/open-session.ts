@@ -1,11 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import { checkOneOf } from '@dwcp/base'
 import { type Address, checkRate, isDwcpError, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { parseAddress } from '../address.js'
-import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
 import { resolveLimits } from '../limits.js'
 import { endWhenRevoked, exportedKey, identify, securityFor } from '../protocol/credentials.js'
@@ -14,17 +12,16 @@ import { keyExchangeOf } from '../protocol/key-exchange.js'
 import { agreeVersion, WIRE_VERSIONS } from '../protocol/protocol-version.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'
 import { TcpSession } from '../session/session.js'
-import type { Session } from '../session/session-types.js'
-import { SESSION_MODES } from '../streams/path-mode.js'
 import { CarrierNegotiation } from './carrier-negotiation.js'
 import type { ConnectOptions } from './connect-options.js'
-import { answerLimit, connectedOne, dial } from './dial.js'
+import { answerLimit, checkExpected, connectedOne, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
 import { dialDatagrams } from './open-datagrams.js'
+import type { RelayPath } from './routes.js'
 import { closeUnused, StreamPool } from './stream-pool.js'
 import { WantedStreams } from './wanted-streams.js'
 
-/** Settings of {@link openSession} that only the transport uses. */
+/** Settings of {@link openSession} that `connect` does not offer. */
 export interface DialHooks {
   /** Identifies this process: drawn at random when it starts. */
   readonly instance?: Uint8Array
@@ -34,7 +31,15 @@ export interface DialHooks {
   readonly sharedRate?: RateLimit
   readonly services?: readonly string[]
   /** Called just before the hello is sent. The session is not opened if it throws. */
-  readonly beforeHello?: () => void
+  readonly beforeHello?: () => Promise<void> | void
+  /** Gets the session before its first frame. */
+  readonly opened?: (opened: OpenedSession) => void
+  /** Tells the peer that this end is a relay. */
+  readonly relays?: boolean
+  /** The relay at the address, through which the option `socket` leads. */
+  readonly relay?: RelayPath | undefined
+  /** Replaces the option `timeoutMs` for the first stream. */
+  readonly handshakeTimeoutMs?: number
 }
 
 export interface OpenedSession {
@@ -44,27 +49,12 @@ export interface OpenedSession {
   readonly tag: Uint8Array
 }
 
-const CONNECT_TIMEOUT_MS = 10_000
+export const CONNECT_TIMEOUT_MS = 10_000
+/** Each stream of a relayed session costs the relay two connections. */
+const RELAYED_STREAMS_MAX = 4
 /** The errors of a connection that ended before it got an answer. */
-const BROKEN_OFF: readonly string[] = ['ERR_AMST_HANDSHAKE', 'ERR_AMST_UNREACHABLE']
+export const BROKEN_OFF: readonly string[] = ['ERR_AMST_HANDSHAKE', 'ERR_AMST_UNREACHABLE']
 const NO_TAG = new Uint8Array(8)
-
-/**
- * Opens a session. Resolves once the first stream is open; the others join in the background, and are replaced when they die.
- *
- * @throws `ERR_AMST_UNREACHABLE`, `ERR_AMST_TIMEOUT`, `ERR_AMST_TLS`, `ERR_AMST_SECURITY_MISMATCH`, `ERR_AMST_IDENTITY`,
- * `ERR_AMST_UNTRUSTED`, `ERR_AMST_PLAINTEXT_REFUSED`, `ERR_AMST_REFUSED`, `ERR_AMST_VERSION`, `ERR_AMST_HANDSHAKE`, or `signal.reason`.
- */
-export async function connect(address: Address | string, options: ConnectOptions): Promise<Session> {
-  checkOptions(options, 'nodeId')
-  try {
-    checkOneOf('mode', options.mode ?? 'auto', SESSION_MODES)
-    return (await openSession(parseAddress(address), options, {})).session
-  } catch (error) {
-    options.socket?.destroy()
-    throw error
-  }
-}
 
 /** Opens a session as `connect` does, which says what it throws. */
 export async function openSession(address: Address, options: ConnectOptions, hooks: DialHooks): Promise<OpenedSession> {
@@ -77,7 +67,8 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
   const { rateBytesPerSecond = Number.POSITIVE_INFINITY, receiveBytesPerSecond = Number.POSITIVE_INFINITY } = options
   checkRate(rateBytesPerSecond)
   checkRate(receiveBytesPerSecond, 'receiveBytesPerSecond')
-  const wanted = new WantedStreams(options, limits.streamsPerSession)
+  const { relay } = hooks
+  const wanted = new WantedStreams(options, Math.min(limits.streamsPerSession, relay ? RELAYED_STREAMS_MAX : Number.POSITIVE_INFINITY))
   const hello: HelloOf<'open'> = {
     kind: 'open',
     node: options.nodeId,
@@ -88,9 +79,10 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     versions: WIRE_VERSIONS,
     ...(options.service !== undefined && { service: options.service }),
     ...(hooks.services && { services: hooks.services }),
+    ...(hooks.relays && { relays: true }),
   }
   const loading = loadHash()
-  using limit = answerLimit(address, clock, timeoutMs, options.signal)
+  using limit = answerLimit(address, clock, hooks.handshakeTimeoutMs ?? timeoutMs, options.signal)
   const { signal } = limit
   // Each connection adds a listener to the signal, and there may be more than Node's warning allows.
   setMaxListeners(0, signal)
@@ -100,7 +92,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
   try {
     // The other streams connect during the first one's handshake. This saves them a round trip.
     const connected = (first: Socket): void => {
-      if (isGivenUp || dialled.length > 0) return
+      if (isGivenUp || relay || dialled.length > 0) return
       wanted.measure(first)
       for (let index = 1; index < wanted.count; index += 1) dialled.push(dial(address, {}, signal))
       for (const other of dialled) other.catch(() => undefined)
@@ -109,16 +101,13 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     socket = called.socket
     const { answer, rest } = called
     const peer = identify(socket, answer.node, options)
-    if (options.expect !== undefined && options.expect !== peer.nodeId) {
-      const text = `"${options.expect}" was expected at ${address.host}:${address.port} and "${peer.nodeId}" answered`
-      throw amstError('ERR_AMST_IDENTITY', text)
-    }
+    if (options.expect !== undefined) checkExpected(options.expect, peer.nodeId, address)
     const { addresses = [], secret, tag } = answer
     const key = exportedKey(socket, secret)
     const session = new TcpSession({
       peer,
       remote: address,
-      origin: { isCaller: true, offersRelay: answer.relays === true },
+      origin: { isCaller: true, offersRelay: answer.relays === true, ...(relay && { relay: relay.node }) },
       security,
       keyExchange: keyExchangeOf(socket, options.postQuantum),
       wireVersion: agreeVersion([answer.version, answer.version]),
@@ -140,9 +129,9 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     })
     const pool = new StreamPool(
       session,
-      { security: options, secret, tag, key, serial: 0 },
+      { security: options, secret, tag, key, serial: 0, throughRelay: relay?.connect },
       {
-        addresses: [address, ...((options.paths ?? true) ? addresses.map(parseAddress) : [])],
+        addresses: [address, ...((options.paths ?? true) && !relay ? addresses.map(parseAddress) : [])],
         clock,
         logger,
         timeoutMs,
@@ -155,15 +144,24 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     endWhenRevoked(session, options.trust)
     session.setRate(rateBytesPerSecond)
     if (receiveBytesPerSecond !== Number.POSITIVE_INFINITY) session.setRate(receiveBytesPerSecond, 'receive')
-    if (options.datagrams && answer.datagramPort !== undefined)
+    if (options.datagrams && !relay && answer.datagramPort !== undefined)
       await dialDatagrams(session, socket, answer.datagramPort, { clock, secret: { shared: key ?? secret, tag, isCaller: true } })
-    const carriers = new CarrierNegotiation(session, { carriers: options.carriers, socket, key, isCaller: true, clock, logger })
+    const carriers = new CarrierNegotiation(session, {
+      carriers: relay ? undefined : options.carriers,
+      socket,
+      key,
+      isCaller: true,
+      clock,
+      logger,
+    })
     session.streams.add(0, { socket, rest })
     void carriers.call(answer.carriers ?? [])
     session.setMode(options.mode ?? 'auto')
     wanted.follow(session, clock, () => pool.adjust())
     closeUnused(dialled)
-    return { session, instance: Buffer.from(answer.instance).toString('hex'), tag }
+    const opened = { session, instance: Buffer.from(answer.instance).toString('hex'), tag }
+    hooks.opened?.(opened)
+    return opened
   } catch (error) {
     isGivenUp = true
     socket?.destroy()
@@ -183,15 +181,15 @@ interface Called {
 async function callListener(
   address: Address,
   options: ConnectOptions,
-  { beforeHello }: DialHooks,
+  { beforeHello, relay }: DialHooks,
   hello: HelloOf<'open'>,
   signal: AbortSignal,
   connected: (socket: Socket) => void,
 ): Promise<Called> {
   const call = async (there?: Socket): Promise<Called> => {
-    const socket = await dial(address, options, signal, { there, connected })
+    const socket = await dial(address, options, signal, { there: there ?? (await relay?.connect(signal)), connected })
     try {
-      beforeHello?.()
+      await beforeHello?.()
       const { hello: answer, rest } = await exchangeHellos(socket, { address, security: options }, hello, signal)
       if (answer.kind !== 'accept') throw amstError('ERR_AMST_HANDSHAKE', `the listener answered "open" with "${answer.kind}"`)
       return { socket, answer, rest }

@@ -85,7 +85,7 @@ export class StreamPool {
     const at = this.#kept.get(stream)
     const { addresses, clock, dialled, measure, timeoutMs } = this.#environment
     const address = at === undefined ? undefined : addresses[at]
-    if (at === undefined || address === undefined || this.#isReplacing) return
+    if (at === undefined || address === undefined || this.#isReplacing || this.#joinable.throughRelay) return
     this.#isReplacing = true
     try {
       const former = [...this.#kept].filter(([index, to]) => index > 0 && to === at).map(([index]) => index)
@@ -214,7 +214,8 @@ export class StreamPool {
 }
 
 const isTemporary = (error: Error): boolean =>
-  isDwcpError(error) && ['ERR_AMST_UNREACHABLE', 'ERR_AMST_TIMEOUT', 'ERR_AMST_HANDSHAKE', 'ERR_AMST_LIMIT'].includes(error.code)
+  isDwcpError(error) &&
+  ['ERR_AMST_UNREACHABLE', 'ERR_AMST_RELAY', 'ERR_AMST_TIMEOUT', 'ERR_AMST_HANDSHAKE', 'ERR_AMST_LIMIT'].includes(error.code)
 
 export function closeUnused(dialled: Promise<Socket>[]): void {
   for (const other of dialled.splice(0))

@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { BlockList, isIP, type Socket } from 'node:net'
-import { type DetailedPeerCertificate, type SecureContextOptions, TLSSocket } from 'node:tls'
+import { createSecureContext, type DetailedPeerCertificate, type SecureContext, type SecureContextOptions, TLSSocket } from 'node:tls'
 import { asError, codeOf, credentialsOf, messageOf } from '@dwcp/base'
 import {
   type Clock,
@@ -56,7 +56,7 @@ export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.tls) {
     keyExchangeOptions(options.postQuantum)
     if (options.plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
-    const names = namesIn(credentialsOf(options.tls).cert)
+    const names = commonNames(new X509Certificate(credentialsOf(options.tls).cert))
     const isQualified = options.trust !== undefined && options.nodeId.endsWith(`.${names[0]}`)
     if (names.length !== 1 || (names[0] !== options.nodeId && !isQualified)) {
       throw amstError(
@@ -80,6 +80,18 @@ export const TLS_VERSIONS = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as 
 export function tlsOptions(tls: TlsCredentials | CredentialSource, postQuantum: 'require' | undefined): SecureContextOptions {
   const { key, cert, ca } = credentialsOf(tls)
   return { key, cert, ca, ...TLS_VERSIONS, ...keyExchangeOptions(postQuantum) }
+}
+
+const cachedContexts = new WeakMap<object, { readonly options: SecureContextOptions; readonly context: SecureContext }>()
+
+/** Gives the context for {@link tlsOptions}. It is kept until the credentials change, since making one costs as much as a handshake. */
+export function secureContextOf(tls: TlsCredentials | CredentialSource, postQuantum: 'require' | undefined): SecureContext {
+  const options = tlsOptions(tls, postQuantum)
+  const known = cachedContexts.get(tls)
+  if (known && (['key', 'cert', 'ca', 'ecdhCurve'] as const).every((name) => known.options[name] === options[name])) return known.context
+  const context = createSecureContext(options)
+  cachedContexts.set(tls, { options, context })
+  return context
 }
 
 const DATES_ADVICE = 'check both clocks, or renew the certificate'
@@ -156,12 +168,15 @@ export function identify(socket: Socket, claimed: NodeId, options: SecurityOptio
   const domain = options.domainOf?.(claimed) ?? 'untrusted'
   if (!(socket instanceof TLSSocket)) return { nodeId: claimed, roles: [], domain }
   const [certificate] = chainOf(socket)
-  const names = certificate ? namesIn(certificate.toString()) : []
+  const names = certificate ? commonNames(certificate) : []
   const trusted = checkTrust(socket, options)
   if (!certificate || names.length !== 1 || (names[0] !== claimed && trusted?.nodeId !== claimed))
     throw amstError('ERR_AMST_IDENTITY', `the peer claims to be "${claimed}" and its certificate names "${names.join('", "')}"`)
   return trusted ?? { nodeId: claimed, keyId: keyIdOf(certificate), roles: [], domain }
 }
+
+/** Returns the name in the peer's certificate. */
+export const certifiedName = (socket: Socket): string => chainOf(socket).slice(0, 1).flatMap(commonNames).join('", "')
 
 /**
  * Returns an id of the peer's public key; '' for plaintext. A stream may join a session only with the key of its first stream; the
@@ -201,7 +216,6 @@ export function isLoopback(host: string): boolean {
   return family === 0 ? host === 'localhost' : loopback.check(host, family === 6 ? 'ipv6' : 'ipv4')
 }
 
-function namesIn(pem: string): readonly string[] {
-  const subject = new X509Certificate(pem).subject
+function commonNames({ subject }: X509Certificate): readonly string[] {
   return subject.split('\n').flatMap((part) => (part.startsWith('CN=') ? [part.slice(3)] : []))
 }

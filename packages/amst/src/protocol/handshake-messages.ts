@@ -5,6 +5,7 @@ import { isLiteral } from '../address.js'
 import { type AmstErrorCode, amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
 import type { WireVersions } from './protocol-version.js'
+import { TICKET_BYTES } from './relay-messages.js'
 
 /**
  * A hello is the first message on every connection, in both directions: magic, version, kind, length, and fields in msgpack. See
@@ -17,7 +18,7 @@ const MAGIC = Buffer.from('AMS3')
 const HELLO_VERSION = 1
 /** How many further addresses a listener may announce. */
 export const ADDRESSES_MAX = 8
-const KINDS = ['open', 'join', 'accept', 'joined', 'refuse', 'seal', 'enroll', 'enrolled'] as const
+const KINDS = ['open', 'join', 'accept', 'joined', 'refuse', 'seal', 'enroll', 'enrolled', 'relay', 'callBack'] as const
 
 /** What one end accepts. The other end keeps to it. */
 export interface TransportParameters {
@@ -79,6 +80,10 @@ export type Hello =
   | { readonly kind: 'enroll'; readonly request: string }
   /** Answers `enroll`. Exactly that many bytes of text follow. */
   | { readonly kind: 'enrolled'; readonly lengthBytes: number }
+  /** Asks a relay to join this connection with one of the ticket's target. The answer is `joined`, and all after it is the target's. */
+  | { readonly kind: 'relay'; readonly ticket: Uint8Array }
+  /** Begins the connection for which a relay has asked. It has no answer: all after it is the caller's. */
+  | { readonly kind: 'callBack'; readonly token: Uint8Array }
 
 export type HelloOf<Kind extends Hello['kind']> = Extract<Hello, { readonly kind: Kind }>
 
@@ -167,6 +172,10 @@ export function decodeHello(bytes: Buffer): Hello {
       return { kind, request: fields.text('request') }
     case 'enrolled':
       return { kind, lengthBytes: fields.integer('lengthBytes', 1) }
+    case 'relay':
+      return { kind, ticket: fields.bytes('ticket', TICKET_BYTES) }
+    case 'callBack':
+      return { kind, token: fields.bytes('token', TICKET_BYTES) }
     default:
       throw amstError('ERR_AMST_HANDSHAKE', `unknown kind of hello ${bytes[5]}`)
   }

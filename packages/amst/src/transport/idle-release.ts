@@ -1,3 +1,5 @@
+import { Deferred } from '@dwcp/base'
+import type { Clock } from '@dwcp/interface'
 import type { TcpSession } from '../session/session.js'
 
 /** Transports of former versions ignore this channel, so their sessions stay. */
@@ -6,10 +8,14 @@ export const IDLE_CHANNEL = 'amst.idle'
 /** How many calls of `look` make a session idle. */
 export const IDLE_LOOKS = 4
 
-const [ASK, AGREE, KEEP] = [0, 1, 2] as const
+/** How long neither end must have sent anything before a relayed session makes way for a direct one. */
+export const QUIET_MS = 500
+
+const [ASK, AGREE, KEEP, ASK_TO_MOVE] = [0, 1, 2, 3] as const
 
 export interface IdleReleaseEnvironment {
   readonly session: TcpSession
+  readonly clock: Clock
   /** Whether this end can do without the session. */
   readonly mayClose: () => boolean
   /** Called when the session stays after all, and what was held back can be sent. */
@@ -27,13 +33,31 @@ export class IdleRelease {
   /** How many calls of `look` there were since this end has sent anything. */
   #looks = 0
   #isClosing = false
+  #usedMs = Number.NEGATIVE_INFINITY
+  /** Set while this end asks to move. It is resolved if the session stays. */
+  #staying: Deferred | undefined
 
   constructor(environment: IdleReleaseEnvironment) {
     this.#environment = environment
   }
 
   used(): void {
-    if (!this.isHolding) this.#looks = 0
+    if (this.isHolding) return
+    this.#looks = 0
+    if (this.#environment.session.origin.relay !== undefined) this.#usedMs = this.#environment.clock.monotonicMs()
+  }
+
+  /** Whether a relayed session could make way now, as far as this end knows. */
+  get isQuiet(): boolean {
+    const { clock, session } = this.#environment
+    return clock.monotonicMs() - this.#usedMs >= QUIET_MS && session.stats().objectsOpen === 0
+  }
+
+  /** Closes the session if it is quiet at both ends, although they still need one. Resolves when it is over, or is known to stay. */
+  makeWay(): Promise<unknown> {
+    this.#staying = new Deferred()
+    this.#send(ASK_TO_MOVE)
+    return Promise.race([this.#staying.promise, this.#environment.session.closed])
   }
 
   /** Looks are counted and not the time, so that a pause of this process closes nothing. */
@@ -45,16 +69,26 @@ export class IdleRelease {
   }
 
   receive([kind]: Uint8Array): void {
-    if (kind === KEEP) this.#resume()
-    else if (kind === ASK && this.#isIdle()) {
+    if (kind === KEEP) {
+      this.#stay()
+      this.#resume()
+    } else if ((kind === ASK && this.#isIdle()) || (kind === ASK_TO_MOVE && this.isQuiet)) {
       this.isHolding = true
       this.#looks = IDLE_LOOKS
       this.#send(AGREE)
-    } else if (kind === AGREE && !this.#isIdle()) this.#send(KEEP)
-    else if (kind === AGREE) {
+    } else if (kind === AGREE && (this.#staying ? this.isQuiet : this.#isIdle())) {
       this.isHolding = this.#isClosing = true
       void this.#environment.session.close()
+    } else if (kind === AGREE || kind === ASK_TO_MOVE) {
+      if (kind === AGREE) this.#stay()
+      this.#send(KEEP)
     }
+  }
+
+  #stay(): void {
+    if (this.#isClosing) return
+    this.#staying?.resolve()
+    this.#staying = undefined
   }
 
   #isIdle(): boolean {

@@ -1,10 +1,11 @@
-import { asError, Backoff, Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
-import { type Address, type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
+import { Backoff, codeOf, Deferred, LinkedAbort, messageOf, SharedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
-import { type AmstError, amstError } from '../errors.js'
+import { AMST_ERROR_CODES, type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions } from '../session/session-types.js'
-import { IdleRelease } from './idle-release.js'
+import { IdleRelease, QUIET_MS } from './idle-release.js'
+import type { DialAttempt, PeerDialer } from './peer-dialer.js'
 import { destroyWhenSilent } from './silent-peer.js'
 
 export interface PeerConnectionEnvironment {
@@ -16,8 +17,8 @@ export interface PeerConnectionEnvironment {
   /** How long to keep dialling after a session was lost or a message was sent. */
   readonly redialMs: number
   readonly mayCloseIdle: () => boolean
-  readonly addresses: () => readonly Address[]
-  readonly dial: (address: Address, previous: Uint8Array, beforeHello: () => void, signal: AbortSignal) => Promise<OpenedSession>
+  readonly dialer: PeerDialer
+  readonly dialFailed: (error: AmstError) => void
   readonly up: (session: TcpSession) => void
   readonly down: (peer: Principal, reason: string) => void
 }
@@ -40,38 +41,55 @@ const REPLACED_WITHIN_MS = 10_000
 /** A connected process that has not fallen silent within this time keeps its name. */
 const RIVALRY_MS = 3000
 
+/** The pauses between dials, and those after a wasted handshake. */
+const PAUSES = { cheap: { firstMs: 25, maxMs: 1000 }, costly: { firstMs: 250, maxMs: 4000 } }
+/** The pauses between a relayed session's attempts to become direct. Its caller has just tried, and the other end has not. */
+const DIRECT_PAUSES = { callerFirstMs: 30_000, calleeFirstMs: 1000, maxMs: 600_000 }
+
 /** Keeps the one session with one peer. Dials when a session is needed and missing, and accepts the peer's own; there are never two. */
 export class PeerConnection {
   /** Belongs to the present session. */
   idle: IdleRelease | undefined
   readonly #peer: NodeId
   readonly #environment: PeerConnectionEnvironment
-  readonly #backoff: Backoff
-  readonly #over = new AbortController()
+  readonly #backoffs: Readonly<Record<keyof typeof PAUSES, Backoff>>
+  readonly #over = new SharedAbort()
   #current: OpenedSession | undefined
   #previous: Uint8Array = NO_TAG
   /** How often each process of that name was recently replaced by another one. */
   readonly #replaced = new Map<string, { readonly times: number; readonly atMs: number }>()
   /** The last warning about node names that was logged, to log each only once. */
   #lastWarning = ''
-  /** The code of the refusal of a certificate that was logged since the last session. */
-  #refusedAs: string | undefined
+  /** The dial under way: the routes that it tries, and what ends it. */
+  #round: { readonly routeNames: string; readonly abort: AbortController } | undefined
+  /** The last dial that takes the place of a relayed session. No other begins before it has ended. */
+  #moving: Promise<void> | undefined
+  /** Why the last dial has failed, until there is a session. */
+  #failure: Error | undefined
   #isDialling = false
   /** Whether this end's hello is on its way. The peer applies the same rule as {@link PeerConnection.admit} to it. */
   #isHelloSent = false
   #wantedUntilMs = 0
   #waiting: Deferred<TcpSession>[] = []
+  /** Those of the waiting that give up when a dial fails. */
+  readonly #impatient = new Set<Deferred<TcpSession>>()
   readonly #pending: Message[] = []
   #pendingBytes = 0
 
   constructor(peer: NodeId, environment: PeerConnectionEnvironment) {
     this.#peer = peer
     this.#environment = environment
-    this.#backoff = new Backoff({ firstMs: 25, maxMs: 1000, clock: environment.clock })
+    const { clock } = environment
+    this.#backoffs = { cheap: new Backoff({ ...PAUSES.cheap, clock }), costly: new Backoff({ ...PAUSES.costly, clock }) }
   }
 
   get session(): TcpSession | undefined {
     return this.#current?.session
+  }
+
+  /** Whether the peer has an address or a home. */
+  get hasRoute(): boolean {
+    return this.#environment.dialer.routeNames !== ''
   }
 
   send(message: Message): boolean {
@@ -79,7 +97,14 @@ export class PeerConnection {
     if (session) return session.notify(message.channel, message.payload, message)
     const { messages, bytes } = this.#environment.pendingMessages
     const costBytes = message.payload.byteLength + MESSAGE_COST_BYTES
-    if (!this.#requestSession() || this.#pending.length >= messages || this.#pendingBytes + costBytes > bytes) return false
+    // A message that has expired already is sent only in order to dial.
+    const leftMs = message.expiresAtMs - this.#environment.clock.nowMs()
+    if (
+      !this.#requestSession(leftMs > 0 ? leftMs : undefined) ||
+      this.#pending.length >= messages ||
+      this.#pendingBytes + costBytes > bytes
+    )
+      return false
     this.#pending.push(message)
     this.#pendingBytes += costBytes
     return true
@@ -91,14 +116,26 @@ export class PeerConnection {
   async open(timeoutMs: number, signal: AbortSignal | undefined): Promise<TcpSession> {
     const session = this.#use()
     if (session) return session
-    if (!this.#requestSession()) throw this.#unreachable('it has no address in the directory and has not connected')
     using limit = new LinkedAbort(signal).abortAfter(this.#environment.clock, timeoutMs, () =>
       this.#unreachable(`no session within ${timeoutMs} ms`),
     )
+    return await this.#await(new Deferred(), limit.signal, this.#environment.redialMs)
+  }
+
+  /** As `open`, but it makes one dial at most, and rejects as soon as that has failed. */
+  async reach(signal: AbortSignal): Promise<TcpSession> {
+    const session = this.#use()
+    if (session) return session
     const waiter = new Deferred<TcpSession>()
+    this.#impatient.add(waiter)
+    return await this.#await(waiter, signal, PAUSES.cheap.maxMs).finally(() => this.#impatient.delete(waiter))
+  }
+
+  async #await(waiter: Deferred<TcpSession>, signal: AbortSignal, wantedMs: number): Promise<TcpSession> {
+    if (!this.#requestSession(wantedMs)) throw this.#unreachable('it has no address in the directory and has not connected')
     this.#waiting.push(waiter)
     try {
-      return await unlessAborted(limit.signal, waiter.promise)
+      return await unlessAborted(signal, waiter.promise)
     } finally {
       this.#waiting = this.#waiting.filter((other) => other !== waiter)
     }
@@ -132,14 +169,17 @@ export class PeerConnection {
     const { session } = opened
     if (this.#over.signal.aborted) return session.destroy()
     // A clone of a node must not push the original out. A client has no address and no state, so its newest process wins.
-    if (former && this.isRival(opened.instance) && this.#environment.addresses().length > 0) return this.#settleRivalry(former, opened)
+    if (former && this.isRival(opened.instance) && this.hasRoute) return this.#settleRivalry(former, opened)
     this.#current = opened
     if (former && former.instance !== opened.instance) this.#countReplaced(former.instance)
     if (former) this.#retire(former, 'the peer came back with a new session')
     this.#previous = opened.tag
-    this.#refusedAs = undefined
-    this.#backoff.reset()
-    const idle = new IdleRelease({ session, mayClose: this.#environment.mayCloseIdle, resume: () => this.#sendWaiting(session) })
+    this.#failure = undefined
+    const { clock, dialer, mayCloseIdle: mayClose } = this.#environment
+    dialer.connected()
+    this.#endRound()
+    this.#resetPauses()
+    const idle = new IdleRelease({ session, clock, mayClose, resume: () => this.#sendWaiting(session) })
     this.idle = idle
     this.#environment.up(session)
     this.#sendWaiting(session)
@@ -150,6 +190,7 @@ export class PeerConnection {
       if (!idle.isHolding || this.#waiting.length > 0 || this.#pending.length > 0) this.#requestSession()
       else this.#wantedUntilMs = 0
     })
+    if (session.origin.relay !== undefined) void this.#seekDirectPath(session, idle)
   }
 
   /** Returns the session for something to be sent, unless there is none or it is about to close. */
@@ -203,26 +244,22 @@ export class PeerConnection {
       'ERR_AMST_IDENTITY',
       `another node called "${this.#peer}" is linked to "${self}": two nodes have the same name, give each one of its own`,
     )
-    this.#warnOnce(error, 'a node was refused')
-    return error
-  }
-
-  #warnOnce(error: Error, what: string): void {
-    if (error.message === this.#lastWarning) return
+    if (error.message !== this.#lastWarning) this.#environment.logger.warn({ peer: this.#peer, error }, 'a node was refused')
     this.#lastWarning = error.message
-    this.#environment.logger.warn({ peer: this.#peer, error }, what)
+    return error
   }
 
   /** Dials at once if a session is needed: the directory has reported a change of this peer's addresses. */
   addressesChanged(): void {
-    this.#backoff.reset()
+    if (this.#round?.routeNames !== this.#environment.dialer.routeNames) this.#endRound()
+    this.#resetPauses()
     if (!this.#current && this.#environment.clock.monotonicMs() < this.#wantedUntilMs) this.#startDialling()
   }
 
   async close(): Promise<void> {
     const reason = amstError('ERR_AMST_CLOSED', 'the transport is closed')
     this.#over.abort(reason)
-    this.#backoff.reset()
+    this.#resetPauses()
     for (const { reject } of this.#waiting.splice(0)) reject(reason)
     const session = this.session
     if (session === undefined) return
@@ -237,12 +274,13 @@ export class PeerConnection {
     this.#environment.down(session.peer, reason)
   }
 
-  /** Notes that a session is needed, and dials if nobody does yet. @returns false if the peer has no address. */
-  #requestSession(): boolean {
+  /** Notes that a session is needed, and dials if nobody does yet. @returns false if the peer has no route. */
+  #requestSession(wantedMs: number = Number.POSITIVE_INFINITY): boolean {
     if (this.#over.signal.aborted) return false
-    this.#wantedUntilMs = this.#environment.clock.monotonicMs() + this.#environment.redialMs
+    const { clock, redialMs } = this.#environment
+    this.#wantedUntilMs = Math.max(this.#wantedUntilMs, clock.monotonicMs() + Math.min(wantedMs, redialMs))
     if (this.#isDialling) return true
-    if (this.#environment.addresses().length === 0) return false
+    if (!this.hasRoute) return false
     this.#startDialling()
     return true
   }
@@ -257,12 +295,12 @@ export class PeerConnection {
 
   async #dialUntilDone(): Promise<void> {
     try {
-      while (!this.#current && !this.#over.signal.aborted && this.#environment.clock.monotonicMs() < this.#wantedUntilMs) {
-        for (const address of this.#environment.addresses()) {
-          if (this.#current || this.#over.signal.aborted) break
-          await this.#dialOnce(address)
+      for (let isWanted = true; isWanted && !this.#current && !this.#over.signal.aborted; ) {
+        if (this.#moving) await this.#moving
+        else {
+          await this.#dialOnce()
+          isWanted = this.#environment.clock.monotonicMs() < this.#wantedUntilMs
         }
-        if (!this.#current && !this.#over.signal.aborted) await this.#backoff.pause()
       }
     } finally {
       this.#isDialling = false
@@ -273,37 +311,91 @@ export class PeerConnection {
     }
   }
 
-  async #dialOnce(address: Address): Promise<void> {
-    try {
-      const beforeHello = (): void => {
+  /** Tries all routes once, and pauses if that fails. */
+  async #dialOnce(): Promise<void> {
+    const { dialer, dialFailed } = this.#environment
+    using abort = new LinkedAbort(this.#over.signal)
+    this.#round = { routeNames: dialer.routeNames, abort }
+    const failure = await dialer.dial(this.#attempt(), abort.signal)
+    this.#round = undefined
+    this.#isHelloSent = false
+    if (failure === undefined || this.#current || this.#over.signal.aborted) return
+    const { error, isCostly } = failure
+    if (!isCrossing(error)) {
+      this.#failure = error
+      for (const { reject } of this.#impatient) reject(this.#unreachable('the dial failed'))
+      dialFailed(isAmstError(error) ? error : this.#unreachable('the dial failed'))
+    }
+    if (!this.#over.signal.aborted) await this.#backoffs[isCostly ? 'costly' : 'cheap'].pause()
+  }
+
+  /** @param prepare - Runs once TLS has shown that the peer is at the other end. */
+  #attempt(prepare?: () => Promise<void>): DialAttempt {
+    return {
+      previous: this.#previous,
+      beforeHello: async () => {
+        if (prepare) await prepare()
         if (this.#current) throw amstError('ERR_AMST_REFUSED', 'the peer has opened a session first')
         this.#isHelloSent = true
-      }
-      const opened = await this.#environment.dial(address, this.#previous, beforeHello, this.#over.signal)
-      if (this.#current) opened.session.destroy()
-      else this.adopt(opened)
-    } catch (error) {
-      const code = isDwcpError(error) ? error.code : undefined
-      this.#environment.logger.debug(
-        { peer: this.#peer, host: address.host, port: address.port, code, error: asError(error).message },
-        'could not connect to a peer',
-      )
-      if (code === 'ERR_AMST_IDENTITY') this.#warnOnce(asError(error), 'could not connect to a peer: the names of the nodes are wrong')
-      if (code === 'ERR_AMST_SECURITY_MISMATCH') this.#warnOnce(asError(error), 'could not connect to a peer: it is secured in another way')
-      // These messages contain the time, so the code decides whether one is new.
-      if ((code === 'ERR_AMST_TLS' || code === 'ERR_AMST_UNTRUSTED') && code !== this.#refusedAs) {
-        this.#refusedAs = code
-        this.#environment.logger.warn({ peer: this.#peer, error }, 'could not connect to a peer: a certificate was refused')
-      }
-    } finally {
+      },
+      opened: (opened) => {
+        if (this.#current) opened.session.destroy()
+        else this.adopt(opened)
+        this.#isHelloSent = false
+      },
+    }
+  }
+
+  /** Frees the connections of a dial that is of no use any more. One whose hello is on its way is left to the peer's answer. */
+  #endRound(): void {
+    if (!this.#isHelloSent) this.#round?.abort.abort()
+  }
+
+  #resetPauses(): void {
+    for (const backoff of Object.values(this.#backoffs)) backoff.reset()
+  }
+
+  /** Replaces a relayed session with a direct one. It is given up only when it is quiet and the peer has answered at its own address. */
+  async #seekDirectPath(session: TcpSession, idle: IdleRelease): Promise<void> {
+    const { clock, dialer } = this.#environment
+    const { calleeFirstMs, callerFirstMs, maxMs } = DIRECT_PAUSES
+    const backoff = new Backoff({ firstMs: session.origin.isCaller ? callerFirstMs : calleeFirstMs, maxMs, clock })
+    using abort = new LinkedAbort(this.#over.signal)
+    let moved: Deferred | undefined
+    void session.closed.then(() => {
+      if (moved === undefined) abort.abort()
+      backoff.reset()
+    })
+    const makeWay = async (): Promise<void> => {
+      moved ??= new Deferred()
+      this.#moving = moved.promise
+      await unlessAborted(abort.signal, idle.makeWay())
+    }
+    while (!session.isOver && !abort.signal.aborted) {
+      await backoff.pause()
+      while (!session.isOver && !idle.isQuiet && !abort.signal.aborted) await sleepUntilAborted(clock, QUIET_MS, abort.signal)
+      if (!session.isOver) await dialer.dialDirectly(this.#attempt(makeWay), abort.signal)
+      if (moved === undefined) continue
       this.#isHelloSent = false
+      this.#moving = undefined
+      moved.resolve()
+      moved = undefined
     }
   }
 
   #unreachable(why: string): AmstError {
-    return amstError('ERR_AMST_UNREACHABLE', `"${this.#peer}" cannot be reached: ${why}`, {
-      retryable: true,
-      details: { peer: this.#peer },
-    })
+    return amstError(
+      'ERR_AMST_UNREACHABLE',
+      `"${this.#peer}" cannot be reached: ${why}${this.#failure ? ` (${this.#failure.message})` : ''}`,
+      {
+        retryable: true,
+        details: { peer: this.#peer },
+      },
+    )
   }
 }
+
+/** Whether the peer has refused only because its own dial is kept. */
+const isCrossing = (error: Error): boolean => codeOf(error) === 'ERR_AMST_REFUSED' && error.message.includes('both nodes ')
+
+const isAmstError = (error: Error): error is AmstError => AMST_ERROR_CODES.some((code) => isDwcpError(error, code))

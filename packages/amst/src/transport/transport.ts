@@ -18,12 +18,10 @@ import {
   type Clock,
   type IncomingObject,
   type Logger,
-  type MessageTransport,
   type NodeId,
   type ObjectProgress,
   type ObjectReceipt,
   type PeerChange,
-  type PeerDirectory,
   type Principal,
   silentLogger,
   systemClock,
@@ -31,82 +29,30 @@ import {
 } from '@dwcp/interface'
 import type { CarrierKind } from '../carriers/carrier.js'
 import { checkMessage, checkName, checkOptions } from '../check-options.js'
-import type { SessionOptions, StreamCount } from '../connect/connect-options.js'
+import type { SessionOptions } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
-import { openSession } from '../connect/open-session.js'
-import type { ListenOptions } from '../connect/server-types.js'
+import { type DialHooks, type OpenedSession, openSession } from '../connect/open-session.js'
+import type { RouteConnection } from '../connect/routes.js'
 import { DATAGRAM_CHANNEL_MAX, DATAGRAM_PAYLOAD_MAX } from '../datagram/datagram-path.js'
-import { type AmstError, amstError } from '../errors.js'
+import { amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
 import { deliver } from '../objects/incoming-objects.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
-import type { RelayOptions } from '../relay/relay-options.js'
 import { RateLimit } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
-import type { NotifyOptions, Session } from '../session/session-types.js'
+import type { NotifyOptions } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
 import { checkSource } from '../storage/sources.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
+import { HandshakeTurns } from './handshake-turns.js'
 import { watchHost } from './host-watch.js'
 import { IDLE_CHANNEL, IDLE_LOOKS } from './idle-release.js'
-import { LinkAdvice, type LinkAdvisor } from './link-advice.js'
+import { LinkAdvice } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
-
-/** Options of {@link createTransport}. */
-export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, SessionOptions {
-  /** This node's name. */
-  readonly self: NodeId
-  readonly directory: PeerDirectory
-  /** Where to listen. Leave it out for a client, which others cannot dial. */
-  readonly listen?: Pick<ListenOptions, 'host' | 'port' | 'addresses' | 'accept' | 'enroll'>
-  /**
-   * Up to 16 services, by name. Each gets the sessions of the callers that `connect` with its name, before their first message. These
-   * are authenticated like peers, but the transport neither lists nor uses them, so their names need not be unique.
-   */
-  readonly services?: Readonly<Record<string, (session: Session) => void>>
-  /** How many streams the session with a peer has, as for `connect`. Called again every second. @defaultValue 'auto' */
-  readonly streams?: (peer: NodeId) => StreamCount
-  /**
-   * Gets measurements and the backlog of each link. Ten times a second it is asked for the caps and floors of the link's traffic classes.
-   */
-  readonly advisor?: LinkAdvisor
-  /** Sends datagrams over UDP to peers that offer it too. Other peers get them as messages. @defaultValue true */
-  readonly datagrams?: boolean
-  /** How long `sendObject` waits for a session. @defaultValue 10 s */
-  readonly dialTimeoutMs?: number
-  /** How long the transport keeps dialling a peer after its session was lost or something was sent to it. @defaultValue 60 s */
-  readonly redialMs?: number
-  /**
-   * Closes a session on which neither end has sent anything for `afterMs`, if `mayClose` allows that at both ends. No message is lost, and
-   * the next one opens a new session. `peers` reports the end with the reason `idle`. @defaultValue sessions stay open
-   */
-  readonly idle?: { readonly afterMs: number; readonly mayClose: (peer: NodeId) => boolean }
-  /** Called within 2 s after this host has woken or changed its addresses. The transport then checks its sessions by itself. */
-  readonly hostChanged?: () => void
-  /** How many messages to one peer may wait for a session. @defaultValue 1024 */
-  readonly waitingMessages?: number
-  /** Lets the transport use relays, and be reached through those with which it has a session. @defaultValue only direct sessions */
-  readonly relay?: RelayOptions
-  /** Called each time that all addresses and homes of a peer have been tried in vain. The error names the reason for each. */
-  readonly dialFailed?: (peer: NodeId, error: AmstError) => void
-}
-
-/** A {@link MessageTransport} that keeps one session with each peer, whichever end dialled. */
-export interface AmstTransport extends MessageTransport, AsyncDisposable {
-  /** Where this node listens; undefined for a client. */
-  readonly address: Address | undefined
-  /** Measurements of the session with a peer; undefined while there is none. */
-  sessionStats(peer: NodeId): SessionStats | undefined
-  /** What carries objects to a peer now, which costs less to ask than `sessionStats`; undefined while there is no session. */
-  carrier(peer: NodeId): CarrierKind | undefined
-  /** Calls `Session.setMode` on the session with a peer, if there is one. @throws RangeError for an unknown mode. */
-  setMode(peer: NodeId, mode: SessionMode): void
-  /** Limits what all sessions together send from now on, in bytes per second. `Infinity`: no limit. @throws RangeError below 1. */
-  setRate(bytesPerSecond: number): void
-  /** Closes the listener and, gracefully, every session. */
-  close(): Promise<void>
-}
+import { PeerDialer } from './peer-dialer.js'
+import { Relaying } from './relaying.js'
+import type { AmstTransport, TransportOptions } from './transport-types.js'
 
 type OnMessage = (from: Principal, payload: Uint8Array, atMs: number) => void
 type OnObject = (from: Principal, object: IncomingObject) => Promise<void>
@@ -119,6 +65,7 @@ type OnObject = (from: Principal, object: IncomingObject) => Promise<void>
 export async function createTransport(options: TransportOptions): Promise<AmstTransport> {
   checkOptions(options, 'self')
   checkOptions(options.listen ?? {})
+  checkOptions(options.relay ?? {})
   checkObject('directory', options.directory, 'lookup', 'changes')
   if (options.idle !== undefined) {
     checkObject('idle', options.idle, 'mayClose')
@@ -141,6 +88,8 @@ class SessionTransport implements AmstTransport {
   readonly #links = new Map<NodeId, PeerConnection>()
   readonly #advice: LinkAdvice | undefined
   readonly #rate: RateLimit
+  readonly #relaying: Relaying
+  readonly #turns: HandshakeTurns | undefined
   readonly #onMessage = new Map<string, OnMessage>()
   readonly #onObject = new Map<string, OnObject>()
   readonly #feeds = new Set<LatestQueue<PeerChange>>()
@@ -174,6 +123,13 @@ class SessionTransport implements AmstTransport {
     this.maxDatagramBytes = datagrams ? Math.min(DATAGRAM_PAYLOAD_MAX, this.maxMessageBytes) : 0
     this.#rate = new RateLimit(clock, options.rateBytesPerSecond)
     this.#advice = options.advisor && new LinkAdvice(options.advisor, clock)
+    this.#turns = tls ? new HandshakeTurns(clock) : undefined
+    this.#relaying = new Relaying(options, {
+      clock,
+      sessionWith: (peer) => this.#links.get(peer)?.session,
+      reach: async (home, signal) => this.#link(home).reach(signal),
+      accept: (socket, relay) => this.#listener?.acceptRelayed(socket, relay),
+    })
   }
 
   get address(): Address | undefined {
@@ -183,12 +139,15 @@ class SessionTransport implements AmstTransport {
   async start(): Promise<void> {
     const { idle, listen, services } = this.#options
     const { clock, limits, logger } = this.#common
+    const { relay } = this.#relaying
     if (listen) {
       this.#listener = await openListener(
         { ...this.#common, ...listen, limits, clock, logger },
         {
           sharedRate: this.#rate,
           instance: this.#instance,
+          created: (session) => this.#relaying.attend(session),
+          relay: relay && ((socket, hello) => relay.accept(socket, hello)),
           ...(services && { services: new Map(Object.entries(services)) }),
           admit: (peer, instance, previous) =>
             peer.nodeId === this.self
@@ -211,8 +170,8 @@ class SessionTransport implements AmstTransport {
       }
       this.#options.hostChanged?.()
     })
+    if (idle || this.#options.relay) this.receive(IDLE_CHANNEL, ({ nodeId }, payload) => this.#links.get(nodeId)?.idle?.receive(payload))
     if (idle) {
-      this.receive(IDLE_CHANNEL, ({ nodeId }, payload) => this.#links.get(nodeId)?.idle?.receive(payload))
       this.#idleTimer = every(clock, idle.afterMs / IDLE_LOOKS, () => {
         for (const link of this.#links.values()) link.idle?.look()
       })
@@ -312,6 +271,9 @@ class SessionTransport implements AmstTransport {
     this.#hostWatch?.[Symbol.dispose]()
     // Not awaited: a directory without further changes may never answer.
     this.#changes?.return?.()?.catch(() => undefined)
+    // A relayed session can end gracefully only while the session with its relay is open.
+    const relayed = [...this.#links.values()].filter(({ session }) => session?.origin.relay !== undefined)
+    if (relayed.length > 0) await Promise.all(relayed.map((link) => link.close()))
     await Promise.all([this.#listener?.close(), ...[...this.#links.values()].map((link) => link.close())])
     for (const feed of this.#feeds) feed.end()
   }
@@ -320,34 +282,55 @@ class SessionTransport implements AmstTransport {
     if (peer === this.self) throw new RangeError(`"${peer}" is this node: a transport carries to others only`)
     const existing = this.#links.get(peer)
     if (existing) return existing
-    const { services, streams } = this.#options
-    const link = new PeerConnection(peer, {
+    const { clock, logger } = this.#common
+    const link: PeerConnection = new PeerConnection(peer, {
       self: this.self,
-      clock: this.#common.clock,
-      logger: this.#common.logger,
+      clock,
+      logger,
       pendingMessages: { messages: this.#options.waitingMessages ?? 1024, bytes: this.#common.limits.queueBytes },
       redialMs: this.#options.redialMs ?? 60_000,
-      // A peer without an address could not be dialled again.
-      mayCloseIdle: () => this.#options.directory.lookup(peer).length > 0 && this.#options.idle?.mayClose(peer) === true,
-      addresses: () => this.#options.directory.lookup(peer),
-      dial: (address, previous, beforeHello, signal) =>
-        openSession(
-          address,
-          { ...this.#common, expect: peer, ...(streams && { streams: () => streams(peer) }), signal },
-          {
-            instance: this.#instance,
-            sharedRate: this.#rate,
-            ...(services && { services: Object.keys(services) }),
-            previous,
-            beforeHello,
-            unhandled: (principal) => this.#deliver(principal),
-          },
-        ),
+      // A peer without a route could not be dialled again.
+      mayCloseIdle: () => link.hasRoute && !this.#relaying.relay?.needs(link.session) && this.#options.idle?.mayClose(peer) === true,
+      dialer: new PeerDialer(peer, {
+        clock,
+        logger,
+        turns: this.#turns,
+        routes: () => this.#relaying.routesTo(peer),
+        open: (connection, hooks, signal) => this.#open(peer, connection, hooks, signal),
+      }),
+      dialFailed: (failure) => {
+        try {
+          this.#options.dialFailed?.(peer, failure)
+        } catch (error) {
+          reportThrown(logger, { peer, error }, 'dialFailed threw')
+        }
+      },
       up: (session) => this.#up(session),
       down: (principal, reason) => this.#down(principal, reason),
     })
     this.#links.set(peer, link)
     return link
+  }
+
+  #open(peer: NodeId, { address, relay, socket }: RouteConnection, hooks: DialHooks, signal: AbortSignal): Promise<OpenedSession> {
+    const { services, streams } = this.#options
+    return openSession(
+      address,
+      { ...this.#common, expect: peer, ...(streams && { streams: () => streams(peer) }), socket, signal },
+      {
+        ...hooks,
+        instance: this.#instance,
+        sharedRate: this.#rate,
+        ...(services && { services: Object.keys(services) }),
+        relay,
+        relays: this.#relaying.relay !== undefined,
+        unhandled: (principal) => this.#deliver(principal),
+        opened: (opened) => {
+          this.#relaying.attend(opened.session)
+          hooks.opened?.(opened)
+        },
+      },
+    )
   }
 
   #up(session: TcpSession): void {
@@ -361,8 +344,12 @@ class SessionTransport implements AmstTransport {
 
   #down(peer: Principal, reason: string): void {
     this.#advice?.down(peer.nodeId)
-    // A peer without an address cannot be dialled, so nothing of it is kept.
-    if (this.#options.directory.lookup(peer.nodeId).length === 0 && !this.#links.get(peer.nodeId)?.session) this.#links.delete(peer.nodeId)
+    const link = this.#links.get(peer.nodeId)
+    // A peer without a route cannot be dialled, so nothing of it is kept.
+    if (!link?.hasRoute && !link?.session) this.#links.delete(peer.nodeId)
+    // The relay has cut these, but after a change of address no word of that arrives.
+    for (const { session } of this.#links.values())
+      if (session?.origin.relay === peer.nodeId) session.lose(new Error(`the session with its relay "${peer.nodeId}" has ended`))
     for (const feed of this.#feeds) pushChange(feed, { kind: 'down', peer, reason })
   }
 

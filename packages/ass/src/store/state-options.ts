@@ -27,6 +27,8 @@ export interface StateOptions {
   readonly tuning?: Partial<SyncTuning> | undefined
   /** Whether to push the whole state to peers, as v1 did. It is asked in each round. @defaultValue never */
   readonly pushesEverything?: (() => boolean) | undefined
+  /** Whether a member lives, but this node cannot reach it. `flush` does not wait for such a member. @defaultValue never */
+  readonly isUnreachable?: ((node: NodeId) => boolean) | undefined
   /** Called with the verified proof that a node has lied, also for the stored proofs while the state opens. */
   readonly onExcluded?: ((node: NodeId, proof: Uint8Array) => void) | undefined
   /** Called when a peer misbehaves in a way that cannot be proven to others. */

@@ -125,7 +125,7 @@ export interface SharedRegister<T> extends Watchable<T | undefined> {
 
 /** The options of {@link State.flush}. */
 export interface FlushOptions extends WaitOptions {
-  /** How many other nodes must store the writes, if the fleet has that many that are not gone. @defaultValue 2 */
+  /** How many other nodes must store the writes, if the fleet has that many that are not gone and can be reached. @defaultValue 2 */
   readonly copies?: number
 }
 

@@ -40,6 +40,8 @@ export interface StateSyncOptions {
   readonly persist: () => Promise<void>
   /** Whether to push the whole state, as v1 did. It is asked each time, so the answer may change. */
   readonly pushesEverything?: (() => boolean) | undefined
+  /** Whether a member lives, but this node cannot reach it. */
+  readonly isUnreachable?: ((peer: NodeId) => boolean) | undefined
   /** Reports a peer that has sent what no honest one sends. Others cannot check that, so the peer is not excluded. */
   readonly onSuspicion?: ((peer: NodeId, reason: string) => void) | undefined
   readonly tuning?: Partial<SyncTuning> | undefined
@@ -112,15 +114,15 @@ export class StateSync {
   }
 
   /**
-   * Resolves once all earlier writes of this node are on its disk and on those of `copies` other members. If fewer members are not gone,
-   * it waits for all of those, so a node that is alone waits only for its disk.
+   * Resolves once all earlier writes of this node are on its disk and on those of `copies` other members. If fewer members are not gone
+   * and can be reached, it waits for all of those, so a node that is alone waits only for its disk.
    * @returns how many other members have confirmed.
    */
   async flush({ copies = 2, signal }: WaitOptions & { readonly copies?: number | undefined } = {}): Promise<number> {
     checkNumber('copies', copies, { min: 0, max: Infinity })
     this.#closed.signal.throwIfAborted()
     await unlessAborted(signal, this.#seal())
-    return this.#wait<number>(signal, (done) => this.#core.confirm(copies, done))
+    return this.#wait<number>(signal, (done) => this.#core.confirm(copies, done, this.#options.isUnreachable))
   }
 
   /** Resolves once this node has every batch that the peers had at the call. It waits for unreachable peers until `signal` aborts. */

@@ -106,11 +106,15 @@ export class SyncCore implements Disposable {
     }
   }
 
-  /** Waits until this node's published batches are on the disks of `copies` members, or of all that are not gone if those are fewer. */
-  confirm(copies: number, onDone: (copies: number) => void): Disposable {
+  /** Waits until this node's published batches are on the disks of `copies` members, or of all that it can reach if those are fewer. */
+  confirm(copies: number, onDone: (copies: number) => void, isUnreachable?: (peer: NodeId) => boolean): Disposable {
     const { view } = this.#context
+    const reachable = (peers: readonly NodeId[]): readonly NodeId[] => peers.filter((peer) => !isUnreachable?.(peer))
     return new PeerWait(this.#context, {
-      candidates: () => (copies < view.peers.length ? view.peers : view.present),
+      candidates() {
+        const near = reachable(view.peers)
+        return copies < near.length ? near : reachable(view.present)
+      },
       count: copies,
       attempt: (peer, done) => this.#askToStoreHeads(peer, done),
       onDone,

@@ -16,6 +16,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
   const listeners = new Set<(member: RosterEntry) => void>()
   /** Another entry stands for a key that was replaced or revoked. */
   const keys = new Map<string, string>()
+  const unreachable = new Set<string>()
   let members: RosterEntry[] = []
   function declare(id: string, state: MemberState): void {
     members = [...members.filter((member) => member.id !== id), { id, state, region: '' }]
@@ -28,6 +29,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
     const sync = new StateSync(replica, {
       transport,
       fleet: 'fleet',
+      isUnreachable: (peer) => unreachable.has(peer),
       tuning: { gossipMs: 5, retryMs: 50, ...tuning },
       roster: { members: () => members, onChange: (listener) => (listeners.add(listener), disposable(() => listeners.delete(listener))) },
       signer: {
@@ -45,7 +47,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
     declare(id, 'alive')
     return { replica, sync, disk, transport, has: (key: string) => replica.has(SPACE, key) }
   }
-  return { network, keys, declare, start }
+  return { network, keys, unreachable, declare, start }
 }
 
 test('a node that is alone flushes to its own disk, and later members get its writes', async () => {
@@ -97,6 +99,17 @@ test('a wait for an unreachable member ends by its signal, when the member is go
   declare('b', 'gone')
   expect(await flushed).toBe(0)
   await expect(Promise.all([a.sync.catchUp(['b']), a.sync.close()])).rejects.toMatchObject({ code: 'ERR_ASS_CLOSED' })
+})
+
+test('a flush stops waiting for a live member once that is known to be out of reach, and still waits for the others', async () => {
+  const { start, declare, unreachable } = openFleet()
+  const [a, b] = [start('a'), start('b')]
+  declare('c', 'alive')
+  a.replica.set(SPACE, 'k', 1)
+  const flushed = a.sync.flush()
+  await expect(a.sync.flush({ signal: AbortSignal.timeout(20) })).rejects.toMatchObject({ name: 'TimeoutError' })
+  unreachable.add('c')
+  expect([await flushed, b.has('k')]).toEqual([1, true])
 })
 
 test('a node signs its data anew after its key was replaced, and catching up does not wait for what cannot be verified', async () => {

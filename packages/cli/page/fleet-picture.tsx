@@ -40,7 +40,15 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
     const bend = isDense ? 0.2 : 0.33
     return a && b ? `M${a.x} ${a.y}Q${(a.x + b.x) * bend} ${(a.y + b.y) * bend} ${b.x} ${b.y}` : ''
   }
-  const pairs = new Map(fleet.links.map((link) => [JSON.stringify([link.from, link.to].sort()), link]))
+  const { relayed = [], unreachable = [] } = fleet
+  // A pair has one line, and the last of these lists that has the pair gives its kind.
+  const lines = [
+    ...fleet.links.map((link) => ({ ...link, kind: link.mode })),
+    ...relayed.map((link) => ({ ...link, kind: 'relayed' })),
+    ...unreachable.map((pair) => ({ ...pair, kind: 'unreachable' })),
+  ]
+  const pairs = new Map(lines.map((line) => [JSON.stringify([line.from, line.to].sort()), line]))
+  const rareKinds = ['relayed', 'unreachable'].filter((kind) => lines.some((line) => line.kind === kind))
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = ARROWS[event.key]
     const index = step === undefined ? { Home: 0, End: -1 }[event.key] : nodes.findIndex(({ id }) => id === selected) + step
@@ -55,7 +63,7 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
       <div class="heading">
         <h2>Nodes</h2>
         <ul class="legend" aria-label="Kinds of lines">
-          {['datacenter', 'hybrid', 'internet', 'migration'].map((kind) => (
+          {['datacenter', 'hybrid', 'internet', ...rareKinds, 'migration'].map((kind) => (
             <li key={kind}>
               <svg width="22" height="8" aria-hidden="true">
                 <path class={`line ${kind}`} d="M2 4H20" />
@@ -67,8 +75,8 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
       </div>
       <div class={`picture ${isDense ? 'dense' : ''}`}>
         <svg viewBox={`${-width / 2} ${-height / 2} ${width} ${height}`} role="listbox" aria-label="Nodes">
-          {Array.from(pairs, ([key, { from, to, mode }]) => (
-            <path key={key} class={`line ${mode} ${from === selected || to === selected ? '' : 'faint'}`} d={curve(from, to)} />
+          {Array.from(pairs, ([key, { from, to, kind }]) => (
+            <path key={key} class={`line ${kind} ${from === selected || to === selected || kind === 'unreachable' ? '' : 'faint'}`} d={curve(from, to)} />
           ))}
           {fleet.workloads.map(
             ({ id, node, migration }) => migration && <path key={`${node}/${id}`} class="line migration" d={curve(node, migration.to)} />,

@@ -1,5 +1,5 @@
 import { writeAddress } from '@dwcp/base'
-import type { FleetMember, NodeResources } from '@dwcp/core'
+import type { FleetMember, NodeResources, RelayedLink } from '@dwcp/core'
 import type { VNode } from 'preact'
 import type { FleetView } from '../src/fleet/fleet-view.js'
 import { formatBytes, formatCount } from '../src/units.js'
@@ -45,11 +45,15 @@ export function Totals({ fleet: { nodes, workloads, group, down = [], problems =
 
 export function NodeDetails({ node, fleet }: { readonly node: FleetMember; readonly fleet: FleetView }): VNode {
   const names = fleet.workloads.filter((workload) => workload.node === node.id).map(({ id }) => id)
+  const peerIn = ({ from, to }: Pick<RelayedLink, 'from' | 'to'>): readonly string[] => (from === node.id ? [to] : to === node.id ? [from] : [])
+  const relayed = (fleet.relayed ?? []).flatMap((link) => peerIn(link).map((peer) => `${peer} by ${link.relay}`))
+  const unreachable = (fleet.unreachable ?? []).flatMap(peerIn)
   return (
     <div class="details">
       <div class="row">
         <h3>{node.id}</h3>
         <span class={`badge ${conditionOf(node)}`}>{conditionOf(node)}</span>
+        {node.isHidden && <span class="badge">hidden</span>}
         <span class="muted">{node.address && writeAddress(node.address)}</span>
         {Object.entries(node.labels).map(([key, value]) => (
           <span key={key} class="badge">{`${key}=${value}`}</span>
@@ -58,17 +62,25 @@ export function NodeDetails({ node, fleet }: { readonly node: FleetMember; reado
       </div>
       {node.gossips ? (
         <dl>
-          <div>
-            <dt>Runs</dt>
-            <dd>
-              <b>{names.slice(0, 5).join(', ') || 'nothing'}</b> {names.length > 5 && `and ${names.length - 5} more`}
-            </dd>
-          </div>
+          <Names title="Runs" names={names} />
+          {relayed.length > 0 && <Names title="Relayed links to" names={relayed} />}
+          {unreachable.length > 0 && <Names title="Cannot reach" names={unreachable} />}
           {node.capacity && <Reservations nodes={[node]} />}
         </dl>
       ) : (
         <p class="muted">This node runs an older version, which does not report its capacity or its workloads.</p>
       )}
+    </div>
+  )
+}
+
+function Names({ title, names }: { readonly title: string; readonly names: readonly string[] }): VNode {
+  return (
+    <div>
+      <dt>{title}</dt>
+      <dd>
+        <b>{names.slice(0, 5).join(', ') || 'nothing'}</b> {names.length > 5 && `and ${names.length - 5} more`}
+      </dd>
     </div>
   )
 }

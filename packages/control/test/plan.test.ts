@@ -153,6 +153,13 @@ test('a voter is replaced only when its spec allows it and it has been gone for 
   expect(words(planAfter(1e9, [{ kind: 'node', name: 'b' }], nodes, []))).toEqual([])
 })
 
+test('a hidden learner gets the vote only if no other can', () => {
+  const nodes = [node('a'), node('b', { state: 'gone' }), node('c', { isVoter: false, isHidden: true })]
+  const specs: Spec<string>[] = [{ kind: 'node', name: 'b', replaceAfter: '1s' }]
+  expect(words(planAfter(1000, specs, nodes, []))).toEqual(['replace b c'])
+  expect(words(planAfter(1000, specs, [...nodes, node('d', { isVoter: false })], []))).toEqual(['replace b d'])
+})
+
 type Message =
   | { readonly kind: 'report'; readonly copies: ReadonlyMap<string, Copy> }
   | { readonly kind: 'order'; readonly action: Action; readonly epoch: number | undefined; readonly program: string }

@@ -305,6 +305,8 @@ export type {
   NodeMigrationReport,
   NodeResources,
   PlacementChoice,
+  RelayedLink,
+  UnreachablePair,
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
 export type { KindOptions } from './kinds/kinds.js'

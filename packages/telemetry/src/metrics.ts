@@ -8,6 +8,8 @@ const CONDITIONS = ['running', 'recovering', 'short of copies', 'held up', 'fail
 const PROBLEMS = [
   'majority',
   'member',
+  'link',
+  'join',
   'workload',
   'group',
   'state',
@@ -250,6 +252,17 @@ export const METRICS: readonly Metric[] = [
     read: ({ node }) =>
       node.fleet.links().flatMap(({ from, to, rttMs }): Series[] => (from === node.id && rttMs !== undefined ? [[rttMs / 1000, to]] : [])),
     panel: graph('Round trips', 'dwcp_link_round_trip_seconds{$nodes}', 'instance peer', 's'),
+  },
+  {
+    name: 'dwcp_indirect_peers',
+    type: 'gauge',
+    help: 'The live nodes to which this node has no direct link: those that it reaches through a relay, and those that it cannot reach.',
+    labels: ['state'],
+    read({ node }) {
+      const isOwn = ({ from, to }: { readonly from: string; readonly to: string }): boolean => from === node.id || to === node.id
+      return seriesOf({ relayed: node.fleet.relayed().filter(isOwn).length, unreachable: node.fleet.unreachable().filter(isOwn).length })
+    },
+    panel: graph('Relayed and unreachable peers', 'dwcp_indirect_peers{$nodes}', 'instance state'),
   },
   {
     name: 'dwcp_problems',

@@ -1,5 +1,5 @@
 import { writeAddress } from '@dwcp/base'
-import type { FleetMember, FleetWorkload } from '@dwcp/core'
+import type { FleetMember, FleetWorkload, RelayedLink } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
@@ -14,6 +14,9 @@ interface FleetFlags extends DirectoryFlags {
   readonly watch?: boolean
   readonly check?: boolean
 }
+
+/** How many links are named for one relay. `--json` has all of them. */
+const LINKS_NAMED_MAX = 8
 
 export function addFleetCommand(program: Command): void {
   addDirectoryFlag(program.command('fleet'))
@@ -50,7 +53,7 @@ export function addFleetCommand(program: Command): void {
 }
 
 function fleetLines(view: FleetView): readonly string[] {
-  const { name, self, nodes, workloads, off = [], unrelatedDisks = [], group, down = [], problems = [] } = view
+  const { name, self, nodes, workloads, off = [], unrelatedDisks = [], group, down = [], problems = [], relayed = [] } = view
   // One that moves while it is off is among the workloads.
   const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
   const rows = [
@@ -70,29 +73,47 @@ function fleetLines(view: FleetView): readonly string[] {
     ...(group === undefined ? [] : [`group: ${groupText(group)}`]),
     ...formatTable(
       ['node', 'address', 'state', 'version', 'link', right('free cores'), right('free memory'), 'labels'],
-      nodes.map(nodeRow),
+      nodes.map((node) => nodeRow(node, view)),
     ),
     '',
+    ...(relayed.length === 0 ? [] : [...formatTable(['relay', 'relayed links'], relayRows(relayed)), '']),
     ...(rows.length === 0 ? ['no workloads'] : formatTable(['workload', 'node', right('cores'), right('memory'), ''], rows)),
     ...(problems.length === 0 ? [] : ['', ...problems.map(({ message }) => `! ${message}`)]),
   ]
 }
 
-function nodeRow(member: FleetMember): readonly string[] {
-  const { id, address, state, isDraining, gossips, version, domain = 'trusted', mode, capacity, free, labels } = member
+function nodeRow(member: FleetMember, view: FleetView): readonly string[] {
+  const { id, address, state, isDraining, isHidden, gossips, version, domain = 'trusted', capacity, free, labels } = member
   const hasRoom = state !== 'gone' && free !== undefined && capacity !== undefined
   return [
     id,
     address === undefined ? '—' : writeAddress(address),
-    `${state}${isDraining ? ', draining' : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
+    `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
     version ?? '—',
-    mode === undefined || state === 'gone' ? '—' : mode,
+    linkText(member, view),
     hasRoom ? `${free.cpuMilli / 1000} of ${capacity.cpuMilli / 1000}` : '—',
     hasRoom ? `${formatBytes(free.memoryBytes)} of ${formatBytes(capacity.memoryBytes)}` : '—',
     Object.entries(labels)
       .map((pair) => pair.join('='))
       .join(','),
   ]
+}
+
+/** The link of the node that was asked to a member. */
+function linkText({ id, mode, state }: FleetMember, { self, relayed = [], unreachable = [] }: FleetView): string {
+  const isOwn = ({ from, to }: Pick<RelayedLink, 'from' | 'to'>): boolean => (from === self && to === id) || (from === id && to === self)
+  if (unreachable.some(isOwn)) return 'unreachable'
+  if (mode === undefined || state === 'gone') return '—'
+  const relay = relayed.find(isOwn)?.relay
+  return relay === undefined ? mode : `${mode}, relayed by ${relay}`
+}
+
+function relayRows(links: readonly RelayedLink[]): readonly (readonly string[])[] {
+  return [...new Set(links.map(({ relay }) => relay))].sort().map((relay) => {
+    const pairs = links.filter((link) => link.relay === relay).map(({ from, to }) => `${from} ↔ ${to}`)
+    const more = pairs.length - LINKS_NAMED_MAX
+    return [relay, `${pairs.slice(0, LINKS_NAMED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`]
+  })
 }
 
 function workloadRow({

@@ -72,7 +72,12 @@ function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkloa
 
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {
   const { capacity = NOTHING, domain, isDraining = false, kinds = [], labels = {}, reputation, state = 'gone' } = member ?? {}
-  return { id, state, isVoter, capacity, labels, kinds, isDraining: isDraining || reputation === 0, isUntrusted: domain === 'untrusted' }
+  const marks = {
+    isDraining: isDraining || reputation === 0,
+    isUntrusted: domain === 'untrusted',
+    ...(member?.isHidden && { isHidden: true }),
+  }
+  return { id, state, isVoter, capacity, labels, kinds, ...marks }
 }
 
 export function peersNow({ contents, node }: Parts): readonly Peer[] {

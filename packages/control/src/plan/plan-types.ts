@@ -22,6 +22,8 @@ export interface ObservedNode {
   readonly kinds: readonly string[]
   readonly isDraining?: boolean
   readonly isUntrusted?: boolean
+  /** Whether it needs a relay. It gets a vote only if no other learner can. */
+  readonly isHidden?: boolean
 }
 
 /** A workload that the group knows, declared or not. */

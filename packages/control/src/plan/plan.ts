@@ -307,10 +307,11 @@ class Planner {
 
   #replaceVoter(): void {
     const rooms = [...this.#rooms.values()]
-    const learner = rooms.find(
+    const learners = rooms.filter(
       ({ isRented, node, spec }) =>
         !isRented && !node.isVoter && node.state === 'alive' && !node.isDraining && !node.isUntrusted && !spec?.drain,
     )
+    const learner = learners.find(({ node }) => !node.isHidden) ?? learners[0]
     const [gone] = rooms.filter(({ node: { id, isVoter, state }, spec }) => {
       return isVoter && state === 'gone' && this.#lasts(`gone ${id}`) >= millisecondsIn(spec?.replaceAfter ?? '')
     })

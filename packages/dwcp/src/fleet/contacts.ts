@@ -1,4 +1,4 @@
-import { codeOf, sleepUntilAborted } from '@dwcp/base'
+import { codeOf, messageOf, sleepUntilAborted } from '@dwcp/base'
 import { type Address, type Clock, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
 import type { Network } from '../links/network.js'
@@ -11,6 +11,12 @@ interface ContactParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly signal: AbortSignal
+}
+
+/** How the last attempt to join at an address has ended. */
+export interface JoinAnswer {
+  readonly peer: NodeId | undefined
+  readonly error: unknown
 }
 
 const MAX_PAUSE_MS = 5_000
@@ -27,28 +33,50 @@ export async function keepDialling(peers: readonly NodeId[], { network, clock, s
 
 /**
  * Connects to whichever node listens at `address`, whenever that one is neither connected nor a live member.
- * @param onAttempt - Called after each attempt, with the name of the node if it has answered.
+ * @param onAttempt - Called after each attempt, with the name of the node if it has answered, and the error if it has not.
  */
-export async function keepJoined(address: Address, parts: ContactParts, onAttempt: (peer: NodeId | undefined) => void): Promise<void> {
+export async function keepJoined(
+  address: Address,
+  parts: ContactParts,
+  onAttempt: (peer: NodeId | undefined, error: unknown) => void,
+): Promise<void> {
   const { network, clock, logger, signal } = parts
   let peer: NodeId | undefined
   const reported = new Set<string>()
   for (let attempt = 0; !signal.aborted; attempt++) {
     if (peer === undefined || !(network.isConnected(peer) || parts.isAlive(peer))) {
+      let failure: unknown
       try {
         peer = await network.resolve(address, signal)
         network.links.use(peer, 'joining')
         network.homes.addSeed(peer)
         network.greetings.dial(peer)
       } catch (error) {
+        failure = error
         // A node that was away may now answer and refuse, which is news.
         const isNews = attempt === 0 || (!reported.has(codeOf(error)) && !(isDwcpError(error) && error.retryable))
         reported.add(codeOf(error))
         if (isNews && !signal.aborted)
           logger.warn({ fleet: network.fleet, error }, `could not join at ${formatAddress(address)}; this node goes on trying`)
       }
-      onAttempt(peer)
+      onAttempt(peer, failure)
     }
     await sleepUntilAborted(clock, peer === undefined ? Math.min(MAX_PAUSE_MS, RETRY_MS * 2 ** attempt) : MAX_PAUSE_MS, signal)
   }
+}
+
+/**
+ * Says why a node that knows no member has not joined. Undefined if it was not told to, or has found a node of a version without gossip.
+ * @param answers - By the index of the address in `seeds`.
+ */
+export function whyNotJoined({ fleet, greetings, seeds }: Network, answers: ReadonlyMap<number, JoinAnswer>): string | undefined {
+  const reasons = seeds.map((seed, index) => {
+    const { peer, error } = answers.get(index) ?? {}
+    if (error !== undefined) return `at ${formatAddress(seed)}, ${messageOf(error)}`
+    const theirs = peer !== undefined && greetings.fleets.has(peer) ? greetings.fleets.get(peer) : fleet
+    if (theirs === fleet) return `${formatAddress(seed)} has not let it in yet`
+    return theirs && `${peer} is in the fleet ${JSON.stringify(theirs)}`
+  })
+  if (reasons.length === 0 || reasons.includes(undefined)) return undefined
+  return `this node has joined no fleet, so check --join and the node there: ${reasons.join('; ')}`
 }

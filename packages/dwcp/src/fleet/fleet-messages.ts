@@ -9,7 +9,7 @@ import { type MessageParser, messageParser, Name } from '../workloads/message-pa
 import type { EffectUse } from '../workloads/owned-programs.js'
 import { AddressSchema } from '../workloads/request-messages.js'
 import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
-import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources } from './fleet-types.js'
+import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources, RelayedLink, UnreachablePair } from './fleet-types.js'
 
 // Unknown fields are ignored in all of these, so that later versions can add some.
 
@@ -57,6 +57,8 @@ export type FleetRecord =
   | { readonly workload: Omit<FleetWorkload, 'node'> }
   | { readonly disks: DiskRecord }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
+  | { readonly relayed: readonly Omit<RelayedLink, 'from'>[] }
+  | { readonly unreachable: readonly Omit<UnreachablePair, 'from'>[] }
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
   | { readonly warnings: readonly Warning[] }
   | { readonly members: readonly NodeId[] }
@@ -171,6 +173,11 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
   }),
 )
 
+/** How many relayed links a node publishes, and how many members that it cannot reach. */
+export const REACH_LISTED_MAX = 16
+export const REASON_LENGTH_MAX = 512
+const Reason = v.pipe(v.string(), v.maxLength(REASON_LENGTH_MAX))
+
 const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
 export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({
@@ -215,6 +222,8 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       forecastBytesPerSecond: v.exactOptional(v.object({ p10: Amount, p50: Amount, p90: Amount })),
     }),
   }),
+  v.object({ relayed: v.pipe(v.array(v.object({ to: Name, relay: Name })), v.maxLength(REACH_LISTED_MAX)) }),
+  v.object({ unreachable: v.pipe(v.array(v.object({ to: Name, reason: Reason })), v.maxLength(REACH_LISTED_MAX)) }),
   v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
   v.object({
     warnings: v.array(

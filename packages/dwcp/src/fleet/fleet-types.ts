@@ -24,8 +24,10 @@ export interface FleetMember {
   readonly gossips: boolean
   /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent before 3.0.0, and if an application has bundled DWCP. */
   readonly version?: string
-  /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent for this node itself. */
+  /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent while there has been no link. */
   readonly mode?: NetworkMode
+  /** Set if other nodes cannot dial it, so that it needs a relay. */
+  readonly isHidden?: boolean
   readonly capacity?: NodeResources
   /** The capacity less the demands of its workloads. */
   readonly free?: NodeResources
@@ -80,6 +82,21 @@ export interface FleetLinkStatus {
   readonly bytesPerSecond?: number
   /** The forecast rate of the whole link for the next ten seconds. */
   readonly forecastBytesPerSecond?: Quantiles
+}
+
+/** Two nodes whose session goes through a relay. `from` is the one that has reported it. */
+export interface RelayedLink {
+  readonly from: NodeId
+  readonly to: NodeId
+  readonly relay: NodeId
+}
+
+/** Two live nodes of which `from` gets no session with `to`, neither directly nor through a relay. */
+export interface UnreachablePair {
+  readonly from: NodeId
+  readonly to: NodeId
+  /** The cause and the remedy, for people. */
+  readonly reason: string
 }
 
 /** Says which list has changed, and for which node. Ask the fleet for the new state. */
@@ -144,6 +161,10 @@ export interface NodeFleet {
   off(): readonly OffWorkload[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
+  /** The relayed links between neighbours in gossip and between nodes that work together, each once. A node reports up to 16. */
+  relayed(): readonly RelayedLink[]
+  /** The pairs of live nodes that have tried in vain to connect, each once. A node reports up to 16. */
+  unreachable(): readonly UnreachablePair[]
   /** Whether a node's version understands a feature. It is false for a node of which nothing is known. */
   supports(node: NodeId, feature: Feature): boolean
   /** Reports changes until the node closes. Rejects with the signal's reason. */

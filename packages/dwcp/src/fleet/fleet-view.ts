@@ -10,7 +10,7 @@ import type { PeerDomains } from '../links/peer-domains.js'
 import type { NodeDisks } from './disk-records.js'
 import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
-import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload } from './fleet-types.js'
+import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
 
 /** A node's records by key. The key begins with the list that the record belongs to. */
 export type FleetRecords = ReadonlyMap<string, FleetRecord>
@@ -62,8 +62,8 @@ export class FleetView implements Disposable {
       const known = nodes.get(id)
       // A member may have gone back to a version without gossip.
       if (known !== undefined && !(known.state === 'gone' && state === 'alive')) continue
-      const mode = network.links.mode(id)
-      nodes.set(id, { ...record.peer, isSelf: false, gossips: false, mode, ...profileOf(undefined), reputation: reputation.score(id) })
+      const link = withoutUndefined({ mode: network.links.knownMode(id) })
+      nodes.set(id, { ...record.peer, isSelf: false, gossips: false, ...link, ...profileOf(undefined), reputation: reputation.score(id) })
     }
     const { address } = network.advertised
     nodes.set(this.#self, {
@@ -115,6 +115,21 @@ export class FleetView implements Disposable {
 
   links(): readonly FleetLinkStatus[] {
     return this.#liveRecords().flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
+  }
+
+  relayed(): readonly RelayedLink[] {
+    const all = this.#liveRecords().flatMap(([from, one]) => ('relayed' in one ? one.relayed.map((link) => ({ from, ...link })) : []))
+    return oncePerPair(all.filter(({ to }) => to === this.#self || this.isMember(to)))
+  }
+
+  unreachable(): readonly UnreachablePair[] {
+    const all = this.#liveRecords().flatMap(([from, one]) =>
+      'unreachable' in one ? one.unreachable.map((pair) => ({ from, ...pair })) : [],
+    )
+    // A node that does not answer is a problem of its own. Of its own sessions this node knows more than the records do.
+    const holds = (one: NodeId, other: NodeId): boolean =>
+      one === this.#self ? !this.#parts.network.isConnected(other) : this.isAlive(one)
+    return oncePerPair(all.filter(({ from, to }) => holds(from, to) && holds(to, from)))
   }
 
   /** What other nodes have published under the name of a workload. */
@@ -226,11 +241,10 @@ export class FleetView implements Disposable {
     const { network, reputation } = this.#parts
     return {
       id,
-      ...withoutUndefined({ address: readAddress(address) }),
+      ...withoutUndefined({ address: readAddress(address), mode: network.links.knownMode(id) }),
       state,
       isSelf: false,
       gossips: true,
-      mode: network.links.mode(id),
       ...profileOf(parseMetadata(metadata)),
       reputation: reputation.score(id),
     }
@@ -242,10 +256,20 @@ const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly Fle
 
 function profileOf(
   metadata: NodeMetadata | undefined,
-): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining' | 'version'> {
+): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining' | 'isHidden' | 'version'> {
   if (metadata === undefined) return { labels: {}, isDraining: false }
-  const { capacity, free, labels, kinds, isDraining, version } = metadata
-  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds, version }) }
+  const { capacity, free, labels, kinds, isDraining, isHidden, version } = metadata
+  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds, isHidden, version }) }
+}
+
+/** Both ends may report a pair. Every node keeps the same report, and lists the pairs in the same order. */
+function oncePerPair<Pair extends { readonly from: NodeId; readonly to: NodeId }>(pairs: readonly Pair[]): readonly Pair[] {
+  const once = new Map<string, Pair>()
+  for (const pair of pairs) {
+    const key = JSON.stringify([pair.from, pair.to].sort())
+    if (pair.from < pair.to || !once.has(key)) once.set(key, pair)
+  }
+  return [...once].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, pair]) => pair)
 }
 
 const byId = (one: { readonly id: string }, other: { readonly id: string }): number => Number(one.id > other.id) - Number(one.id < other.id)

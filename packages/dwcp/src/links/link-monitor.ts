@@ -40,6 +40,8 @@ interface Estimate {
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
   mode(peer: NodeId): NetworkMode
+  /** The class of a link that is up or has been measured. A link that never existed has none. */
+  knownMode(peer: NodeId): NetworkMode | undefined
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
   isInMemory(peer: NodeId): boolean
   /**
@@ -233,6 +235,8 @@ export function createLinks(parts: {
       observe(sample, sample.limitedBy === 'network' ? { bytesPerSecond: sample.deliveredBytesPerSecond, mayBeFast: false } : undefined),
     estimatedBytesPerSecond: (peer) => estimates.get(peer)?.bytesPerSecond,
     mode,
+    knownMode: (peer) =>
+      up.has(peer) || watched?.carrier(peer) !== undefined || (classifiers.get(peer)?.averages.samples ?? 0) > 0 ? mode(peer) : undefined,
     isInMemory,
     use(peer, purpose = 'work') {
       const former = used.get(peer)

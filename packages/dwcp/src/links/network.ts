@@ -17,6 +17,7 @@ import {
   type Principal,
   type RateAdvisor,
 } from '@dwcp/interface'
+import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
 import { refuseObjects } from '../workloads/request-messages.js'
@@ -48,6 +49,8 @@ export interface Network {
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
   isConnected(peer: NodeId): boolean
+  /** Reports each round of dials in which neither a peer's address nor any of its homes has given a session. */
+  readonly failedDials: Broadcast<{ readonly peer: NodeId; readonly error: DwcpError }>
   /** Says who gets the sessions of clients. Until then they are ended, and the clients dial again. */
   serveClients(serve: (session: Session) => void): void
   /** Finds the name of the node at an address, and remembers the address. */
@@ -112,6 +115,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const resolved = await Promise.all(contacts.slice(0, CONTACTS_LOOKED_AT).map(resolveHost))
   const usesIPv6 = hasIPv6() && [...resolved, given ? await resolveHost(given) : []].some(needsIPv6)
   const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
+  const failedDials: Network['failedDials'] = new Broadcast()
   let serveClient = (session: Session): void => void setImmediate(() => session.destroy())
   const relays = security.tls !== undefined && mayRelay !== undefined
   const isMember = (peer: NodeId): boolean => greetings.fleets.get(peer) === fleet
@@ -132,6 +136,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         relay: { homesOf: (peer) => peers.homes(peer), ...(relays && { allows }) },
         idle: { afterMs: IDLE_MS, mayClose: (peer) => mayClose(peer) },
         hostChanged: () => advertised.renew(),
+        dialFailed: (peer, error) => failedDials.send({ peer, error }),
         advisor,
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
@@ -180,6 +185,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     doubt,
     seeds: seeds.filter((seed) => !isOwn(seed)),
     isConnected,
+    failedDials,
     serveClients: (serve) => void (serveClient = serve),
     resolve: async (address, signal) => (isOwn(address) ? options.id : nameAt(address, { transport, peers, clock, dialling }, signal)),
   }

@@ -44,14 +44,17 @@ export function chooseNode(
   return { node: decision.node, reason, refused }
 }
 
-/** Returns those of `members` that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
+/**
+ * Returns those of `members` that could keep a copy of a workload and take it over. Hidden nodes come last, since each answer
+ * would wait for a relay. Otherwise those that keep the fewest come first.
+ */
 export function chooseKeepers(members: readonly FleetMember[], needs: Needs, grants: readonly Grant[]): readonly NodeId[] {
   const labels = Object.entries(needs.nodeLabels)
   const kept = grants.flatMap(({ ended, keepers = [] }) => (ended === undefined ? keepers : []))
   return members
     .filter((node) => !node.isSelf && !node.isDraining && (whyUnfit(node) ?? whyUnable(node.kinds, needs)) === undefined)
     .filter((node) => !(SPOT_LABEL in node.labels) && labels.every(([name, value]) => node.labels[name] === value))
-    .map(({ id }) => ({ id, copies: kept.filter((keeper) => keeper === id).length }))
-    .sort((one, other) => one.copies - other.copies)
+    .map(({ id, isHidden = false }) => ({ id, isHidden, copies: kept.filter((keeper) => keeper === id).length }))
+    .sort((one, other) => Number(one.isHidden) - Number(other.isHidden) || one.copies - other.copies)
     .map(({ id }) => id)
 }

@@ -5,7 +5,7 @@ import { disposable, packageFolder, SharedAbort, versionOfBuild, withoutUndefine
 import type { DoorStatus, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
-import { keepDialling, keepJoined } from '../fleet/contacts.js'
+import { type JoinAnswer, keepDialling, keepJoined, whyNotJoined } from '../fleet/contacts.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
@@ -15,12 +15,14 @@ import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/flee
 import { doorProblems, openGuestNetworks } from '../fleet/guest-networks.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
+import type { Reach } from '../fleet/reach.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { FleetDisks } from './fleet-disks.js'
+import { handOverLead } from './hand-over-lead.js'
 import type { LocalDisks } from './local-disks.js'
 import type { NodeOptions } from './node-options.js'
 import { warningsOf } from './node-warnings.js'
@@ -54,8 +56,13 @@ export function openFleet(
   {
     state,
     local,
+    reach,
     ...sources
-  }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & { readonly state: State; readonly local: LocalDisks },
+  }: Pick<FleetViewParts, 'membership' | 'reputation' | 'shared'> & {
+    readonly state: State
+    readonly local: LocalDisks
+    readonly reach: Reach
+  },
 ): FleetParts {
   const { changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
   const owned = new Owned()
@@ -64,6 +71,9 @@ export function openFleet(
   const { migrator, ownership, table } = runtime
   const { reputation } = sources
   const group = context.group?.group
+  const joinAnswers = new Map<number, JoinAnswer>()
+  // This is asked anew each time, so that a node which has just joined passes its check at once.
+  const notJoined = (): string | undefined => (sources.membership.members().length > 0 ? undefined : whyNotJoined(network, joinAnswers))
   const viewParts = {
     ...sources,
     network,
@@ -71,7 +81,10 @@ export function openFleet(
     clock,
     ownMetadata: () => metadataOf(context),
     ownRecords(): FleetRecords {
-      const records = new Map(recordsOf(workloadsHere(context, runtime), warningsHere(context, state), network))
+      const records = new Map([
+        ...recordsOf(workloadsHere(context, runtime), warningsHere(context, state, notJoined()), network),
+        ...reach.records(),
+      ])
       for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
       return group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
@@ -94,6 +107,10 @@ export function openFleet(
     const look = (): void => context.warnings.askOfMembership(() => whyOutside(group, view))
     look()
     own(sources.shared.onChange(({ key }) => key === 'members' && look()))
+    const isHidden = (node: NodeId): boolean => view.metadata(node)?.isHidden === true
+    const canLead = (node: NodeId): boolean =>
+      view.isAlive(node) && !isHidden(node) && !view.metadata(node)?.isDraining && reach.isDirect(node)
+    void handOverLead({ group, isHidden: () => isHidden(options.id), canLead, clock, logger, signal: closing })
   }
 
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
@@ -136,7 +153,7 @@ export function openFleet(
       const holder = await names.find(workload)
       return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
     },
-    join: (formerContacts) => joinFleet(context, view, formerContacts),
+    join: (formerContacts) => joinFleet(context, view, formerContacts, joinAnswers),
   }
 }
 
@@ -218,8 +235,8 @@ function durableOf({ durable, reason }: WorkloadStatus, program: string | undefi
   }
 }
 
-function warningsHere({ flags, group, warnings }: NodeContext, state: State): readonly Warning[] {
-  const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error }
+function warningsHere({ flags, group, warnings }: NodeContext, state: State, notJoined: string | undefined): readonly Warning[] {
+  const problems = { group: group?.group.status().problem, state: state.status().problem, flags: flags.status.error, join: notJoined }
   return [...warningsOf(problems), ...warnings.list()].map((one) => ({ ...one, message: one.message.slice(0, TEXT_LENGTH_MAX) }))
 }
 
@@ -239,6 +256,7 @@ async function joinFleet(
   { clock, logger, network, options, own }: NodeContext,
   view: FleetView,
   formerContacts: readonly NodeId[],
+  answers: Map<number, JoinAnswer>,
 ): Promise<void> {
   const { fleet, greetings, seeds } = network
   const closing = new SharedAbort()
@@ -246,13 +264,12 @@ async function joinFleet(
   const parts = { network, isAlive: (peer: NodeId) => view.isAlive(peer), clock, logger, signal: closing.signal }
   const isOther = (peer: NodeId): boolean => peer !== options.id
   void keepDialling(Object.keys(options.peers ?? {}).filter(isOther), parts)
-  const answers = new Map<number, NodeId | undefined>()
   for (const [index, seed] of seeds.entries())
-    void keepJoined(seed, parts, (peer) => {
-      answers.set(index, peer)
+    void keepJoined(seed, parts, (peer, error) => {
+      answers.set(index, { peer, error })
       view.wake()
     })
-  const isHopeless = (peer: NodeId | undefined): boolean =>
+  const isHopeless = ({ peer }: JoinAnswer): boolean =>
     peer === undefined || (greetings.fleets.has(peer) && greetings.fleets.get(peer) !== fleet)
   await view.until(
     () => view.alive().length > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),

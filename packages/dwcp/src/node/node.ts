@@ -108,6 +108,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       workloads: () => view.workloads(),
       off: () => parts.fleet.disks.off(),
       links: () => view.links(),
+      relayed: () => view.relayed(),
+      unreachable: () => view.unreachable(),
       changes: (options) => view.changes.listen(checkListening(options)),
       ...orders,
       setDraining,

@@ -211,7 +211,7 @@ export class Scheduler {
     return report
   }
 
-  /** The other members that could keep a copy of a workload and take it over. Those that keep the fewest come first. */
+  /** The other members that could keep a copy of a workload and take it over, the best first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
     const { domains, group, ownership, room, rules, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
 import { completeLogger, disposable, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, systemClock, type WorkloadId } from '@dwcp/interface'
+import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'
 import { Broadcast } from '../broadcast.js'
@@ -11,8 +11,10 @@ import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import { openNodeFlags } from '../flags/node-flags.js'
 import { startGossip } from '../fleet/gossip.js'
+import { Reach } from '../fleet/reach.js'
 import { checkRights, Rights } from '../fleet/rights.js'
 import { Room } from '../fleet/room.js'
+import { whyUnreachable } from '../fleet/why-unreachable.js'
 import { openKinds } from '../kinds/kinds.js'
 import { openAddressBook } from '../links/address-book.js'
 import { openNetwork } from '../links/network.js'
@@ -163,6 +165,9 @@ async function openParts(
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
+  const explain = (peer: NodeId, error: DwcpError | undefined): string =>
+    whyUnreachable(peer, error, { transport, membership, hasTls: !!tls })
+  const reach = own(new Reach({ network, membership, explain, clock, logger }))
   if (group) void reportEvidence(group.group, reputation)
   const shared = own(
     await openNodeState({
@@ -175,6 +180,7 @@ async function openParts(
       formerFleet,
       limits: withoutUndefined({ maxNodeBytes: options.stateBytes }),
       isV1: () => isV1('stateSync'),
+      isUnreachable: (peer) => reach.isUnreachable(peer),
     }),
   )
 
@@ -182,7 +188,7 @@ async function openParts(
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()
-  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: published, state: shared.state, local }))
+  const fleet = own(openFleet(context, runtime, { membership, reputation, shared: published, state: shared.state, local, reach }))
   const requester = serveRequests(context, runtime, fleet)
   const router = new ShardRouter(requester, clock)
   // These two close before the request server, so that clients are answered until the last migration is settled.

@@ -19,6 +19,8 @@ const View = v.object({
   off: v.array(Described('OffWorkload')),
   unrelatedDisks: v.array(v.object({ id: Text, node: Text, sizeBytes: Count })),
   links: v.array(Described('FleetLinkStatus')),
+  relayed: v.optional(v.array(Described('RelayedLink'))),
+  unreachable: v.optional(v.array(Described('UnreachablePair'))),
   ...HEALTH_FIELDS,
 })
 
@@ -72,6 +74,8 @@ async function viewOf(parts: OperationParts) {
     off: fleet.off(),
     unrelatedDisks: unrelated.map((one) => ({ id: one.id, node: one.node, sizeBytes: one.sizeBytes })),
     links: fleet.links(),
+    relayed: fleet.relayed(),
+    unreachable: fleet.unreachable(),
     group,
     down,
     problems,

@@ -4,7 +4,7 @@ import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { NodeDisks } from '../fleet/disk-records.js'
 import type { Warning } from '../fleet/fleet-messages.js'
-import type { FleetMember, FleetWorkload } from '../fleet/fleet-types.js'
+import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
@@ -17,6 +17,9 @@ const Group = v.object({
   voters: v.array(Text),
   answering: v.array(Text),
 })
+
+/** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
+const PAIRS_LISTED_MAX = 16
 
 export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
   group: v.optional(Group),
@@ -39,6 +42,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const problems: Problem[] = [
     ...(group === undefined ? [] : groupProblems(group, members)),
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
+    ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
     ...fleet.disks
@@ -120,6 +124,16 @@ function warningProblems(warnings: readonly (Warning & { readonly node: NodeId }
 
 function nodeProblem({ id, state }: FleetMember): Problem {
   return { kind: 'node', node: id, message: `node ${id} ${state === 'gone' ? 'is gone' : 'does not answer'}` }
+}
+
+function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
+  const more = pairs.length - PAIRS_LISTED_MAX
+  return [
+    ...pairs
+      .slice(0, PAIRS_LISTED_MAX)
+      .map(({ from, to, reason }) => ({ kind: 'link', node: from, message: `${from} cannot reach ${to}: ${reason}` })),
+    ...(more > 0 ? [{ kind: 'link', message: `there are ${more} more problems of the kind link` }] : []),
+  ]
 }
 
 function downProblem({ id, node }: DownWorkload): Problem {

@@ -2,7 +2,7 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 
 /** Something that an operator must act on. */
 export interface Problem {
-  /** `majority`, `member`, `node`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, or the kind of a {@link ReportedProblem}. */
+  /** `majority`, `member`, `node`, `link`, `join`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, or the kind of a {@link ReportedProblem}. */
   readonly kind: string
   /** What is wrong, as a sentence that names the node and the workload. */
   readonly message: string

@@ -1,0 +1,54 @@
+import type { Membership } from '@dwcp/acp/swim'
+import type { DwcpError, NodeId } from '@dwcp/interface'
+import type { Network } from '../links/network.js'
+import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
+
+interface Parts {
+  readonly transport: Pick<Network['transport'], 'sessionStats'>
+  readonly membership: Pick<Membership, 'member' | 'members'>
+  readonly hasTls: boolean
+}
+
+/** With these a node has answered, so the way to it is open, and the error says what to do. */
+const REFUSALS: readonly string[] = ['ERR_AMST_TLS', 'ERR_AMST_UNTRUSTED', 'ERR_AMST_SECURITY_MISMATCH']
+const NAMED_MAX = 3
+
+/** Says why a member cannot be reached, and what would mend it. `error` is that of a dial, if one has failed yet. */
+export function whyUnreachable(peer: NodeId, error: DwcpError | undefined, parts: Parts): string {
+  const member = parts.membership.member(peer)
+  const metadata = member && parseMetadata(member.metadata)
+  // Private addresses repeat, so at that of a hidden node a stranger may answer.
+  if (error !== undefined && REFUSALS.includes(error.code) && !metadata?.isHidden) return error.message
+  const [cause, remedy] = whyNoRelay(peer, metadata, parts)
+  const advertise = `give ${peer} an address that others can dial, with --advertise`
+  return `${peer} does not answer at ${member?.address}, and ${cause}. ${remedy}, or ${advertise}`
+}
+
+function whyNoRelay(peer: NodeId, metadata: NodeMetadata | undefined, parts: Parts): readonly [cause: string, remedy: string] {
+  if (!parts.hasTls) return ['a relay needs TLS', 'Give the nodes identities with "dwcp trust"']
+  if (metadata?.relays === undefined) return ['its version takes no calls through a relay', `Upgrade ${peer}`]
+  const homes = named(metadata.homes ?? [])
+  if (homes !== '') return [`no call gets through its relay ${homes}`, 'Check that both nodes can dial that relay and are trusted there']
+  const dialled = dialledDirectly(parts)
+  const offering = named(dialled.flatMap(({ id, offersRelay }) => (offersRelay ? [id] : [])))
+  if (offering !== '') return ['it has no relay', `Let it dial ${offering}`]
+  const off = named(dialled.flatMap(({ id, knowsRelays }) => (knowsRelays ? [id] : [])))
+  if (off !== '') return [`relaying is switched off on ${off}`, 'Switch it on there']
+  const older = named(dialled.map(({ id }) => id))
+  if (older !== '') return [`the version of ${older} cannot relay`, `Upgrade ${older}`]
+  return ['there is no relay', 'Add a node that both can dial']
+}
+
+/** The members that could be relays. One of an older version does not say that it is hidden, so this node must have dialled it. */
+function dialledDirectly({ membership, transport }: Parts): readonly { id: NodeId; offersRelay: boolean; knowsRelays: boolean }[] {
+  return membership.members().flatMap(({ id, metadata: bytes }) => {
+    const session = transport.sessionStats(id)
+    if (session === undefined || session.relay !== undefined) return []
+    const metadata = parseMetadata(bytes)
+    const knowsRelays = metadata?.relays !== undefined
+    if (metadata?.isHidden || !(knowsRelays || session.isCaller)) return []
+    return [{ id, offersRelay: session.offersRelay === true, knowsRelays }]
+  })
+}
+
+const named = (nodes: readonly NodeId[]): string => nodes.toSorted().slice(0, NAMED_MAX).join(', ')

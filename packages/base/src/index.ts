@@ -55,7 +55,16 @@ export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'
 export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
 export { every, sleep, sleepUntilAborted } from './sleep.js'
-export { isAbsoluteAnywhere, isDistinctFileName, whyNoFileName } from './system/file-names.js'
+export {
+  faultOfName,
+  foldName,
+  isAbsoluteAnywhere,
+  isDistinctFileName,
+  NAME_FAULTS,
+  type NameFault,
+  whyNoFileName,
+  withSlashes,
+} from './system/file-names.js'
 export { isFileBusy, linkCommand, linkDirectory, renameOver, syncDirectory } from './system/files.js'
 export { connectPrivately, controlPath } from './system/private-socket.js'
 export { isMarkAlive, isRunning, markProcess } from './system/processes.js'

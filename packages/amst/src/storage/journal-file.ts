@@ -1,6 +1,6 @@
-import { access, type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { access, type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { ByteWriter, disposeOnError, isRecord, isSystemError, readFileLimited, syncDirectory, writeAll } from '@dwcp/base'
+import { ByteWriter, disposeOnError, isRecord, isSystemError, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import { decodeBounded } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { decode, encode } from '@msgpack/msgpack'
@@ -170,7 +170,7 @@ export class JournalEntry {
     await this.#file.sync()
   }
 
-  /** Replaces the entry's records, after the object was completed. */
+  /** Replaces the entry's records, after the object was completed. Nothing can be added afterwards. */
   async shorten(records: Iterable<JournalRecord>): Promise<void> {
     const next = `${this.#path}.next`
     await using file = await open(next, 'w', 0o600)
@@ -184,7 +184,9 @@ export class JournalEntry {
     }
     await file.appendFile(Buffer.concat(batch))
     await file.sync()
-    await rename(next, this.#path)
+    // Windows replaces no file that is open.
+    await this.close()
+    await renameOver(next, this.#path)
     await syncDirectory(dirname(this.#path))
   }
 

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { finished, type Writable } from 'node:stream'
-import { asError, disposeOnError, readInto, syncDirectory, writeAll } from '@dwcp/base'
+import { asError, disposeOnError, readInto, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 
 /** Stores bytes at given offsets. `write` must resolve only when the bytes are stored, and must not use their buffer afterwards. @public */
 export interface RangeSink {
@@ -143,7 +143,7 @@ export class PartialFile extends OpenFile {
     await this.file.sync()
     await lastCall()
     await this.file.close()
-    await rename(this.#draft, this.#path)
+    await renameOver(this.#draft, this.#path)
     await syncDirectory(dirname(this.#path))
   }
 

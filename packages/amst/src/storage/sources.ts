@@ -1,7 +1,7 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
 import { isUint8Array } from 'node:util/types'
-import { checkIterable, checkObject, disposeOnError, readInto, wrongType } from '@dwcp/base'
+import { checkIterable, checkObject, disposeOnError, readInto, system, wrongType } from '@dwcp/base'
 import type { ByteSource } from '@dwcp/interface'
 import { checkOptions } from '../check-options.js'
 import { amstError } from '../errors.js'
@@ -94,6 +94,13 @@ export async function fileSource(path: string, options: FileSourceOptions = {}):
   }
 }
 
+/** Makes a source from a file that the caller has opened and will close. `found` are its attributes, and `name` is for messages. */
+export const openFileSource = (file: FileHandle, found: BigIntStats, name: string): BlockSource => ({
+  lengthBytes: Number(found.size),
+  read: (offset, bytes) => readWhole(file, offset, bytes, name),
+  check: async () => checkUnchanged(found, await file.stat({ bigint: true }), name),
+})
+
 async function openUnchanged(path: string, found: BigIntStats): Promise<FileHandle> {
   const file = await open(path, 'r')
   await disposeOnError(file, async () => checkUnchanged(found, await file.stat({ bigint: true }), path))
@@ -107,10 +114,12 @@ async function readWhole(file: FileHandle, position: number, lengthBytes: number
   return bytes
 }
 
-const IDENTITY = ['dev', 'ino', 'size', 'mtimeNs', 'ctimeNs'] as const
+const IDENTITY = ['ino', 'size', 'mtimeNs', 'ctimeNs'] as const
 
 /** Whether both are of the same file, and nobody has written to it in between. */
-export const isUnchanged = (found: BigIntStats, now: BigIntStats): boolean => IDENTITY.every((field) => found[field] === now[field])
+export const isUnchanged = (found: BigIntStats, now: BigIntStats): boolean =>
+  // On Windows, some versions of Node report another device for a path than for the open file.
+  IDENTITY.every((field) => found[field] === now[field]) && (found.dev === now.dev || system().hasWindowsNames)
 
 function checkUnchanged(found: BigIntStats, now: BigIntStats, path: string): void {
   if (!isUnchanged(found, now)) throw changed(path)

@@ -1,4 +1,5 @@
 import type { BigIntStats } from 'node:fs'
+import { system } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { checkName } from './names.js'
 
@@ -29,6 +30,8 @@ const LINKED = 0x8000
 const PERMISSION_BITS = 0o777
 /** A directory also keeps its set-group-id and sticky bits. Receivers of earlier releases ignore them. */
 export const DIRECTORY_BITS = 0o3777
+const USUAL_DIRECTORY_MODE = 0o755
+const USUAL_FILE_MODE = 0o644
 const NAME_OFFSET = 12
 const DIGEST_BYTES = 16
 /** The longest path, and target of a symbolic link, on Linux. */
@@ -123,8 +126,11 @@ const LATEST_NS = 9_223_372_036_000_000_000n
 /** Returns a file's attributes. The wire format covers the years 1677 to 2262; other times become the nearest one. */
 export function stateOf({ mode, mtimeNs }: BigIntStats): FileState {
   const toldNs = mtimeNs < -LATEST_NS ? -LATEST_NS : mtimeNs > LATEST_NS ? LATEST_NS : mtimeNs
-  return { mode: Number(mode) & PERMISSION_BITS, mtimeNs: toldNs }
+  return { mode: Number(mode) & (system().hasModes ? PERMISSION_BITS : USUAL_FILE_MODE), mtimeNs: toldNs }
 }
+
+/** Returns a directory's permissions. Windows shows each entry as one that all may write, and no directory as one that may be entered. */
+export const directoryModeOf = ({ mode }: BigIntStats): number => (system().hasModes ? Number(mode) & DIRECTORY_BITS : USUAL_DIRECTORY_MODE)
 
 export function encodeState({ mode, mtimeNs }: FileState): Buffer {
   const bytes = Buffer.alloc(STATE_BYTES)

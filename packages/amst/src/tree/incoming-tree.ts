@@ -7,7 +7,7 @@ import { decodeEntry, type FileEntry, type TreeEntry } from './entry.js'
 import { IncomingFiles, keyFor, type Receiving } from './incoming-files.js'
 import { tooMany } from './limits.js'
 import { PACK_BYTES } from './missing-files.js'
-import { checkNotStaging, isStaging, namesOf, shown, staysInside } from './names.js'
+import { checkTarget, checkUsable, namesOf, shown, staysInside } from './names.js'
 import { ANSWERS, EARLY, type TreeOffer } from './offer.js'
 import { type DirectoryNode, depthOf } from './open-directories.js'
 import { EARLY_BYTES_MAX } from './pack.js'
@@ -27,6 +27,8 @@ export class IncomingTree {
   readonly #files: IncomingFiles
   /** How many requested objects are not completed yet. */
   #taking = 0
+  /** Symbolic links that are made when the manifest has ended, because their targets may be listed after them. */
+  readonly #lateLinks: (() => void)[] = []
   readonly #turn = new Turn()
   readonly #stop = new AbortController()
   readonly #changes = new Notifier()
@@ -58,6 +60,11 @@ export class IncomingTree {
     try {
       const top = new TreeLevel(this.#destination(), undefined, undefined)
       await this.#list(top)
+      for (const make of this.#lateLinks.splice(0)) {
+        make()
+        if (this.#turn.isOver) await this.#turn.pass()
+      }
+      this.#answers.flush()
       this.#count.isListed = true
       top.isListed = true
       // Waits until the last file is here and its sender has been told.
@@ -152,10 +159,10 @@ export class IncomingTree {
     level.checkOrder(entry.name)
     if (entry.kind === 'directory') return this.#enter(level, number, entry)
     try {
-      checkNotStaging(entry.name)
+      checkUsable(entry.name)
       if (entry.kind === 'file') await this.#takeFileEntry(level, number, entry)
       else if (entry.kind === 'link') this.#link(level, entry.name, entry.target)
-      else this.#symlink(level, entry)
+      else this.#symlink(level, number, entry)
     } catch (error) {
       this.#answers.addError(number, level.pathOf(entry.name), error)
     }
@@ -182,8 +189,8 @@ export class IncomingTree {
     inside.isSkipped = true
     try {
       // If the directory cannot be created, only its own content is skipped.
-      if (isStaging(entry.name)) this.#answers.addFailure(number, path, 'ERR_AMST_PATH')
-      else if (depthOf(node) > limits.depth) this.#answers.addFailure(number, path, 'ERR_AMST_LIMIT')
+      checkUsable(entry.name)
+      if (depthOf(node) > limits.depth) this.#answers.addFailure(number, path, 'ERR_AMST_LIMIT')
       else {
         inside.isNew = placement.placeDirectory(level.node, node)
         inside.isSkipped = false
@@ -218,11 +225,23 @@ export class IncomingTree {
     return true
   }
 
-  #symlink(level: TreeLevel, { name, target, mtimeNs }: TreeEntry & { readonly kind: 'symlink' }): void {
-    const { allowsLinksOut, placement } = this.#receiving
+  #symlink(level: TreeLevel, number: number, { name, target, mtimeNs }: TreeEntry & { readonly kind: 'symlink' }): void {
+    const { allowsLinksOut, limits, placement } = this.#receiving
+    checkTarget(target)
     if (!allowsLinksOut && !staysInside(target, depthOf(level.node)))
       throw amstError('ERR_AMST_PATH', `a symbolic link to ${shown(target)} leads out of the served directory`)
-    placement.symlink(level.node, name, target, mtimeNs)
+    const make = (): void => placement.symlink(level.node, name, target, mtimeNs)
+    if (this.#lateLinks.length >= limits.pendingFiles || !placement.lacksKindOf(level.node, target)) return make()
+    level.pending += 1
+    this.#lateLinks.push(() => {
+      try {
+        make()
+      } catch (error) {
+        this.#answers.addError(number, level.pathOf(name), error)
+      }
+      level.pending -= 1
+      this.#finished.finishIfComplete(level)
+    })
   }
 
   #link(level: TreeLevel, name: Buffer, target: Buffer): void {
@@ -231,7 +250,11 @@ export class IncomingTree {
     const last = names.at(-1)
     if (!last) throw amstError('ERR_AMST_PROTOCOL', 'a hard link leads to the root of the tree')
     let node = level.top.node
-    for (const one of names.slice(0, -1)) node = { parent: node, name: one }
-    this.#receiving.placement.link(level.node, name, { node, name: last })
+    const { placement } = this.#receiving
+    for (const one of names.slice(0, -1)) {
+      placement.spellings.check(node, one)
+      node = { parent: node, name: one }
+    }
+    placement.link(level.node, name, { node, name: last })
   }
 }

@@ -1,17 +1,23 @@
+import { readlinkSync } from 'node:fs'
+import { faultOfName, foldName, system, withSlashes } from '@dwcp/base'
 import { amstError } from '../errors.js'
+import { NAME_REFUSALS } from './name-refusals.js'
 
-const NAME_BYTES_MAX = 255
+export const NAME_BYTES_MAX = 255
 const SLASH = 0x2f
 const DOT = 0x2e
 
 /** The folder in which receivers keep incomplete files. It is never sent, and never accepted from a peer. */
 export const STAGING_NAME: Buffer = Buffer.from('.dwcp')
-const STAGING_OF_USER = /^\.dwcp-\d+$/
+const ANY_STAGING = /^\.dwcp(-\d+)?$/
 
 /** The name of that folder if another user already owns the usual one. */
 export const stagingNameOf = (userId: number): string => `${STAGING_NAME.toString()}-${userId}`
 
-export const isStaging = (name: Buffer): boolean => name.equals(STAGING_NAME) || STAGING_OF_USER.test(name.toString('latin1'))
+export function isStaging(name: Buffer): boolean {
+  const on = system()
+  return ANY_STAGING.test(on.foldsCase ? foldName(name.toString(), on).toLowerCase() : name.toString('latin1'))
+}
 
 /** Checks the name of an entry. @throws `ERR_AMST_PATH` if it is not the name of one file in one directory. */
 export function checkName(name: Buffer): Buffer {
@@ -21,17 +27,43 @@ export function checkName(name: Buffer): Buffer {
   return name
 }
 
-/** @throws `ERR_AMST_PATH` for the folder of incomplete files, into which a peer must not write. */
-export function checkNotStaging(name: Buffer): Buffer {
+/**
+ * Checks a name that a peer wants to have read or written here.
+ *
+ * @throws `ERR_AMST_PATH` for the folder of incomplete files, and the codes of {@link NAME_REFUSALS} for what this system cannot have.
+ */
+export function checkUsable(name: Buffer): Buffer {
+  const fault = faultOfName(name, system())
+  if (fault) throw nameError(fault, name)
   if (isStaging(name))
     throw amstError('ERR_AMST_PATH', `"${shown(name)}" is the folder of incomplete files, which is never sent or received`)
   return name
 }
 
+/** Checks the names in the target of a symbolic link, in which Windows would take `..\..` or `C:` for a way out. */
+export function checkTarget(target: Buffer): void {
+  // Even a look at such a link would make Windows log in to a host that the peer has chosen.
+  if (system().hasWindowsNames && target[0] === SLASH && target[1] === SLASH)
+    throw amstError('ERR_AMST_PATH', `a symbolic link to ${shown(target)} leads to another host`)
+  for (const step of target.toString('latin1').split('/')) {
+    const fault = /^\.{0,2}$/.test(step) ? undefined : faultOfName(Buffer.from(step, 'latin1'), system())
+    if (fault) throw nameError(fault, target)
+  }
+}
+
+/** Returns the target of a symbolic link, with slashes between its names. */
+export const readTarget = (path: Buffer): Buffer => withSlashes(readlinkSync(path, { encoding: 'buffer' }), system())
+
+export const nameError = (cause: keyof typeof NAME_REFUSALS, name: Buffer): Error =>
+  amstError(NAME_REFUSALS[cause].code, `"${shown(name)}" is refused: ${NAME_REFUSALS[cause].reason}`)
+
+/** An error like one of the system, for an entry whose place something else has. */
+export const systemError = (code: string): Error => Object.assign(new Error(`${code}: something else is in the way`), { code })
+
 /**
  * Splits a path, which begins at the served directory, into names. '' is that directory itself.
  *
- * @throws `ERR_AMST_PATH` for a path that is absolute or leads out of the directory.
+ * @throws `ERR_AMST_PATH` for a path that is absolute or leads out of the directory, and as {@link checkUsable}.
  */
 export function namesOf(path: Buffer): readonly Buffer[] {
   if (path.byteLength === 0) return []
@@ -42,7 +74,7 @@ export function namesOf(path: Buffer): readonly Buffer[] {
     const end = found < 0 ? path.byteLength : found
     const name = path.subarray(start, end)
     const isEmpty = name.byteLength === 0 || (name.byteLength === 1 && name[0] === DOT)
-    if (!isEmpty) names.push(checkNotStaging(checkName(name)))
+    if (!isEmpty) names.push(checkUsable(checkName(name)))
     start = end + 1
   }
   return names

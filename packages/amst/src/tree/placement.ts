@@ -3,7 +3,6 @@ import {
   closeSync,
   constants,
   fchmodSync,
-  fstatSync,
   futimesSync,
   linkSync,
   lstatSync,
@@ -11,20 +10,23 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
-  readlinkSync,
   renameSync,
   rmdirSync,
+  statSync,
   symlinkSync,
   unlinkSync,
   utimesSync,
   writeSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { codeOf, ignoring } from '@dwcp/base'
+import { resolve } from 'node:path'
+import { codeOf, ignoring, system } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { DIRECTORY_BITS, type FileEntry } from './entry.js'
-import { type DirectoryNode, O_PATH, type OpenDirectories } from './open-directories.js'
+import { readTarget, systemError } from './names.js'
+import type { DirectoryNode, OpenDirectories } from './open-directories.js'
 import { digestAt } from './read-file.js'
+import { Spellings } from './spellings.js'
 
 const { O_CREAT, O_DIRECTORY, O_NOFOLLOW, O_RDONLY, O_TRUNC, O_WRONLY } = constants
 const SMALL = Buffer.from('small')
@@ -35,6 +37,8 @@ const OWNER_MAY_READ = 0o400
 /** Node sets times as doubles in seconds, which are exact to a microsecond at best. */
 const TIME_UNIT_NS = 1000n
 const TIME_UNITS_A_SECOND = 1e6
+/** On Windows, Node counts them from 1601, and misses a time by up to this many microseconds. */
+const WINDOWS_TIME_ERROR = 3
 
 /**
  * Creates the entries of a tree. Each gets its name by one rename. The calls are synchronous, and do not wait for the disk, except `sync`.
@@ -42,20 +46,23 @@ const TIME_UNITS_A_SECOND = 1e6
 export class Placement {
   readonly #directories: OpenDirectories
   readonly #staging: DirectoryNode
+  readonly spellings: Spellings
 
   constructor(directories: OpenDirectories, staging: DirectoryNode) {
     this.#directories = directories
     this.#staging = staging
+    this.spellings = new Spellings(directories)
   }
 
   /** Checks whether a file is already here. @throws the system's error; `EISDIR` if a directory that is not empty has that name. */
   check(node: DirectoryNode, { name, sizeBytes, mtimeNs, mode, digest }: FileEntry): 'have' | 'want' | 'compare' {
+    this.spellings.check(node, name)
     const found = lstatSync(this.#directories.path(node, name), { bigint: true, throwIfNoEntry: false })
     if (found?.isDirectory() && readdirSync(this.#directories.path({ parent: node, name }, '.')).length > 0) throw systemError('EISDIR')
     if (!found?.isFile() || found.size !== BigInt(sizeBytes)) return 'want'
     if (digest) return 'compare'
     if (!isSameTime(found.mtimeNs, mtimeNs)) return 'want'
-    if (Number(found.mode & 0o777n) !== mode) this.#setAttributes(node, name, mode, mtimeNs)
+    if (!isSameMode(found.mode, mode)) this.#setAttributes(node, name, mode, mtimeNs)
     return 'have'
   }
 
@@ -68,7 +75,7 @@ export class Placement {
     if (!found && this.#letOwnerRead(node, name)) found = await digestNow()
     if (!found || !digest || Buffer.compare(found, digest) !== 0) return false
     const now = lstatSync(this.#directories.path(node, name), { bigint: true })
-    if (Number(now.mode & 0o777n) !== mode || !isSameTime(now.mtimeNs, mtimeNs)) this.#setAttributes(node, name, mode, mtimeNs)
+    if (!isSameMode(now.mode, mode) || !isSameTime(now.mtimeNs, mtimeNs)) this.#setAttributes(node, name, mode, mtimeNs)
     return true
   }
 
@@ -79,7 +86,7 @@ export class Placement {
       // This ends, because each call writes at least one byte or throws.
       for (const part of parts) for (let done = 0; done < part.byteLength; ) done += writeSync(fd, part, done)
       const seconds = secondsOf(mtimeNs)
-      fchmodSync(fd, mode)
+      if (system().hasModes) fchmodSync(fd, mode)
       futimesSync(fd, seconds, seconds)
     } finally {
       closeSync(fd)
@@ -99,11 +106,18 @@ export class Placement {
     return found?.isFile() === true && found.size === sizeBytes
   }
 
+  /** Whether a link to the target cannot be made yet. Windows must be told whether it leads to a directory, which may still be to come. */
+  lacksKindOf(node: DirectoryNode, target: Buffer): boolean {
+    return system().hasWindowsNames && this.#kindOf(node, target) === undefined
+  }
+
   symlink(node: DirectoryNode, name: Buffer, target: Buffer, mtimeNs: bigint): void {
+    this.spellings.check(node, name)
     const path = this.#directories.path(node, name)
-    if (readLink(path)?.equals(target) !== true) {
+    if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() || !readTarget(path).equals(target)) {
       this.#clearLink()
-      symlinkSync(target, this.#directories.path(this.#staging, LINK))
+      const kind = system().hasWindowsNames ? this.#kindOf(node, target) : undefined
+      symlinkSync(target, this.#directories.path(this.#staging, LINK), kind ?? 'file')
       this.#rename(LINK, node, name)
     }
     const seconds = secondsOf(mtimeNs)
@@ -112,9 +126,12 @@ export class Placement {
 
   /** Creates a hard link. @throws `EMLINK` if the other is not a regular file. */
   link(node: DirectoryNode, name: Buffer, other: { readonly node: DirectoryNode; readonly name: Buffer }): void {
-    const found = lstatSync(this.#directories.path(node, name), { throwIfNoEntry: false })
+    this.spellings.check(node, name)
+    this.spellings.check(other.node, other.name)
+    // The numbers of files on Windows have more digits than a double.
+    const found = lstatSync(this.#directories.path(node, name), { bigint: true, throwIfNoEntry: false })
     const target = this.#directories.path(other.node, other.name)
-    const meant = lstatSync(target)
+    const meant = lstatSync(target, { bigint: true })
     if (!meant.isFile()) throw systemError('EMLINK')
     // The link exists already. Renaming one name of a file to another does nothing, and would leave the temporary name behind.
     if (found && found.dev === meant.dev && found.ino === meant.ino) return
@@ -138,8 +155,10 @@ export class Placement {
   enterDirectory(node: DirectoryNode, mode: number = OWNER_MAY_FILL): boolean {
     const { parent, name } = node
     if (!parent) return false
+    this.spellings.check(parent, name)
     try {
       mkdirSync(this.#directories.path(parent, name), mode)
+      this.spellings.add(parent, name)
       return true
     } catch (error) {
       if (codeOf(error) !== 'EEXIST') throw error
@@ -155,19 +174,20 @@ export class Placement {
   /** Gives a directory its permissions, and its final time when nothing more is put into it. */
   finishDirectory(node: DirectoryNode, mode: number, mtimeNs?: bigint): void {
     const path = this.#directories.path(node, '.')
-    chmodSync(path, mode)
+    setMode(path, mode)
     if (mtimeNs !== undefined) setTimes(path, mtimeNs)
   }
 
   /** Puts the names in a directory on disk, so that they survive a power failure. */
   async sync(node: DirectoryNode): Promise<void> {
+    if (!system().syncsDirectories) return
     await using file = await open(this.#directories.path(node, '.'), O_RDONLY | O_DIRECTORY)
     await file.sync()
   }
 
   #setAttributes(node: DirectoryNode, name: Buffer, mode: number, mtimeNs: bigint): void {
-    this.#withFile(node, name, (path) => {
-      chmodSync(path, mode)
+    this.#directories.withFile(node, name, (path) => {
+      setMode(path, mode)
       setTimes(path, mtimeNs)
     })
   }
@@ -175,7 +195,7 @@ export class Placement {
   /** Makes a file readable for its owner. @returns false if it belongs to another user. Such a file can only be replaced. */
   #letOwnerRead(node: DirectoryNode, name: Buffer): boolean {
     try {
-      this.#withFile(node, name, (path, mode) => chmodSync(path, mode | OWNER_MAY_READ))
+      this.#directories.withFile(node, name, (path, mode) => setMode(path, mode | OWNER_MAY_READ))
       return true
     } catch (error) {
       noneWhereRefused(error)
@@ -183,19 +203,9 @@ export class Placement {
     }
   }
 
-  /**
-   * Calls `use` with a path that always leads to this very file, even if its name is given to another one meanwhile, and with its
-   * permissions.
-   */
-  #withFile(node: DirectoryNode, name: Buffer, use: (path: string, mode: number) => void): void {
-    const fd = openSync(this.#directories.path(node, name), O_PATH | O_NOFOLLOW)
-    try {
-      const found = fstatSync(fd)
-      if (!found.isFile()) throw systemError('ENOTSUP')
-      use(`/proc/self/fd/${fd}`, found.mode & 0o777)
-    } finally {
-      closeSync(fd)
-    }
+  #kindOf(node: DirectoryNode, target: Buffer): 'dir' | 'file' | undefined {
+    const found = statSync(resolve(this.#directories.path(node, '.').toString(), target.toString()), { throwIfNoEntry: false })
+    return found && (found.isDirectory() ? 'dir' : 'file')
   }
 
   #clearLink(): void {
@@ -209,11 +219,14 @@ export class Placement {
   #rename(staged: Buffer, node: DirectoryNode, name: Buffer): void {
     const from = this.#directories.path(this.#staging, staged)
     try {
+      // Checked again, because the other spelling may have arrived since this file was listed.
+      this.spellings.check(node, name)
       renameOverEmpty(from, this.#directories.path(node, name))
     } catch (error) {
       unlinkSync(from)
       throw error
     }
+    this.spellings.add(node, name)
   }
 }
 
@@ -222,26 +235,31 @@ function renameOverEmpty(from: Buffer, to: Buffer): void {
   try {
     renameSync(from, to)
   } catch (error) {
-    if (codeOf(error) !== 'EISDIR') throw error
-    try {
-      rmdirSync(to)
-    } catch {
-      throw error
-    }
+    // Windows says EPERM for a directory, and also for a link to one.
+    const found = codeOf(error) === 'EPERM' && system().hasWindowsNames ? lstatSync(to, { throwIfNoEntry: false }) : undefined
+    if (found?.isSymbolicLink()) unlinkSync(to)
+    else if (codeOf(error) === 'EISDIR' || found?.isDirectory()) removeEmpty(to)
+    else throw error
     renameSync(from, to)
   }
 }
 
-function readLink(path: Buffer): Buffer | undefined {
+function removeEmpty(directory: Buffer): void {
   try {
-    return readlinkSync(path, { encoding: 'buffer' })
-  } catch (error) {
-    if (['ENOENT', 'EINVAL'].includes(codeOf(error))) return undefined
-    throw error
+    rmdirSync(directory)
+  } catch {
+    throw systemError('EISDIR')
   }
 }
 
-function setTimes(path: string | Buffer, mtimeNs: bigint): void {
+/** Windows would only mark a file as read-only, and then refuse to replace it. */
+function setMode(path: Buffer, mode: number): void {
+  if (system().hasModes) chmodSync(path, mode)
+}
+
+const isSameMode = (found: bigint, mode: number): boolean => !system().hasModes || Number(found & 0o777n) === mode
+
+function setTimes(path: Buffer, mtimeNs: bigint): void {
   const seconds = secondsOf(mtimeNs)
   utimesSync(path, seconds, seconds)
 }
@@ -259,6 +277,5 @@ const unitsOf = (timeNs: bigint): bigint => (timeNs - (((timeNs % TIME_UNIT_NS) 
 
 const noneWhereRefused = ignoring('EACCES', 'EPERM')
 
-const isSameTime = (a: bigint, b: bigint): boolean => unitsOf(a) === unitsOf(b)
-
-const systemError = (code: string): Error => Object.assign(new Error(`${code}: something else is in the way`), { code })
+const isSameTime = (a: bigint, b: bigint): boolean =>
+  Math.abs(Number(unitsOf(a) - unitsOf(b))) <= (system().hasWindowsNames ? WINDOWS_TIME_ERROR : 0)

@@ -3,13 +3,14 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { disposeOnError } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
-import { type BlockSource, fileSource, isUnchanged } from '../storage/sources.js'
+import { type BlockSource, isUnchanged, openFileSource } from '../storage/sources.js'
 import { PACK_BYTES } from './missing-files.js'
 import { shown } from './names.js'
 import type { OpenDirectories } from './open-directories.js'
 import type { ListedFile } from './walk.js'
 
-// O_NONBLOCK, because a listed file may have been replaced by a pipe, and opening that would block.
+// O_NONBLOCK, because a listed file may have been replaced by a pipe, and opening that would block. Windows has neither flag: there, the
+// comparison with the listed file notices a link.
 const HOW = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
 const READ_BYTES = 1 << 20
 
@@ -37,7 +38,7 @@ export async function openListed(
   const handle = await open(directories.path(file.node, file.name), HOW)
   return disposeOnError(handle, async () => {
     checkUnchanged(file, await handle.stat({ bigint: true }))
-    return { source: await fileSource(`/proc/self/fd/${handle.fd}`), handle }
+    return { source: openFileSource(handle, file.stats, shown(file.path)), handle }
   })
 }
 

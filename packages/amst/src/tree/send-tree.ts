@@ -1,14 +1,14 @@
-import { lstatSync, readlinkSync } from 'node:fs'
+import { lstatSync } from 'node:fs'
 import { basename, dirname, normalize } from 'node:path'
-import { checkObject, checkString, codeOf } from '@dwcp/base'
+import { checkObject, checkString, codeOf, system, withSlashes } from '@dwcp/base'
 import { isDwcpError, type TrafficClass } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { checkOptions, checkPaths } from '../check-options.js'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
-import { checkNotStaging, namesOf, shown } from './names.js'
+import { checkUsable, namesOf, readTarget, shown } from './names.js'
 import { ANSWERS } from './offer.js'
-import { type DirectoryNode, OpenDirectories } from './open-directories.js'
+import { type DirectoryNode, type OpenDirectories, openDirectories } from './open-directories.js'
 import { OutgoingTree } from './outgoing-tree.js'
 import type { TreeProgress, TreeReport } from './tree-report.js'
 import { rootsIn, type TreeRoot } from './walk.js'
@@ -55,7 +55,7 @@ export async function sendTree(
   checkPaths(paths)
   checkOptions(options)
   checkString('directory', options.directory ?? '')
-  using directories = new OpenDirectories()
+  using directories = openDirectories()
   const roots = paths.flatMap((path) => rootsAt(directories, path))
   const tree = new OutgoingTree({
     directories,
@@ -83,7 +83,7 @@ async function takeAnswers(session: Session, tree: OutgoingTree): Promise<void> 
 
 /** Returns what a path stands for. @throws the system's error if nothing is there. */
 function rootsAt(directories: OpenDirectories, path: string | Uint8Array): readonly TreeRoot[] {
-  const bytes = Buffer.from(path)
+  const bytes = withSlashes(Buffer.from(path), system())
   // latin1 has one character for each byte, so any path survives the conversion.
   const characters = bytes.toString('latin1')
   if (/(^|\/)\.{0,2}$/.test(characters)) return rootsIn(directories, directories.addRoot(bytes))
@@ -128,8 +128,8 @@ function follow(directories: OpenDirectories, from: DirectoryNode, names: readon
     if (step === '..') {
       if (!node.parent) throw refusal(leadsOut)
       node = node.parent
-    } else if (lstatSync(directories.path(node, checkNotStaging(name))).isSymbolicLink()) {
-      const target = readlinkSync(directories.path(node, name), 'latin1')
+    } else if (lstatSync(directories.path(node, checkUsable(name))).isSymbolicLink()) {
+      const target = readTarget(directories.path(node, name)).toString('latin1')
       if (target.startsWith('/')) throw refusal(leadsOut)
       if (++links > LINKS_MAX) throw refusal('its symbolic links form a loop')
       left.unshift(...target.split('/'))

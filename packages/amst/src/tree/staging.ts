@@ -1,6 +1,6 @@
 import { lstat, mkdir, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { disposeOnError, ignoring } from '@dwcp/base'
+import { disposeOnError, ignoring, system } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import { openTransferJournal, type TransferJournal } from '../storage/transfer-journal.js'
 import { FileLocks } from './file-locks.js'
@@ -71,7 +71,9 @@ async function ownFolder(root: string): Promise<string> {
 
 async function isOurs(folder: string): Promise<boolean> {
   const found = await lstat(folder).catch(() => undefined)
-  return found?.isDirectory() === true && found.uid === process.geteuid?.() && (found.mode & OTHERS_MAY_WRITE) === 0
+  if (!found?.isDirectory()) return false
+  // On Windows the folder has the access list of the served directory, which Node cannot read.
+  return !system().hasModes || (found.uid === process.geteuid?.() && (found.mode & OTHERS_MAY_WRITE) === 0)
 }
 
 async function clear(directory: string): Promise<void> {

@@ -10,7 +10,7 @@ import { IncomingTree } from './incoming-tree.js'
 import { resolveTreeLimits, type TreeLimits } from './limits.js'
 import { shown } from './names.js'
 import { ANSWERS, decodeOffer, decodeQuestion, EARLY, encodeQuestion, FILE, GET, PACK, TREE } from './offer.js'
-import { OpenDirectories } from './open-directories.js'
+import { openDirectories } from './open-directories.js'
 import { OutgoingTree } from './outgoing-tree.js'
 import { Placement } from './placement.js'
 import { distinct, rootsBelow, type TreeOptions } from './send-tree.js'
@@ -62,7 +62,7 @@ const FILES: readonly string[] = [PACK, FILE, EARLY]
 const STAGING = /^[A-Za-z0-9-]{1,64}$/
 
 /**
- * Opens a directory that peers can send trees to and request them from. Linux only.
+ * Opens a directory that peers can send trees to and request them from.
  *
  * @throws `ERR_AMST_LOCKED` if another process stores into it under the same `staging` name, or the system's error.
  * @public
@@ -110,7 +110,7 @@ class ServedDirectory implements TreeDirectory {
     using _getting = session.handle(GET, async (payload) => {
       if (outgoing) throw oneAtATime()
       const { comparesContents, resumes, paths } = decodeQuestion(payload)
-      const directories = new OpenDirectories()
+      const directories = openDirectories()
       try {
         const root = directories.addRoot(this.#served.root)
         const roots = distinct(paths.flatMap((path) => rootsBelow(directories, root, path)))
@@ -192,7 +192,7 @@ class ServedDirectory implements TreeDirectory {
     const { allowsLinksOut, hash, limits, staging } = this.#served
     if (!staging) throw amstError('ERR_AMST_READ_ONLY', 'the directory is read-only: it accepts no trees')
     const offer = decodeOffer(manifest.metadata)
-    const directories = new OpenDirectories()
+    const directories = openDirectories()
     const root = directories.addRoot(this.#served.root)
     const placement = new Placement(directories, directories.addRoot(staging.directory))
     const tree = new IncomingTree(

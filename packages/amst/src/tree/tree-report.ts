@@ -1,3 +1,5 @@
+import { reasonOf } from './name-refusals.js'
+
 /** The progress of a tree. The totals grow until everything is listed. @public */
 export interface TreeProgress {
   readonly files: number
@@ -19,6 +21,8 @@ export interface TreeFailure {
    * sent.
    */
   readonly code: string
+  /** The cause and the remedy in words, for a name that the receiver's system cannot have (`ERR_AMST_NAME_…`). */
+  readonly reason?: string
 }
 
 /** The result of sending or receiving a tree. @public */
@@ -62,7 +66,9 @@ export class TreeCount {
 
   countFailure(path: string, code: string): void {
     this.failed += 1
-    if (this.failures.length < FAILURES_KEPT) this.failures.push({ path, code })
+    if (this.failures.length >= FAILURES_KEPT) return
+    const reason = reasonOf(code)
+    this.failures.push({ path, code, ...(reason && { reason }) })
   }
 
   /** Counts a file that the receiver now has. `isMoved`: it was sent. */

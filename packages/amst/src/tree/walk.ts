@@ -1,7 +1,7 @@
-import { type BigIntStats, lstatSync, readdirSync, readlinkSync } from 'node:fs'
+import { type BigIntStats, lstatSync, readdirSync } from 'node:fs'
 import { codeOf } from '@dwcp/base'
-import { DIRECTORY_BITS, type FileEntry, stateOf, TARGET_BYTES_MAX, type TreeEntry } from './entry.js'
-import { isStaging } from './names.js'
+import { directoryModeOf, type FileEntry, stateOf, TARGET_BYTES_MAX, type TreeEntry } from './entry.js'
+import { isStaging, NAME_BYTES_MAX, readTarget, systemError } from './names.js'
 import type { DirectoryNode, OpenDirectories } from './open-directories.js'
 
 /** A file or directory at the top of a tree: `name` in the directory `node`. */
@@ -55,6 +55,8 @@ export function* walk(directories: OpenDirectories, roots: readonly TreeRoot[]):
     if (isStaging(name)) continue
     const path = level.path ? Buffer.concat([level.path, Buffer.from('/'), name]) : name
     try {
+      // Windows and macOS allow 255 characters, which can be more bytes than a manifest has room for.
+      if (name.byteLength > NAME_BYTES_MAX) throw systemError('ENAMETOOLONG')
       const stats = lstatSync(directories.path(node, name), { bigint: true })
       const { mode, mtimeNs } = stateOf(stats)
       if (stats.isFile()) {
@@ -68,10 +70,10 @@ export function* walk(directories: OpenDirectories, roots: readonly TreeRoot[]):
       } else if (stats.isDirectory()) {
         const inside = { parent: node, name }
         const below = rootsIn(directories, inside)
-        yield { kind: 'entry', entry: { kind: 'directory', name, mode: Number(stats.mode) & DIRECTORY_BITS, mtimeNs } }
+        yield { kind: 'entry', entry: { kind: 'directory', name, mode: directoryModeOf(stats), mtimeNs } }
         levels.push({ path, roots: inOrder(below), next: 0 })
       } else if (stats.isSymbolicLink()) {
-        const target = readlinkSync(directories.path(node, name), { encoding: 'buffer' })
+        const target = readTarget(directories.path(node, name))
         yield { kind: 'entry', entry: { kind: 'symlink', name, mtimeNs, target } }
       } else yield { kind: 'failed', path, code: 'ERR_AMST_PATH' }
     } catch (error) {

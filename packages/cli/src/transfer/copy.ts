@@ -146,10 +146,13 @@ function progressReporter(output: Output, display: ProgressDisplay): (progress: 
 
 function tell(output: Output, report: TreeReport, totalMs: number): void {
   const { red } = output.palette
-  for (const { path, code } of report.failures) output.line(`${red('failed')}  ${path}  ${code}`)
+  for (const failure of report.failures) output.line(`${red('failed')}  ${failureText(failure)}`)
   output.tell(reportText(report, totalMs), { ...report, totalMs })
   if (report.failed > 0) process.exitCode = EXIT.failed
 }
+
+export const failureText = ({ path, code, reason }: TreeReport['failures'][number]): string =>
+  `${path}  ${code}${reason === undefined ? '' : `: ${reason}`}`
 
 export function reportText({ keptFiles, movedFiles, movedBytes, failed }: TreeReport, totalMs: number): string {
   const kept = keptFiles > 0 ? `, ${count(keptFiles)} there already` : ''

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { parseLocation } from './location.ts'
 
 test.each([
@@ -24,4 +24,14 @@ test('dwcp:// is a server, with nothing in its path decoded', () => {
 
 test.each(['backups', '-oProxyCommand=x:y', '[-oProxyCommand=x]:y', '/a/b', 'http://x'])('%s is neither', (text) => {
   expect(() => parseLocation(text)).toThrow(expect.objectContaining({ code: 'ERR_CLI_USAGE' }))
+})
+
+test('a drive is no host on Windows, and a host of one letter stays one elsewhere', () => {
+  const real = process.platform
+  onTestFinished(() => void Object.defineProperty(process, 'platform', { value: real }))
+  Object.defineProperty(process, 'platform', { value: 'linux' })
+  expect(parseLocation('c:/x')).toEqual({ kind: 'ssh', host: 'c', path: '/x' })
+  Object.defineProperty(process, 'platform', { value: 'win32' })
+  for (const path of ['C:\\x', 'c:/x', 'D:x', '\\\\?\\C:\\x']) expect(() => parseLocation(path)).toThrow('is a path on this computer')
+  expect(parseLocation('me@c:C:\\x')).toEqual({ kind: 'ssh', host: 'me@c', path: 'C:\\x' })
 })

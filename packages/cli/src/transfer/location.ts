@@ -1,8 +1,11 @@
+import { system } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
 
 export const TRANSFER_PORT = 7410
+/** A path that begins with a drive of Windows, also behind the prefix for long paths. */
+const ON_DRIVE = /^(\\\\[?.]\\)?[a-z]:/i
 
 /** A path on another machine that `dwcp serve` offers. */
 export interface ServedLocation {
@@ -23,6 +26,8 @@ export interface SshLocation {
 
 /** Parses `dwcp://host:port/path` or `user@host:path`. @throws `ERR_CLI_USAGE` */
 export function parseLocation(text: string): ServedLocation | SshLocation {
+  if (system().hasWindowsNames && ON_DRIVE.test(text))
+    throw usageError(`${text} is a path on this computer: write dwcp://host:port/path, or user@host:path for ssh`)
   const [, user = '', bracketed, plain, path = ''] = /^([^:/[]+@)?(?:\[([^\]/]+)\]|([^@:/[]+)):(?!\/\/)(.*)$/s.exec(text) ?? []
   const host = bracketed ?? plain
   if (host === undefined) return parseServed(text)

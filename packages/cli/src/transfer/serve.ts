@@ -10,7 +10,7 @@ import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
 import { requireUtf8 } from '../typed-bytes.js'
-import { openMembership, reportText } from './copy.js'
+import { failureText, openMembership, reportText } from './copy.js'
 import { readIdentity, type StoreFlags, type TransferFlags } from './transfer-flags.js'
 import { type ServeV1Flags, serveV1 } from './v1.js'
 
@@ -98,7 +98,7 @@ async function tell({ error: broken, info, warn }: ServeLog, session: Session, {
   try {
     const done = await report
     const totalMs = performance.now() - startedMs
-    for (const { path: one, code } of done.failures) warn.line(`${title}: ${warn.palette.red('failed')}  ${one}  ${code}`)
+    for (const failure of done.failures) warn.line(`${title}: ${warn.palette.red('failed')}  ${failureText(failure)}`)
     const output = done.failures.length > 0 ? warn : info
     output.tell(`${title}: ${reportText(done, totalMs)}`, { event: 'done', peer, direction, path, totalMs, ...done })
   } catch (error) {

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { mkdir, realpath } from 'node:fs/promises'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { errorRecord, readJsonLines } from '@dwcp/base'
 import { createEphemeralCredentials, listen, openTreeDirectory, type TreeDirectory } from '@dwcp/core/transfer'
@@ -59,10 +59,13 @@ async function expandUser(path: string): Promise<string> {
 
 /** Resolves the links in a path's directories and makes it relative to the root. A slash at the end selects the content of a directory. */
 async function fromRoot(path: string): Promise<string> {
-  if (path === '' || path.endsWith('/') || /(^|\/)\.{1,2}$/.test(path)) return `${(await realpath(path === '' ? '.' : path)).slice(1)}/`
+  if (path === '' || path.endsWith('/') || /(^|\/)\.{1,2}$/.test(path)) return `${belowRoot(await realpath(path === '' ? '.' : path))}/`
   const target = resolve(path)
-  return join(await realpath(dirname(target)), basename(target)).slice(1)
+  return belowRoot(join(await realpath(dirname(target)), basename(target)))
 }
+
+/** On Windows the root is that of the current drive, and a path on another drive is then refused for its colon. */
+const belowRoot = (path: string): string => relative('/', path).replaceAll(sep, '/')
 
 /** The address of this machine that the caller has connected to. Listening only there keeps other networks out. */
 const addressOf = (env: NodeJS.ProcessEnv): string => env['SSH_CONNECTION']?.split(' ')[2] ?? '0.0.0.0'

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { build } from './build.mjs'
 import { installSystemPackages } from './system-packages.mjs'
-import { root, show } from './workspace.mjs'
+import { ownPnpm, root, show } from './workspace.mjs'
 
 const PNPM = 'pnpm@12.21.0'
 /** The first minor version that our tools run on, by major version. They run on all later major versions. */
@@ -35,8 +35,7 @@ function installNpmPackages() {
   const stamp = join(root, 'node_modules', '.dwcp-setup')
   const wanted = hashOfManifests()
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return
-  const own = join(root, 'node_modules', '.bin', 'pnpm')
-  const [command, ...leading] = existsSync(own) ? [own] : ['npx', '-y', PNPM]
+  const [command, ...leading] = existsSync(ownPnpm) ? [ownPnpm] : ['npx', '-y', PNPM]
   console.log('setup: installing npm packages')
   if (show(command, [...leading, 'install', '--frozen-lockfile']) !== 0) {
     fail('npm packages could not be installed: is the registry (`npm config get registry`) within reach, and pnpm-lock.yaml up to date?')

@@ -138,6 +138,8 @@ const PACKAGES = [
  * @param {string} purpose
  */
 export function installSystemPackages(purpose) {
+  // They are all of Linux. Elsewhere the build of the addon says by itself what it lacks.
+  if (process.platform !== 'linux') return
   const wanted = PACKAGES.filter((one) => one.for.includes(purpose))
   const missing = wanted.filter((one) => !one.present())
   if (missing.length === 0) return

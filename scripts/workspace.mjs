@@ -1,16 +1,21 @@
 // Tells the repository's scripts where the repository is and which packages it holds, and runs its tools.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { commandLine, withPath } from './command-line.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const bin = join(root, 'node_modules', '.bin')
+/** No package may run a script when it is installed, so pnpm's own command stays a shell script. Windows needs the program behind it. */
+const pnpmForWindows = join(root, 'node_modules', '.pnpm', 'node_modules', '@pnpm', `exe.win32-${process.arch}`)
+
+/** The pnpm of this checkout, which is there after the first set-up. */
+export const ownPnpm = process.platform === 'win32' ? join(pnpmForWindows, 'pnpm.exe') : join(bin, 'pnpm')
 
 /** The environment of every tool. Our tools come first on PATH (turbo needs pnpm there), and none of them sends telemetry. */
 export const toolEnv = {
-  ...process.env,
-  PATH: [bin, process.env['PATH']].join(delimiter),
+  ...withPath(process.env, [...new Set([dirname(ownPnpm), bin])]),
   TURBO_TELEMETRY_DISABLED: '1',
   DO_NOT_TRACK: '1',
 }
@@ -56,7 +61,7 @@ export function readJson(path) {
  * @param {import('node:child_process').SpawnSyncOptions} [options]
  */
 export function show(command, parameters, options = {}) {
-  const { status, error } = spawnSync(command, parameters, { cwd: root, env: toolEnv, stdio: 'inherit', ...options })
+  const { status, error } = run(command, parameters, { stdio: 'inherit', ...options })
   if (error) console.error(`${command}: ${error.message}`)
   return status ?? 1
 }
@@ -70,15 +75,19 @@ export function show(command, parameters, options = {}) {
  */
 export function capture(command, parameters, options = {}) {
   const limits = { maxBuffer: 256 * 1024 * 1024 }
-  const { status, stdout, stderr, error } = spawnSync(command, parameters, {
-    cwd: root,
-    env: toolEnv,
-    ...limits,
-    ...options,
-    encoding: 'utf8',
-  })
-  if (status === 0) return stdout
-  throw new Error(`${[command, ...parameters].join(' ')} ended with ${status ?? error?.message}\n${stdout ?? ''}${stderr ?? ''}`, {
+  const { status, stdout, stderr, error } = run(command, parameters, { ...limits, ...options, encoding: 'utf8' })
+  if (status === 0) return String(stdout)
+  throw new Error(`${[command, ...parameters].join(' ')} ended with ${status ?? error?.message}\n${[stdout, stderr].join('')}`, {
     cause: error,
   })
+}
+
+/**
+ * @param {string} command
+ * @param {readonly string[]} parameters
+ * @param {import('node:child_process').SpawnSyncOptions} options
+ */
+function run(command, parameters, options) {
+  const { file, words, shell } = commandLine(command, parameters, options.env ?? toolEnv)
+  return spawnSync(file, words, { cwd: root, env: toolEnv, shell, ...options })
 }

@@ -13,9 +13,11 @@ const stamp = join(root, 'build/Release/dwcp_native.stamp')
 
 function goWithout(reason) {
   const again = isInClone ? 'build again' : 'npm rebuild @dwcp/native-rdma'
-  console.warn(
-    `@dwcp/native-rdma: no native addon: ${reason}. JavaScript serves, slower; for the addon on Debian: apt-get install build-essential python3, then ${again}`,
-  )
+  const tools = { linux: 'on Debian: apt-get install build-essential python3', darwin: 'on macOS: xcode-select --install' }[
+    process.platform
+  ]
+  const remedy = tools === undefined ? '' : `; for the addon ${tools}, then ${again}`
+  console.warn(`@dwcp/native-rdma: no native addon: ${reason}. JavaScript serves, slower${remedy}`)
   process.exit(0)
 }
 
@@ -34,7 +36,8 @@ function runs(command) {
 
 // Everything that the binary depends on; the addon is ABI-stable, so the version of node is no part of it.
 const hash = createHash('sha256').update(`${process.platform} ${process.arch}`)
-for (const name of ['binding.gyp', ...readdirSync(join(root, 'native'), { recursive: true }).map((file) => join('native', file))].sort()) {
+const sources = Array.from(readdirSync(join(root, 'native'), { recursive: true }), (file) => `native/${file}`)
+for (const name of ['binding.gyp', ...sources].sort()) {
   if (/\.(gyp|cc|h)$/.test(name)) hash.update(name).update(readFileSync(join(root, name)))
 }
 const fingerprint = hash.digest('hex')
@@ -74,7 +77,9 @@ function isRunning(file) {
 
 if (isUpToDate()) process.exit(0)
 
-if (process.platform === 'win32') goWithout('it is written for Linux and macOS')
+if (process.platform === 'win32') goWithout('only the published package has one for Windows')
+// Without these tools, macOS has stand-ins for the compiler that open a window and offer an installation.
+if (process.platform === 'darwin' && spawnSync('xcode-select', ['-p'], { stdio: 'ignore' }).status !== 0) goWithout('no Command Line Tools')
 if (!runs(process.env.CXX ?? 'c++') && !runs('g++')) goWithout('no C++ compiler')
 if (!runs('make')) goWithout('no make')
 if (!runs(process.env.PYTHON ?? 'python3')) goWithout('no python3, which node-gyp needs')
@@ -87,8 +92,9 @@ const env = hasHeaders ? { ...process.env, npm_config_nodedir: prefix } : proces
 const command = [locateGyp(), 'rebuild', '--loglevel=warn', '--jobs=max', ...(hasHeaders ? [`--nodedir=${prefix}`] : [])]
 const { status } = spawnSync(process.execPath, command, { cwd: root, env, stdio: ['ignore', 'ignore', isInClone ? 'inherit' : 'ignore'] })
 if (status !== 0) {
-  // In a clone, with every tool present, a failure is a defect, unless node-gyp only lacked headers that it could not fetch.
-  if (!isInClone || !hasHeaders) goWithout(`node-gyp failed${hasHeaders ? '' : ', and there are no headers beside this node'}`)
+  // In a clone on Linux, with every tool present, a failure is a defect, unless node-gyp only lacked headers that it could not fetch.
+  if (!isInClone || !hasHeaders || process.platform !== 'linux')
+    goWithout(`node-gyp failed${hasHeaders ? '' : ', and there are no headers beside this node'}`)
   process.exit(status ?? 1)
 }
 writeFileSync(stamp, fingerprint)

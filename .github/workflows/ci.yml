@@ -23,3 +23,22 @@ jobs:
       # The container's user does not own the checkout.
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
+
+  # The set-up from a fresh clone, the demo, and the checks that .ci/run makes under Wine.
+  systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [windows-latest, macos-latest]
+        node: [20, 24]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm start
+      - run: npm run test:windows

@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       # The container's user does not own the checkout, and npm clones it.
       - run: git config --global --add safe.directory '*'
-      # The addons for musl are compiled by Zig, which the release installs from conda-forge.
+      # The addons for musl, macOS and Windows are compiled by Zig, which the release installs from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -60,10 +60,33 @@ jobs:
           docker run --rm --init --volume "$PWD:/dwcp:ro" --workdir /dwcp node:${{ matrix.node }}-alpine
           sh -c 'apk add --no-cache zstd-libs lz4-libs xxhash && node scripts/release/try-addon.mjs build/release'
 
+  # Nor can it load those for Windows and macOS.
+  systems:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [windows-latest, macos-latest, macos-15-intel]
+        node: [20, 24]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: build/release
+      - run: node scripts/release/try-addon.mjs build/release
+
   # Only this job may write, and it installs no dependency.
   publish:
     if: github.ref == 'refs/heads/main'
-    needs: [audit, check, build, alpine]
+    needs: [audit, check, build, alpine, systems]
     runs-on: ubuntu-latest
     environment: npm
     timeout-minutes: 20

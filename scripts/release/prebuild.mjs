@@ -1,19 +1,18 @@
-// Builds the addons that the tarball of @dwcp/native-rdma holds: for glibc with Debian's compilers, and for musl with Zig's. They have their
+// Builds the addons that the tarball of @dwcp/native-rdma holds: for glibc with Debian's compilers, and all others with Zig's. They have their
 // own copy of the C++ library, and open all other libraries at their first use, so a host needs only its C library.
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
-import { condaTool } from '../confined.mjs'
 import { capture, root, toolEnv } from '../workspace.mjs'
+import { crossBuild, OTHER_SYSTEMS, zig } from './cross-build.mjs'
 
 /** The compilers' name of each processor, by Node's name. */
 const PROCESSORS = { x64: 'x86_64', arm64: 'aarch64' }
-const ZIG = 'zig=0.15.2'
 /** The README of the package promises this version. Debian 12, Ubuntu 22.04, RHEL 9 and Amazon Linux 2023 have it. */
 const NEWEST_GLIBC_MINOR = 34
 const source = join(root, 'packages', 'native-rdma')
 
-/** Builds an addon for each processor and C library, and returns a folder that has them as node-gyp-build expects. */
+/** Builds an addon for each system, processor and C library, and returns a folder that has them as node-gyp-build expects. */
 export function prebuild() {
   if (!existsSync('/usr/include/rdma/fabric.h')) throw new Error('the addons would lack RDMA: apt-get install libfabric-dev')
   // Inside the package, where binding.gyp finds node-addon-api.
@@ -31,18 +30,19 @@ export function prebuild() {
       if (Math.max(...needed) > NEWEST_GLIBC_MINOR) throw new Error(`${addon} needs glibc 2.${Math.max(...needed)}: build it on Debian 12`)
     }
   }
+  for (const host of OTHER_SYSTEMS) crossBuild(host, prebuilds)
   return prebuilds
 }
 
 /** Returns the variables that make reads, by C library. */
 function compilersFor(processor) {
   const gcc = `${processor}-linux-gnu-g++`
-  const zig = `${join(condaTool('zig', [ZIG]), 'zig')} c++ -target ${processor}-linux-musl`
+  const musl = `${zig()} c++ -target ${processor}-linux-musl`
   // Zig lacks the code behind __builtin_cpu_supports. That of GCC calls no C library.
   const detection = processor === 'x86_64' ? capture(gcc, ['-print-libgcc-file-name']).trim() : ''
   return {
     glibc: { CXX: gcc, LDFLAGS: '-static-libstdc++ -Wl,--exclude-libs,ALL,--gc-sections' },
-    musl: { CXX: zig, LDFLAGS: `-O2 -s -Wl,--gc-sections ${detection}` },
+    musl: { CXX: musl, LDFLAGS: `-O2 -s -Wl,--gc-sections ${detection}` },
   }
 }
 

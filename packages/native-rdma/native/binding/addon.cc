@@ -1,9 +1,11 @@
-// Gives the kernels to JavaScript. src/addon/addon.ts declares each function.
+// Gives the kernels to JavaScript. src/addon/addon.ts declares each function. On Windows these are only the kernels that need nothing
+// of the system: BLAKE3, chunks and deltas.
+#ifndef _WIN32
 #include <sys/file.h>
+#endif
 
 #include <cerrno>
 
-#include "../carrier/shared_carrier.h"
 #include "../compression/dictionary.h"
 #include "../compression/lz4.h"
 #include "../compression/zstd.h"
@@ -18,6 +20,9 @@
 #include "../system/threads.h"
 #include "../system/stop.h"
 #include "exports.h"
+#ifndef _WIN32
+#include "../carrier/shared_carrier.h"
+#endif
 
 namespace dwcp {
 namespace {
@@ -34,20 +39,24 @@ Napi::Value Capability(Napi::Env env, const std::string& name) {
     library.Set("reason", problem.empty() ? std::string(reason()) : problem);
     return library;
   };
+  if (name == "blake3") return report("", Blake3Way);
+  if (name == "chunk") return report("", [] { return ChunkScanChosen().name; });
+#ifdef _WIN32
+  return report("the addon has no such part on Windows", [] { return ""; });
+#else
   const auto zstd = [] { return std::string("libzstd.so.1 ") + ZstdVersion(); };
   if (name == "zstd") return report(ZstdProblem(), zstd);
   if (name == "dictionary") return report(DictionaryProblem(), zstd);
   if (name == "lz4") return report(Lz4Problem(), [] { return std::string("liblz4.so.1 ") + Lz4Version(); });
   if (name == "pages") return report(PageDeltaProblem(), [zstd] { return zstd() + ", " + Scan().name; });
   if (name == "hash") return report(HashProblem(), [] { return "libxxhash.so.0 " + HashVersion(); });
-  if (name == "blake3") return report("", Blake3Way);
-  if (name == "chunk") return report("", [] { return ChunkScanChosen().name; });
   if (name == "fabric") return report(kFabricBuildProblem, [] { return "libfabric.so.1, which is opened at its first use"; });
   if (name == "socket") return report(SocketProblem(), [] { return "socket options by descriptor"; });
   if (name == "stream") return report(HashProblem(), [] { return "a thread of its own, libxxhash.so.0 " + HashVersion(); });
   if (name == "seal") return report(AesGcmProblem(), AesGcmVersion);
   const std::string shared = HashProblem().empty() ? SharedCarrierProblem() : HashProblem();
   return report(name == "shared" ? shared : "no such capability", [] { return "rings in sealed anonymous memory"; });
+#endif
 }
 
 Napi::Value Allocate(Napi::Env env, size_t length) {
@@ -104,6 +113,7 @@ void ExportHashes(Exports& exports) {
   });
 }
 
+#ifndef _WIN32
 void ExportDescriptors(Exports& exports) {
   exports.Call("setCongestionControl", SetCongestionControl);
   exports.Call("getCongestionControl", GetCongestionControl);
@@ -115,6 +125,7 @@ void ExportDescriptors(Exports& exports) {
   });
   exports.Call("lockFile", [](int fd) { return flock(fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno; });
 }
+#endif
 
 Napi::Object Init(Napi::Env env, Napi::Object object) {
   JobLedger::Open(env);
@@ -123,9 +134,11 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
   Exports exports(object);
   exports.Call("library", Capability);
   exports.Call("allocate", Allocate);
-  for (const auto part : {ExportCodecs, ExportHashes, ExportDescriptors, ExportFabric, ExportPages, ExportStreams, ExportWriter}) {
-    part(exports);
-  }
+  ExportCodecs(exports);
+  ExportHashes(exports);
+#ifndef _WIN32
+  for (const auto part : {ExportDescriptors, ExportFabric, ExportPages, ExportStreams, ExportWriter}) part(exports);
+#endif
   return object;
 }
 

@@ -1,5 +1,18 @@
 #include "library.h"
 
+#ifdef _WIN32
+
+namespace dwcp {
+
+// Windows has none of these libraries, and would look for one in the current directory too.
+Library::Library(const char* name, const char*) { problem_ = std::string(name) + " is not opened on Windows"; }
+Library::Symbol Library::Find(const char*) { return {nullptr}; }
+Library::Symbol Library::Find(const char*, const char*) { return {nullptr}; }
+
+}  // namespace dwcp
+
+#else
+
 #include <dlfcn.h>
 
 // Node 24 exports its own ZSTD_* functions. Without DEEPBIND the library's inner calls would bind to those. AddressSanitizer refuses the
@@ -32,3 +45,5 @@ Library::Symbol Library::Find(const char* preferred, const char* symbol) {
 }
 
 }  // namespace dwcp
+
+#endif

@@ -254,8 +254,16 @@ type Loaded = { readonly addon: Addon } | { readonly problem: string }
 
 let loaded: Loaded | undefined
 
-/** The addon, which the first call opens, or the reason why there is none. Never throws. */
+/** The addon with all its functions, or the reason why there is none. Never throws. */
 export function loadAddon(): Loaded {
+  const found = loadKernels()
+  return 'addon' in found && !Object.hasOwn(found.addon, 'lockFile')
+    ? { problem: 'on Windows it has only BLAKE3, chunks and deltas' }
+    : found
+}
+
+/** The same for callers that need nothing of the system, and so can use the addon for Windows too. The first call opens it. */
+export function loadKernels(): Loaded {
   loaded ??= process.env['DWCP_NATIVE'] === 'off' ? { problem: 'DWCP_NATIVE=off' } : open()
   return loaded
 }
@@ -275,7 +283,7 @@ export function addonWith(name: Capability): Found {
 }
 
 function find(name: Capability): Found {
-  const found = loadAddon()
+  const found = loadKernels()
   if ('problem' in found) return { backend: { kind: 'js', reason: `no addon: ${found.problem}`, isAddonMissing: true } }
   const { usable, reason } = found.addon.library(name)
   return usable ? { backend: { kind: 'native', reason }, addon: found.addon } : { backend: { kind: 'js', reason } }
@@ -285,6 +293,8 @@ function open(): Loaded {
   try {
     const root = packageFolder(import.meta.url, PACKAGE_NAME)
     if (root === undefined) return { problem: `${PACKAGE_NAME} was bundled away from its folder; keep it external to the bundle` }
+    // The addon for Windows takes Node's functions from a file of that name, and would load a second Node to find them.
+    if (/(?<!\\node)\.exe$/i.test(process.execPath)) return { problem: 'it works only in a program that is named node.exe' }
     const module = { exports: {} }
     process.dlopen(module, locate(root), dlopenFlags())
     const addon = module.exports as Addon

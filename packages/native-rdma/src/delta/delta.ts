@@ -1,5 +1,5 @@
 import { checkBytes, checkObject, checkOneOf } from '@dwcp/base'
-import { addonWith, type Backend, loadAddon } from '../addon/addon.js'
+import { addonWith, type Backend, loadKernels } from '../addon/addon.js'
 import { checkBorrowable, checkInteger, checkOptions } from '../addon/check-arguments.js'
 import { runJob, withAddonError } from '../addon/native-job.js'
 import { applyStreamsJs } from './delta-apply.js'
@@ -22,7 +22,7 @@ export interface DeltaMatchOptions {
 
 /** Which implementation computes and applies deltas on this host, and why. @public */
 export function deltaBackend(): Backend {
-  const found = loadAddon()
+  const found = loadKernels()
   return 'problem' in found ? addonWith('zstd').backend : { kind: 'native', reason: 'matching and patching on the thread pool' }
 }
 
@@ -49,7 +49,7 @@ export async function deltaMatch(target: Uint8Array, base: Uint8Array, options: 
   checkBorrowable({ target, base })
   checkOneOf('effort', effort, Object.keys(EFFORTS))
   requirePosition(position)
-  const found = loadAddon()
+  const found = loadKernels()
   signal?.throwIfAborted()
   if ('problem' in found) return matchStreamsJs(target, base, position)
   const { addon } = found
@@ -76,7 +76,7 @@ export async function deltaApply(
   checkBorrowable({ base })
   requirePosition(position)
   if (!Number.isSafeInteger(lengthBytes) || lengthBytes < 0) throw new RangeError(`lengthBytes is ${lengthBytes}: it must be 0 or more`)
-  const found = loadAddon()
+  const found = loadKernels()
   signal?.throwIfAborted()
   if ('problem' in found) return applyStreamsJs(streams, base, position, lengthBytes)
   const { addon } = found
@@ -107,7 +107,7 @@ export async function deltaReference(
   checkInteger('lengthBytes', lengthBytes, 0, Number.MAX_SAFE_INTEGER)
   checkInteger('literalBytes', literalBytes, 0, Number.MAX_SAFE_INTEGER)
   if (literalBytes === 0) return new Uint8Array()
-  const found = loadAddon()
+  const found = loadKernels()
   if ('problem' in found) return deltaReferenceJs(operations, base, position, lengthBytes, literalBytes)
   // The caller may pass all streams of a delta. Its literals can be long and are not needed here, so they are left out.
   const script = joinStreams({ ...NO_STREAMS, literalLengths, copyLengths, shifts })

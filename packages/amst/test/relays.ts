@@ -1,5 +1,3 @@
-import { once } from 'node:events'
-import { createServer, type Socket } from 'node:net'
 import { LatestQueue } from '@dwcp/base'
 import type { Address, NodeId, PeerDirectory } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
@@ -74,16 +72,4 @@ export class Network {
     await until(() => homes.every((home) => node.transport.sessionStats(home) !== undefined))
     return node
   }
-}
-
-/** Starts a server that takes connections and never answers. */
-export async function listenSilently(): Promise<{ readonly address: Address; readonly sockets: readonly Socket[] }> {
-  const sockets: Socket[] = []
-  const server = createServer((socket) => sockets.push(socket.on('error', () => undefined).resume()))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => {
-    for (const socket of sockets) socket.destroy()
-    server.close()
-  })
-  return { address: { host: '127.0.0.1', port: (server.address() as { port: number }).port }, sockets }
 }

@@ -15,19 +15,14 @@ export class Quota {
     this.#limits = limits
   }
 
-  /** @throws `ERR_AMST_LIMIT` if the caller may not take one more. */
-  check(caller: NodeId): void {
+  /** Counts one until the result is disposed of. @throws `ERR_AMST_LIMIT` if the caller may not take one more. */
+  take(caller: NodeId): Disposable {
     for (const [name, count] of [
       [this.#kind, this.#total],
       [`${this.#kind}PerCaller`, this.#byCaller.get(caller) ?? 0],
     ] as const)
       if (count >= this.#limits[name])
         throw amstError('ERR_AMST_LIMIT', `the relay is at its limit "${name}" of ${count}: try again later`, { retryable: true })
-  }
-
-  /** Counts one until the result is disposed of. @throws `ERR_AMST_LIMIT` */
-  take(caller: NodeId): Disposable {
-    this.check(caller)
     this.#add(caller, 1)
     return disposable(() => this.#add(caller, -1))
   }

@@ -124,7 +124,6 @@ export class Relay {
   async #lead(socket: Socket, { caller, target: name }: Ticket): Promise<void> {
     const { clock } = this.#environment
     const target = this.#targetFor(caller, name)
-    this.#quotas.pairs.check(caller.peer.nodeId)
     using _waiting = this.#quotas.waiting.take(caller.peer.nodeId)
     const counted = this.#quotas.pairs.take(caller.peer.nodeId)
     const joined = new Deferred()

@@ -33,12 +33,14 @@ export class IdleRelease {
   /** How many calls of `look` there were since this end has sent anything. */
   #looks = 0
   #isClosing = false
-  #usedMs = Number.NEGATIVE_INFINITY
+  /** When this end has last sent anything on a relayed session. What has waited for the session is sent when it opens. */
+  #usedMs: number
   /** Set while this end asks to move. It is resolved if the session stays. */
   #staying: Deferred | undefined
 
   constructor(environment: IdleReleaseEnvironment) {
     this.#environment = environment
+    this.#usedMs = environment.clock.monotonicMs()
   }
 
   used(): void {

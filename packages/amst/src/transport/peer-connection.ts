@@ -1,10 +1,11 @@
-import { Backoff, codeOf, Deferred, LinkedAbort, messageOf, SharedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { Backoff, codeOf, Deferred, every, LinkedAbort, messageOf, SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
 import { AMST_ERROR_CODES, type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions } from '../session/session-types.js'
-import { IdleRelease, QUIET_MS } from './idle-release.js'
+import { DirectPathSearch } from './direct-path-search.js'
+import { IdleRelease } from './idle-release.js'
 import type { DialAttempt, PeerDialer } from './peer-dialer.js'
 import { destroyWhenSilent } from './silent-peer.js'
 
@@ -38,13 +39,14 @@ const NO_TAG = new Uint8Array(8)
  */
 const REPLACED_MAX = 3
 const REPLACED_WITHIN_MS = 10_000
-/** A connected process that has not fallen silent within this time keeps its name. */
-const RIVALRY_MS = 3000
+/**
+ * A connected process that has not fallen silent within 3 s keeps its name. Looks are counted, as its pings are, so that a pause of this
+ * process does not favour a dead one.
+ */
+const RIVALRY = { lookMs: 250, looks: 12 }
 
 /** The pauses between dials, and those after a wasted handshake. */
 const PAUSES = { cheap: { firstMs: 25, maxMs: 1000 }, costly: { firstMs: 250, maxMs: 4000 } }
-/** The pauses between a relayed session's attempts to become direct. Its caller has just tried, and the other end has not. */
-const DIRECT_PAUSES = { callerFirstMs: 30_000, calleeFirstMs: 1000, maxMs: 600_000 }
 
 /** Keeps the one session with one peer. Dials when a session is needed and missing, and accepts the peer's own; there are never two. */
 export class PeerConnection {
@@ -60,10 +62,12 @@ export class PeerConnection {
   readonly #replaced = new Map<string, { readonly times: number; readonly atMs: number }>()
   /** The last warning about node names that was logged, to log each only once. */
   #lastWarning = ''
-  /** The dial under way: the routes that it tries, and what ends it. */
-  #round: { readonly routeNames: string; readonly abort: AbortController } | undefined
-  /** The last dial that takes the place of a relayed session. No other begins before it has ended. */
-  #moving: Promise<void> | undefined
+  /** Ends the dial under way. */
+  #round: AbortController | undefined
+  /** The peer's routes when they were last looked at. */
+  #routeNames = ''
+  /** Belongs to the last relayed session. */
+  #search: DirectPathSearch | undefined
   /** Why the last dial has failed, until there is a session. */
   #failure: Error | undefined
   #isDialling = false
@@ -190,7 +194,19 @@ export class PeerConnection {
       if (!idle.isHolding || this.#waiting.length > 0 || this.#pending.length > 0) this.#requestSession()
       else this.#wantedUntilMs = 0
     })
-    if (session.origin.relay !== undefined) void this.#seekDirectPath(session, idle)
+    if (session.origin.relay !== undefined) this.#searchDirectPath(session, idle)
+  }
+
+  #searchDirectPath(session: TcpSession, idle: IdleRelease): void {
+    const { clock, dialer } = this.#environment
+    this.#routeNames = dialer.routeNames
+    const dial = async (makeWay: () => Promise<void>, signal: AbortSignal): Promise<boolean> => {
+      const isWasted = await dialer.dialDirectly(this.#attempt(makeWay), signal)
+      if (search.moving) this.#isHelloSent = false
+      return isWasted
+    }
+    const search = new DirectPathSearch({ clock, signal: this.#over.signal, session, idle, dial })
+    this.#search = search
   }
 
   /** Returns the session for something to be sent, unless there is none or it is about to close. */
@@ -216,7 +232,11 @@ export class PeerConnection {
   #settleRivalry(holder: OpenedSession, rival: OpenedSession): void {
     const { clock } = this.#environment
     const silence = destroyWhenSilent(holder.session, clock)
-    const verdict = clock.after(RIVALRY_MS, () => rival.session.destroy(this.#refuseNamesake(rival.instance)))
+    let looks = 0
+    const verdict = every(clock, RIVALRY.lookMs, () => {
+      looks += 1
+      if (looks === RIVALRY.looks) rival.session.destroy(this.#refuseNamesake(rival.instance))
+    })
     void Promise.race([holder.session.closed, rival.session.closed]).then(() => {
       silence[Symbol.dispose]()
       verdict[Symbol.dispose]()
@@ -251,7 +271,12 @@ export class PeerConnection {
 
   /** Dials at once if a session is needed: the directory has reported a change of this peer's addresses. */
   addressesChanged(): void {
-    if (this.#round?.routeNames !== this.#environment.dialer.routeNames) this.#endRound()
+    const { routeNames } = this.#environment.dialer
+    if (routeNames !== this.#routeNames) {
+      this.#routeNames = routeNames
+      this.#endRound()
+      this.#search?.hurry()
+    }
     this.#resetPauses()
     if (!this.#current && this.#environment.clock.monotonicMs() < this.#wantedUntilMs) this.#startDialling()
   }
@@ -296,7 +321,7 @@ export class PeerConnection {
   async #dialUntilDone(): Promise<void> {
     try {
       for (let isWanted = true; isWanted && !this.#current && !this.#over.signal.aborted; ) {
-        if (this.#moving) await this.#moving
+        if (this.#search?.moving) await this.#search.moving.promise
         else {
           await this.#dialOnce()
           isWanted = this.#environment.clock.monotonicMs() < this.#wantedUntilMs
@@ -315,7 +340,8 @@ export class PeerConnection {
   async #dialOnce(): Promise<void> {
     const { dialer, dialFailed } = this.#environment
     using abort = new LinkedAbort(this.#over.signal)
-    this.#round = { routeNames: dialer.routeNames, abort }
+    this.#round = abort
+    this.#routeNames = dialer.routeNames
     const failure = await dialer.dial(this.#attempt(), abort.signal)
     this.#round = undefined
     this.#isHelloSent = false
@@ -348,50 +374,16 @@ export class PeerConnection {
 
   /** Frees the connections of a dial that is of no use any more. One whose hello is on its way is left to the peer's answer. */
   #endRound(): void {
-    if (!this.#isHelloSent) this.#round?.abort.abort()
+    if (!this.#isHelloSent) this.#round?.abort()
   }
 
   #resetPauses(): void {
     for (const backoff of Object.values(this.#backoffs)) backoff.reset()
   }
 
-  /** Replaces a relayed session with a direct one. It is given up only when it is quiet and the peer has answered at its own address. */
-  async #seekDirectPath(session: TcpSession, idle: IdleRelease): Promise<void> {
-    const { clock, dialer } = this.#environment
-    const { calleeFirstMs, callerFirstMs, maxMs } = DIRECT_PAUSES
-    const backoff = new Backoff({ firstMs: session.origin.isCaller ? callerFirstMs : calleeFirstMs, maxMs, clock })
-    using abort = new LinkedAbort(this.#over.signal)
-    let moved: Deferred | undefined
-    void session.closed.then(() => {
-      if (moved === undefined) abort.abort()
-      backoff.reset()
-    })
-    const makeWay = async (): Promise<void> => {
-      moved ??= new Deferred()
-      this.#moving = moved.promise
-      await unlessAborted(abort.signal, idle.makeWay())
-    }
-    while (!session.isOver && !abort.signal.aborted) {
-      await backoff.pause()
-      while (!session.isOver && !idle.isQuiet && !abort.signal.aborted) await sleepUntilAborted(clock, QUIET_MS, abort.signal)
-      if (!session.isOver) await dialer.dialDirectly(this.#attempt(makeWay), abort.signal)
-      if (moved === undefined) continue
-      this.#isHelloSent = false
-      this.#moving = undefined
-      moved.resolve()
-      moved = undefined
-    }
-  }
-
   #unreachable(why: string): AmstError {
-    return amstError(
-      'ERR_AMST_UNREACHABLE',
-      `"${this.#peer}" cannot be reached: ${why}${this.#failure ? ` (${this.#failure.message})` : ''}`,
-      {
-        retryable: true,
-        details: { peer: this.#peer },
-      },
-    )
+    const text = `"${this.#peer}" cannot be reached: ${why}${this.#failure ? ` (${this.#failure.message})` : ''}`
+    return amstError('ERR_AMST_UNREACHABLE', text, { retryable: true, details: { peer: this.#peer } })
   }
 }
 

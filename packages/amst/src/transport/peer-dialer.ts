@@ -82,12 +82,14 @@ export class PeerDialer {
     }
   }
 
-  /** Tries the peer's own addresses once. It is no fault if none of them works. */
-  async dialDirectly(attempt: DialAttempt, signal: AbortSignal): Promise<void> {
+  /** Tries the peer's own addresses once. It is no fault if none of them works. @returns whether a handshake was wasted. */
+  async dialDirectly(attempt: DialAttempt, signal: AbortSignal): Promise<boolean> {
     const routes = this.#environment.routes().filter(({ isRelayed }) => !isRelayed)
-    await this.#race(routes, attempt, signal).catch((error: unknown) =>
+    let isWasted = false
+    await this.#race(routes, attempt, signal, () => (isWasted = true)).catch((error: unknown) =>
       this.#environment.logger.debug({ peer: this.#peer, error: asError(error).message }, 'a session stays relayed'),
     )
+    return isWasted
   }
 
   /** There is a session now, so the next fault is a new one. */
@@ -95,7 +97,7 @@ export class PeerDialer {
     this.#warned.clear()
   }
 
-  #race(routes: readonly Route[], attempt: DialAttempt, signal: AbortSignal, failed?: (route: Route, error: Error) => void): Promise<void> {
+  #race(routes: readonly Route[], attempt: DialAttempt, signal: AbortSignal, failed: (route: Route, error: Error) => void): Promise<void> {
     const { clock, open, turns } = this.#environment
     const handshake = async (connection: RouteConnection, handshakeTimeoutMs: number, route: Route): Promise<void> => {
       try {
@@ -105,7 +107,7 @@ export class PeerDialer {
       } catch (error) {
         connection.socket.destroy()
         if (!signal.aborted && codeOf(error) !== 'ERR_AMST_REFUSED') this.#doubted.add(route.name)
-        failed?.(route, asError(error))
+        failed(route, asError(error))
         throw error
       }
     }

@@ -74,6 +74,15 @@ test('a session ends with the path of its first stream, although the others rest
   await isBack()
 })
 
+test('a session across a NAT that has lost its flows ends after two pings', async () => {
+  const { isBack, reason } = await frozen()
+  await vi.advanceTimersByTimeAsync(20_000)
+  expect(reason()).toBeUndefined()
+  await vi.advanceTimersByTimeAsync(5000)
+  expect(reason()).toContain('nothing has arrived')
+  await isBack()
+})
+
 test('a peer that is only paused keeps its session', async () => {
   const { laptop, reason, stats } = await frozen({ isBehindNat: false, isAcknowledged: true })
   laptop.send('server', 'news', new Uint8Array(1))

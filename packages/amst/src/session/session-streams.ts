@@ -240,7 +240,7 @@ export class SessionStreams {
       for (const stream of [...this.#streams.values(), ...(this.#direct ? [this.#direct.stream] : [])]) {
         if (!this.#events.isBusy() && stream.rest(extraMs)) continue
         const silentMs = stream.probe()
-        if (silentMs <= limits.idleTimeoutMs || isLate) continue
+        if ((silentMs <= limits.idleTimeoutMs && !stream.isLostByNat) || isLate) continue
         const reason = amstError('ERR_AMST_TIMEOUT', `nothing has arrived for ${Math.round(silentMs)} ms`, { retryable: true })
         this.#giveUp(stream, reason, !stream.isDelivering)
       }

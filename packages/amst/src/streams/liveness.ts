@@ -22,6 +22,8 @@ export class Liveness {
   minRttMs: number | undefined
   /** Whether the peer's kernel has acknowledged anything between the last two pings. It does so even while the peer's process is paused. */
   isDelivering = false
+  /** How many pings in a row neither the peer nor its kernel has answered. */
+  missedPings = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -58,6 +60,7 @@ export class Liveness {
     const last = this.#last
     if (receivedBytes > last.receivedBytes || (isSending && deliveredSegments > last.deliveredSegments)) this.heard()
     this.isDelivering = deliveredSegments > last.deliveredSegments
+    this.missedPings = this.isDelivering || receivedBytes > last.receivedBytes ? 0 : this.missedPings + 1
     this.#last = { receivedBytes, deliveredSegments }
     this.#pings = (this.#pings + 1) >>> 0
     this.#pingSentMs = this.#clock.monotonicMs()

@@ -9,6 +9,9 @@ const PRIVATE = /^(10|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01
  */
 export const NAT_REST_MS = 14_000
 
+/** A router that restarts or gets a new address drops its flows without a word, so a stream is given up after this many missed pings. */
+export const NAT_MISSED_PINGS = 2
+
 /** An IPv4 address as the host's interfaces list it. A socket that listens on `::` shows it as `::ffff:192.0.2.1`. */
 export const plainHost = (host: string): string => host.replace(/^::ffff:(?=\d+\.)/i, '')
 

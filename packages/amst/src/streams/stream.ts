@@ -8,7 +8,7 @@ import type { AmstLimits } from '../limits.js'
 import { EMPTY, FRAME, type Frame, type ReceivedFrame } from '../protocol/frame.js'
 import { CongestionControl, SEND_QUEUE_BYTES } from './congestion-control.js'
 import { Liveness } from './liveness.js'
-import { NAT_REST_MS } from './nat.js'
+import { NAT_MISSED_PINGS, NAT_REST_MS } from './nat.js'
 import type { SessionMode } from './path-mode.js'
 import type { PathSample } from './path-rate.js'
 import type { StreamStats } from './stats.js'
@@ -204,6 +204,11 @@ export class Stream {
   /** Whether TCP shows that the path works, whether or not the peer answers. False if the kernel does not report that. */
   get isDelivering(): boolean {
     return this.#liveness.isDelivering
+  }
+
+  /** Whether a NAT seems to have lost the flow. Through a relay, silence may also mean that the peer is busy. */
+  get isLostByNat(): boolean {
+    return this.hostBehindNat !== undefined && !this.isRelayed && this.#liveness.missedPings >= NAT_MISSED_PINGS
   }
 
   /** A count that grows with all that the peer sends or its kernel acknowledges. */

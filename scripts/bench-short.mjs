@@ -15,6 +15,7 @@ const SLOW = [
   'machines',
   'keepers',
   'crowd',
+  'anywhere',
   'soak',
   'flags',
   'upgrade',

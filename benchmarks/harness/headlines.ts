@@ -35,6 +35,8 @@ const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' 
 const LARGE_STATE = { suite: 'state', case: '100,000 nodes with 10 fields' } as const
 const CATALOGUE = { suite: 'federation', case: '100 KB to five clusters' } as const
 const HAND_OVER = { suite: 'handover', case: '64 MiB, 20 ms apart' } as const
+const RECOVERY = { suite: 'anywhere', metric: 'until a relayed call is answered' } as const
+const CROWD = { suite: 'crowd', case: '50 hidden nodes join two relays' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -239,6 +241,20 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
     { what: 'The same to a keeper', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
   ],
+  anywhere: [
+    {
+      what: 'Two hidden nodes join without a relay: `fleet --check` names them after',
+      suite: 'anywhere',
+      case: 'two hidden nodes without a relay',
+      metric: 'until fleet --check names them',
+    },
+    { what: 'A laptop moves to another network: it answers again after', ...RECOVERY, case: 'the laptop moves to another network' },
+    { what: '… its router gets a new address', ...RECOVERY, case: "the laptop's router gets a new address" },
+    { what: '… its relay is killed and started again', ...RECOVERY, case: 'the relay is killed and started again' },
+    { what: 'A relayed move over 100 Mbit/s and 40 ms', suite: 'anywhere', case: 'a relayed move, 100 Mbit/s and 40 ms', metric: 'rate' },
+    { what: '50 hidden nodes with two relays all know each other and one write after', ...CROWD, metric: 'until all know each other and one write' },
+    { what: "… and a relay's memory grows for each by", ...CROWD, metric: "a relay's memory for each hidden node" },
+  ],
   membership: [
     { what: 'One of 32 members dies: the first other one knows after', ...DEATH, metric: 'the first knows' },
     { what: 'Traffic of a member at rest', ...DEATH, metric: 'traffic of a member' },
@@ -295,7 +311,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|first backup|the test guest|not durable|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {

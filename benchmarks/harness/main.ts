@@ -13,6 +13,7 @@ import type { Suite } from './suite.js'
 
 /** Suites are loaded on demand, so that one does not need what only another one imports. */
 const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>> = {
+  anywhere: () => import('../suites/anywhere.js'),
   backup: () => import('../suites/backup.js'),
   choice: () => import('../suites/choice.js'),
   chunks: () => import('../suites/chunks.js'),

@@ -1,8 +1,7 @@
-import { join } from 'node:path'
-import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core'
 import { type LabHost, type NatLab, natLabObstacle, openNatLab } from '@dwcp/sim/nat'
 import { type Peer, startPeer } from '../harness/process.js'
 import type { Case, Measurement, Suite } from '../harness/suite.js'
+import { makeIdentities } from './crowd/identities.js'
 import type { NodesOrder } from './crowd/nodes-process.js'
 import { canGoOn } from './machines.js'
 import { Stage } from './programs/stage.js'
@@ -49,7 +48,7 @@ async function measure(nodesInProcess: number): Promise<Measurement> {
     stage.hold(startPeer(new URL('crowd/nodes-process.js', import.meta.url), (command) => host.command(command)))
   const start = (peer: Peer, order: Omit<NodesOrder, 'root'>): Promise<void> => peer.ask({ method: 'start', argument: { root, ...order } })
   const offices = Array.from({ length: PROCESSES }, (_, office) => Array.from({ length: nodesInProcess }, (_id, at) => `h${office}-${at}`))
-  await makeIdentities(root, offices.flat())
+  await makeIdentities(root, RELAYS[0], [RELAYS[1], ...offices.flat()])
 
   const [relays, seeds]: [Peer[], string[]] = [[], []]
   for (const id of RELAYS) {
@@ -81,14 +80,4 @@ async function hiddenHost(lab: NatLab, number: number): Promise<LabHost> {
   const host = await (await lab.addRouter()).addHiddenHost(`192.168.1.${10 + number}`)
   await host.run(NO_LOOPBACK)
   return host
-}
-
-async function makeIdentities(root: string, hidden: readonly string[]): Promise<void> {
-  const folderOf = (id: string): string => join(root, `id-${id}`)
-  const [founder, ...others] = RELAYS
-  await foundCluster(folderOf(founder), { cluster: 'crowd', nodeId: founder })
-  for (const nodeId of [...others, ...hidden]) {
-    using identity = await openIdentity(folderOf(nodeId), { nodeId })
-    await installBundle(folderOf(nodeId), (await enroll(folderOf(founder), await identity.request())).bundle)
-  }
 }

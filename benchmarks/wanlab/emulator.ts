@@ -42,6 +42,7 @@ export async function emulatorPath(): Promise<string> {
 }
 
 export interface EmulatorPlace {
+  /** The name of a network namespace, or the absolute path of its file. */
   readonly namespaceA: string
   readonly namespaceB: string
   readonly device: string

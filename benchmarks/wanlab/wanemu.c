@@ -321,7 +321,7 @@ static void onctl(int fd) {
   client_close();
 }
 static int tun_open(const char *ns, const char *ifn) {
-  char p[256]; snprintf(p, sizeof p, "/var/run/netns/%s", ns);
+  char p[256]; snprintf(p, sizeof p, ns[0] == '/' ? "%s" : "/var/run/netns/%s", ns);
   int n = open(p, O_RDONLY); if (n < 0) die(p); if (setns(n, CLONE_NEWNET)) die("setns"); close(n);
   int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK); if (fd < 0) die("/dev/net/tun");
   struct ifreq r; memset(&r, 0, sizeof r); r.ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR; snprintf(r.ifr_name, IFNAMSIZ, "%s", ifn);

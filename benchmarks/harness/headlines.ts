@@ -252,7 +252,11 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… its router gets a new address', ...RECOVERY, case: "the laptop's router gets a new address" },
     { what: '… its relay is killed and started again', ...RECOVERY, case: 'the relay is killed and started again' },
     { what: 'A relayed move over 100 Mbit/s and 40 ms', suite: 'anywhere', case: 'a relayed move, 100 Mbit/s and 40 ms', metric: 'rate' },
-    { what: '50 hidden nodes with two relays all know each other and one write after', ...CROWD, metric: 'until all know each other and one write' },
+    {
+      what: '50 hidden nodes with two relays all know each other and one write after',
+      ...CROWD,
+      metric: 'until all know each other and one write',
+    },
     { what: "… and a relay's memory grows for each by", ...CROWD, metric: "a relay's memory for each hidden node" },
   ],
   membership: [

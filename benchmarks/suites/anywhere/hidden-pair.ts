@@ -8,7 +8,11 @@ import { makeIdentities } from '../crowd/identities.js'
 import type { Stage } from '../programs/stage.js'
 import type { NodeOrder } from './node-process.js'
 
-export const [RELAY, LAPTOP, DESKTOP, SERVER] = ['relay', 'laptop', 'desktop', 'server'] as const
+/** The names of the nodes. */
+export const LAPTOP = 'laptop'
+export const DESKTOP = 'desktop'
+export const SERVER = 'server'
+const RELAY = 'relay'
 const PORT = 7400
 
 /** A NAT lab with a public host for the relay, and a laptop and a desktop behind a router each. Its nodes are started one by one. */
@@ -65,7 +69,9 @@ export async function openHiddenPair(stage: Stage): Promise<HiddenPair> {
         },
       })
       await laptopRouter.run(`ip link set wan0 up; ip route add ${laptop.address} dev wan0`)
-      await laptop.run(`ip link delete eth0; ip address add ${laptop.address}/24 dev wan0; ip link set wan0 up; ip route add default dev wan0`)
+      await laptop.run(
+        `ip link delete eth0; ip address add ${laptop.address}/24 dev wan0; ip link set wan0 up; ip route add default dev wan0`,
+      )
     },
   }
 }

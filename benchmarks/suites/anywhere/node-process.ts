@@ -26,7 +26,8 @@ let node: DwcpNode
 const nameOf = ({ seed }: Filled): string => `kv-${seed}`
 const valueOf = ({ seed }: Filled, key: number): Uint8Array => randomBytes(seed * 2 ** 20 + key, VALUE_BYTES)
 const keysOf = ({ bytes }: Filled): readonly number[] => Array.from({ length: bytes / VALUE_BYTES }, (_, key) => key)
-const isRelayed = (peer: string): boolean => node.fleet.relayed().some(({ from, to }) => [from, to].includes(node.id) && [from, to].includes(peer))
+const isRelayed = (peer: string): boolean =>
+  node.fleet.relayed().some(({ from, to }) => [from, to].includes(node.id) && [from, to].includes(peer))
 
 /** The harness ends a run that takes too long. */
 async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {

@@ -1,20 +1,19 @@
 import { asError, SharedAbort } from '@dwcp/base'
 import type { Address, Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import { isLoopback } from '../links/advertised-address.js'
-import { setBounded } from '../links/bounded-map.js'
-import { formatAddress, MAX_HOMES } from '../links/peer-directory.js'
+import { formatAddress } from '../links/peer-directory.js'
 import { CALLS_CHANNEL, RESULTS_CHANNEL, readResults } from '../workloads/batch-messages.js'
 import { BatchStream } from '../workloads/batch-stream.js'
 import type { Results } from '../workloads/batch-types.js'
 import {
   encodeMessage,
-  type NodePlace,
   type NodeReply,
   parseReply,
   type StandbyReply,
   WORKLOAD_CHANNEL,
   type WorkloadReply,
 } from '../workloads/request-messages.js'
+import { KnownHomes } from './known-homes.js'
 import type { NodeLink, OpenLink } from './node-link.js'
 
 /** What a client learns from its nodes. */
@@ -132,14 +131,13 @@ export class KnownNodes {
   readonly #parts: KnownNodeParts
   readonly #closing = new SharedAbort()
   readonly #durable = new Set<WorkloadId>()
-  /** The homes of each node, as they were told last. */
-  readonly #homes = new Map<NodeId, readonly NodePlace[]>()
+  readonly #homes = new KnownHomes((home) => this.#all.find((node) => node.isFromUser && node.name === home)?.address)
   #all: readonly KnownNode[]
 
   constructor(addresses: readonly Address[], parts: { readonly open: OpenLink; readonly listener: NodeListener; readonly clock: Clock }) {
     const { open, listener, clock } = parts
     const onReply = (node: KnownNode, reply: NodeReply): void => {
-      if (reply.kind === 'homes') setBounded(this.#homes, reply.node, reply.homes.slice(0, MAX_HOMES))
+      if (reply.kind === 'homes') this.#homes.learn(reply)
       else if (reply.kind === 'standbys') this.#learn(node, reply)
       else listener.onReply(node, reply)
     }
@@ -183,7 +181,7 @@ export class KnownNodes {
 
   /** Opens a second link to a node, under another name. Its replies count as the node's. */
   async linkAs(node: KnownNode, as: string): Promise<NodeLink> {
-    const link = await this.#open({ address: node.address, name: node.name, as, homes: this.#homesOf(node) }, this.#closing.signal)
+    const link = await this.#open({ address: node.address, name: node.name, as, homes: this.#homes.of(node.name) }, this.#closing.signal)
     link.listen((_channel, bytes) => {
       const reply = parseReply(bytes)
       if (reply !== undefined) this.#parts.listener.onReply(node, reply)
@@ -200,7 +198,7 @@ export class KnownNodes {
     this.#durable.add(workload)
     for (const { name, address } of nodes) {
       // On another host, an address on loopback would mean the client's own.
-      if (isLoopback(address) && !isLoopback(owner.address) && !this.#homes.has(name)) continue
+      if (isLoopback(address) && !isLoopback(owner.address) && this.#homes.of(name).length === 0) continue
       const isThere = (node: KnownNode): boolean => (node.name ?? name) === name && formatAddress(node.address) === formatAddress(address)
       if (this.#all.some((node) => isThere(node) || (node.name === name && !node.isStandby))) continue
       const standbys = this.#all.filter(({ isStandby }) => isStandby)
@@ -212,20 +210,13 @@ export class KnownNodes {
     }
   }
 
-  /** The user's address of a home comes first, since the one that the nodes use may work only among them. */
-  #homesOf({ name }: KnownNode): readonly NodePlace[] {
-    return (this.#homes.get(name ?? '') ?? []).map((home) => ({
-      ...home,
-      address: this.#all.find((node) => node.isFromUser && node.name === home.name)?.address ?? home.address,
-    }))
-  }
-
   async #dial(node: KnownNode): Promise<void> {
     const { signal } = this.#closing
-    const homes = this.#homesOf(node)
-    // Any node will do at an address from the user, but a relay has to be told a name.
-    const name = node.isFromUser && homes.length === 0 ? undefined : node.name
-    const link = await this.#open({ address: node.address, name, as: undefined, homes }, signal)
+    const link = await this.#homes.dial(node.name, signal, (homes, until) => {
+      // Any node will do at an address from the user, but a relay has to be told a name.
+      const name = node.isFromUser && homes.length === 0 ? undefined : node.name
+      return this.#open({ address: node.address, name, as: undefined, homes }, until)
+    })
     const twin = this.#all.find((other) => other !== node && other.name === link.name)
     if (signal.aborted || (twin === undefined && !this.has(node))) return link.close()
     if (twin === undefined) return node.useLink(link)

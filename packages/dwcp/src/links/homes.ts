@@ -67,6 +67,7 @@ export class Homes implements Disposable {
   readonly #answers = new Map<NodeId, boolean>()
   #looks = 0
   #hiddenLooks = 0
+  #isDisposed = false
 
   constructor(parts: HomesParts) {
     this.#parts = parts
@@ -86,8 +87,19 @@ export class Homes implements Disposable {
     this.meet(peer)
   }
 
-  /** Called when a node has greeted. */
+  /** Called when a node has greeted. It answers only members, so this node's own greeting has to go out before the question. */
   meet(peer: NodeId): void {
+    setImmediate(() => this.#isDisposed || this.#consider(peer))
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true
+    this.#timer[Symbol.dispose]()
+    this.#dialBack[Symbol.dispose]()
+    this.changes.close()
+  }
+
+  #consider(peer: NodeId): void {
     const session = this.#parts.transport.sessionStats(peer)
     if (session === undefined || session.relay !== undefined || !this.#parts.isMember(peer)) return
     // A node that has dialled this one may be hidden itself.
@@ -96,12 +108,6 @@ export class Homes implements Disposable {
     if (!session.offersRelay) this.#chosen.delete(peer)
     if (this.#isWitness(peer)) this.#dialBack.ask(peer)
     this.#choose()
-  }
-
-  [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]()
-    this.#dialBack[Symbol.dispose]()
-    this.changes.close()
   }
 
   #onAnswer(peer: NodeId, isReached: boolean): void {

@@ -49,6 +49,12 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
   readonly dialFailed?: (peer: NodeId, error: AmstError) => void
 }
 
+/** Options of {@link AmstTransport.dialAddress}. */
+export interface DialAddressOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly onName?: (peer: NodeId) => void
+}
+
 /** A {@link MessageTransport} that keeps one session with each peer, whichever end dialled. */
 export interface AmstTransport extends MessageTransport, AsyncDisposable {
   /** Where this node listens; undefined for a client. */
@@ -61,6 +67,12 @@ export interface AmstTransport extends MessageTransport, AsyncDisposable {
   setMode(peer: NodeId, mode: SessionMode): void
   /** Limits what all sessions together send from now on, in bytes per second. `Infinity`: no limit. @throws RangeError below 1. */
   setRate(bytesPerSecond: number): void
+  /**
+   * Opens the session with whichever node listens at `address`, which saves a handshake where only the address is known. The directory
+   * should learn it in `onName`, which is called before the first message. @returns the node's name.
+   * @throws as `connect` does, and a retryable `ERR_AMST_REFUSED` if that node has a session with this one or is dialling it.
+   */
+  dialAddress?(address: Address, options?: DialAddressOptions): Promise<NodeId>
   /** Closes the listener and, gracefully, every session. */
   close(): Promise<void>
 }

@@ -11,6 +11,7 @@ import {
   registerOnce,
   reportThrown,
   TIMER_MS_MAX,
+  withoutUndefined,
 } from '@dwcp/base'
 import {
   type Address,
@@ -52,7 +53,7 @@ import { LinkAdvice } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
 import { PeerDialer } from './peer-dialer.js'
 import { Relaying } from './relaying.js'
-import type { AmstTransport, TransportOptions } from './transport-types.js'
+import type { AmstTransport, DialAddressOptions, TransportOptions } from './transport-types.js'
 
 type OnMessage = (from: Principal, payload: Uint8Array, atMs: number) => void
 type OnObject = (from: Principal, object: IncomingObject) => Promise<void>
@@ -240,6 +241,20 @@ class SessionTransport implements AmstTransport {
     yield* feed
   }
 
+  async dialAddress(address: Address, { onName, signal }: DialAddressOptions = {}): Promise<NodeId> {
+    const opened = (each: OpenedSession): void => {
+      if (this.#closing) return each.session.destroy()
+      onName?.(each.session.peer.nodeId)
+      // The peer has accepted this session, so it has given up any other one.
+      this.#link(each.session.peer.nodeId).adopt(each)
+    }
+    if (!this.#closing) {
+      const { session } = await this.#open(undefined, { address }, { opened }, signal)
+      if (!this.#closing) return session.peer.nodeId
+    }
+    throw amstError('ERR_AMST_CLOSED', 'the transport is closed')
+  }
+
   sessionStats(peer: NodeId): SessionStats | undefined {
     return this.#links.get(peer)?.session?.stats()
   }
@@ -312,11 +327,23 @@ class SessionTransport implements AmstTransport {
     return link
   }
 
-  #open(peer: NodeId, { address, relay, socket }: RouteConnection, hooks: DialHooks, signal: AbortSignal): Promise<OpenedSession> {
+  /** @param expect - The peer's name, if it is known. */
+  #open(
+    expect: NodeId | undefined,
+    route: Pick<RouteConnection, 'address'> & Partial<RouteConnection>,
+    hooks: DialHooks,
+    signal: AbortSignal | undefined,
+  ): Promise<OpenedSession> {
+    const { address, relay, socket } = route
     const { services, streams } = this.#options
+    let peer = expect
     return openSession(
       address,
-      { ...this.#common, expect: peer, ...(streams && { streams: () => streams(peer) }), socket, signal },
+      {
+        ...this.#common,
+        ...withoutUndefined({ expect, socket, signal }),
+        ...(streams && { streams: () => (peer === undefined ? 'auto' : streams(peer)) }),
+      },
       {
         ...hooks,
         instance: this.#instance,
@@ -326,6 +353,7 @@ class SessionTransport implements AmstTransport {
         relays: this.#relaying.relay !== undefined,
         unhandled: (principal) => this.#deliver(principal),
         opened: (opened) => {
+          peer = opened.session.peer.nodeId
           this.#relaying.attend(opened.session)
           hooks.opened?.(opened)
         },

@@ -22,7 +22,11 @@ export async function nameAt(address: Address, parts: NameParts, signal: AbortSi
   // This runs until the name is known, and is bounded by NAME_ATTEMPTS.
   for (let attempt = 1; ; attempt++) {
     try {
-      return (await connectedAt(address, parts, signal)) ?? (await askName(address, parts, signal))
+      const known = await connectedAt(address, parts, signal)
+      const onName = (name: NodeId): void => parts.peers.set(name, address)
+      // The first session is kept, which saves a handshake. A node that has one with this node already refuses that, and is only asked.
+      const kept = known ?? (attempt === 1 ? await parts.transport.dialAddress?.(address, { onName, signal }) : undefined)
+      return kept ?? (await askName(address, parts, signal))
     } catch (error) {
       // The peer refuses while it is dialling this node itself. Its greeting then tells who it is.
       if (attempt === NAME_ATTEMPTS || !isDwcpError(error, 'ERR_AMST_REFUSED') || !error.retryable) throw error

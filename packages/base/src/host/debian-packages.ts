@@ -4,6 +4,7 @@ import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { system } from '../system/system.js'
 
 /** A folder in which packages have been unpacked. */
 export interface UnpackedPackages {
@@ -37,7 +38,7 @@ export const cacheFolder = (name: string): string => join(process.env['XDG_CACHE
 
 /** Downloads and unpacks the packages of a recipe. `folder` appears only when it is whole. */
 export async function buildFromDebian(folder: string, { assemble, packages, signal }: DebianRecipe): Promise<void> {
-  if (process.platform !== 'linux' || process.arch !== 'x64') throw new Error(`this host is ${process.platform} on ${process.arch}`)
+  if (!system().isLinux || process.arch !== 'x64') throw new Error(`this host is ${system().name} on ${process.arch}`)
   await mkdir(dirname(folder), { recursive: true })
   const work = await mkdtemp(`${folder}.partial-`)
   const options = { cwd: work, env: { ...process.env, LC_ALL: 'C' }, maxBuffer: MAX_OUTPUT_BYTES, ...(signal && { signal }) }

@@ -52,3 +52,9 @@ export function whyNotHere(what: string): string | undefined {
   const { isLinux, name } = system()
   return isLinux ? undefined : `${what} need Linux, and this is ${name}: use a node on Linux for them`
 }
+
+/** What a user types here to end processes and to remove a directory. Those of Windows are for PowerShell. */
+export function shellCommands(pids: readonly number[], directory: string): { readonly kill: string; readonly remove: string } {
+  if (system().hasSignals) return { kill: `kill ${pids.join(' ')}`, remove: `rm -r ${directory}` }
+  return { kill: `Stop-Process ${pids.join(',')}`, remove: `Remove-Item -Recurse '${directory.replaceAll("'", "''")}'` }
+}

@@ -60,7 +60,7 @@ export async function startClientProcess(command: readonly string[], directory: 
 /** The process gets a process group of its own. Ctrl-C at the terminal then reaches only this process, which ends the others in order. */
 async function launch([file = '', ...words]: readonly string[], log: string, stdio: (log: number) => StdioOptions): Promise<ChildProcess> {
   await using opened = await open(log, 'a')
-  const child = spawn(file, words, { stdio: stdio(opened.fd), detached: true })
+  const child = spawn(file, words, { stdio: stdio(opened.fd), detached: true, windowsHide: true })
   // Errors of starting a process, or of writing to an ended one, are ignored, since its end is noticed anyway.
   child.on('error', () => undefined).stdin?.on('error', () => undefined)
   return child

@@ -1,3 +1,4 @@
+import { whyNotHere } from '@dwcp/base'
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -36,6 +37,8 @@ export async function openDemoNetwork(link: DemoLink, keep: boolean): Promise<De
   if (link.kind === 'loopback') return loopback
   const wanlab = join(dirname(dirname(packageFolder())), 'benchmarks', 'wanlab', 'wanlab')
   const refuse = (why: string): Error => cliError('ERR_CLI_NO_LAB', `--link ${link.kind} ${why}`)
+  const problem = whyNotHere('emulated networks')
+  if (problem !== undefined) throw cliError('ERR_CLI_NO_LAB', problem)
   if (!existsSync(wanlab))
     throw refuse('needs the WAN lab, which is in the repository and not in the package: clone it, npm start, and run it there')
   if (process.geteuid?.() !== 0) throw refuse('makes network namespaces, which needs root: run it as root, or without --link on loopback')

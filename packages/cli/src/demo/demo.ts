@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ControlArguments } from '@dwcp/base'
+import { type ControlArguments, shellCommands } from '@dwcp/base'
 import { answerWith, type ControlCaller } from '../control/call.js'
 import { callMigrate } from '../node/running-node.js'
 import { programArguments } from '../program-source.js'
@@ -59,7 +59,8 @@ async function runSteps(setup: DemoSetup, cleanUp: CleanUp): Promise<DemoReport>
   const programs = Promise.all(plan.map((each) => programArguments('file' in each ? each.file : each.program, '')))
   programs.catch(() => undefined)
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-demo-'))
-  cleanUp.defer(() => rm(directory, { recursive: true, force: true }))
+  // Windows may keep the files of a process for a moment after it has ended.
+  cleanUp.defer(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }))
   const stage = await openStage(directory, setup, cleanUp)
   const { a, b, network, nodes } = stage
   onStep({ kind: 'place', place: network.about, nodes })
@@ -80,12 +81,13 @@ async function runSteps(setup: DemoSetup, cleanUp: CleanUp): Promise<DemoReport>
     await client[Symbol.asyncDispose]()
     for (const side of [a, b]) side.caller.close()
   }
+  const { kill, remove } = shellCommands([a.pid, b.pid], directory)
   return summarize([...migrationsToB, ...migrationsToA], conversation, {
     place: network.about,
     nodes,
     workloads: plan.flatMap(({ order: _order, ...each }) => ('program' in each ? [each] : [])),
     classes: plan.flatMap(({ order: _order, ...each }) => ('file' in each ? [each] : [])),
-    ...(keep ? { cleanUp: [`kill ${a.pid} ${b.pid}`, ...network.cleanUp, `rm -r ${directory}`] } : {}),
+    ...(keep ? { cleanUp: [kill, ...network.cleanUp, remove] } : {}),
   })
 }
 

@@ -1,4 +1,4 @@
-import { messageOf } from '@dwcp/base'
+import { messageOf, system } from '@dwcp/base'
 import { type Backend, codecBackend, loadHash, type RdmaReport, socketBackend, streamBackend, trackDirtyPages } from '@dwcp/native-rdma'
 import { sharedMemoryBackend } from '@dwcp/native-rdma/stream'
 import { formatBytes } from '../units.js'
@@ -18,16 +18,20 @@ const MEMLOCK_BYTES_MIN = 64 << 20
 export function checkZstd(): Finding {
   const { kind, reason, canEncode } = codecBackend().zstd
   if (kind === 'native') return ok(`native: ${reason}`)
-  return canEncode
-    ? warning(`JavaScript and Node’s zlib: ${reason}`, `slower; for the native one: ${INSTALL}, and libzstd1`)
-    : missing(`it can decode but not encode: ${reason}`, `${INSTALL}, and libzstd1; or use Node 22.15 or later`)
+  if (canEncode) return warning(`JavaScript and Node’s zlib: ${reason}`, slowerWithout('libzstd1'))
+  return missing(`it can decode but not encode: ${reason}`, `${system().isLinux ? `${INSTALL}, and libzstd1; or ` : ''}use Node 22.15 or later`)
+}
+
+function slowerWithout(library: string): string {
+  const { isLinux, name } = system()
+  return isLinux ? `slower; for the native one: ${INSTALL}, and ${library}` : `slower, which is usual on ${name}`
 }
 
 export const checkLz4 = (): Finding =>
-  preferNative(codecBackend().lz4, 'JavaScript', `slower; for the native one: ${INSTALL}, and liblz4-1`)
+  preferNative(codecBackend().lz4, 'JavaScript', slowerWithout('liblz4-1'))
 
 export const checkHash = async (): Promise<Finding> =>
-  preferNative((await loadHash()).backend, 'WebAssembly', `slower; for the native one: ${INSTALL}, and libxxhash0`)
+  preferNative((await loadHash()).backend, 'WebAssembly', slowerWithout('libxxhash0'))
 
 export function checkSocketOptions(): Finding {
   const { kind, reason } = socketBackend()

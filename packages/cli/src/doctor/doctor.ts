@@ -1,3 +1,4 @@
+import { system } from '@dwcp/base'
 import { existsSync } from 'node:fs'
 import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/machines'
 import { probeRdma } from '@dwcp/native-rdma'
@@ -5,6 +6,9 @@ import * as addon from './addon-checks.js'
 import { type Check, type CheckDefinition, runCheck } from './check.js'
 import { checkCompiler, checkKernel, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
 import * as network from './network-checks.js'
+
+/** The other checks are about parts of Linux, so elsewhere they have no remedy. */
+const ON_EACH_SYSTEM = ['node', 'zstd', 'lz4', 'xxh3', 'qemu', 'storage']
 
 /** Runs all checks one after the other, so that they do not disturb each other's measurements. */
 export async function examineHost(dataDirectory: string): Promise<readonly Check[]> {
@@ -31,7 +35,7 @@ export async function examineHost(dataDirectory: string): Promise<readonly Check
     { id: 'storage', title: 'data directory', needed: true, find: () => checkStorage(dataDirectory) },
   ]
   const checks: Check[] = []
-  for (const each of definitions) checks.push(await runCheck(each))
+  for (const each of definitions) if (system().isLinux || ON_EACH_SYSTEM.includes(each.id)) checks.push(await runCheck(each))
   return checks
 }
 

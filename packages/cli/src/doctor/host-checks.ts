@@ -1,3 +1,4 @@
+import { system } from '@dwcp/base'
 import { mkdtemp, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { ImageKernel, MachineHost } from '@dwcp/core/machines'
@@ -47,7 +48,7 @@ export async function checkStorage(directory: string): Promise<Finding> {
   const scratch = await mkdtemp(join(parent, '.dwcp-doctor-'))
   try {
     const { type, bavail, bsize } = await statfs(scratch)
-    const kind = FILE_SYSTEMS[type.toString(16)] ?? `file system 0x${type.toString(16)}`
+    const kind = system().isLinux ? (FILE_SYSTEMS[type.toString(16)] ?? `file system 0x${type.toString(16)}`) : 'a file system'
     const syncMs = await syncLatency(join(scratch, 'probe'))
     const text = `${directory}: ${kind}, ${formatBytes(bavail * bsize)} free, fdatasync ${formatDuration(syncMs.p50)} (slowest of ${SYNC_TRIES}: ${formatDuration(syncMs.max)})`
     if (kind === 'tmpfs') return warning(text, 'a journal in memory does not outlive the host: choose a directory on a disk')
@@ -81,6 +82,7 @@ async function syncLatency(path: string): Promise<{ readonly p50: number; readon
 }
 
 export function checkQemu({ accelerator, problem, version = '' }: MachineHost): Finding {
+  if (problem !== undefined && !system().isLinux) return missing(problem)
   if (problem !== undefined) return missing(problem, 'only virtual machines need it; on Debian 12, bookworm-backports has a newer one')
   if (accelerator === 'kvm' || Number.parseInt(version, 10) >= FIRST_GOOD_QEMU) return ok(`version ${version}`)
   return warning(

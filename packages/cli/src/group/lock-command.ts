@@ -1,12 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { type ControlArguments, Deferred, onAbort } from '@dwcp/base'
+import { type ControlArguments, Deferred, onAbort, endProcessTree, system } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { ControlCaller } from '../control/call.js'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { endProcessTree } from './process-tree.js'
 
 /** A shell reports a command that a signal has ended with this exit status plus the signal's number. */
 const SIGNAL_EXIT_BASE = 128
@@ -119,10 +118,10 @@ class LeaseTimer {
   }
 }
 
-/** Passes signals on to the command, except SIGINT, which a terminal also sends to the command itself. */
+/** Passes signals on to the command, except SIGINT, which a terminal also sends to the command itself. Windows can only kill it. */
 function passSignals(child: ChildProcess): Disposable {
   const pass = (signal: NodeJS.Signals): void => {
-    if (signal !== 'SIGINT') child.kill(signal)
+    if (signal !== 'SIGINT') child.kill(system().hasSignals ? signal : 'SIGKILL')
   }
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
   for (const signal of signals) process.on(signal, pass)

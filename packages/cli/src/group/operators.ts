@@ -1,9 +1,9 @@
 // The protocol of a group, and the keys that sign orders for it under PBFT. Only the command that gives an order reads a private one.
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { messageOf } from '@dwcp/base'
+import { messageOf, renameOver } from '@dwcp/base'
 import type { NodeGroupOptions } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
@@ -94,7 +94,7 @@ async function createPair(directory: string): Promise<void> {
     const { privateKey, publicKey } = generateKeyPairSync('ed25519')
     await writeFile(join(draft, 'private.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600, flush: true })
     await writeFile(join(draft, 'public.pem'), publicKey.export({ type: 'spki', format: 'pem' }), { flush: true })
-    await rename(draft, directory)
+    await renameOver(draft, directory)
   } catch (error) {
     await rm(draft, { recursive: true, force: true })
     if (!existsSync(directory)) throw error

@@ -1,3 +1,4 @@
+import { system } from '@dwcp/base'
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 import { usageError } from '../errors.js'
@@ -29,7 +30,7 @@ export function parseValue(text: string): unknown {
 
 /** Node replaces the bytes of an argument that are not UTF-8 by U+FFFD. Only Linux shows whether that has happened. */
 export function refuseAlteredArguments(): void {
-  if (process.platform === 'linux' && process.argv.some((word) => word.includes('\uFFFD')) && !isUtf8(readFileSync('/proc/self/cmdline')))
+  if (system().isLinux && process.argv.some((word) => word.includes('\uFFFD')) && !isUtf8(readFileSync('/proc/self/cmdline')))
     throw usageError(
       'an argument is not UTF-8, so it would not be stored as it is: convert it, or give dwcp kv put the value on standard input',
     )

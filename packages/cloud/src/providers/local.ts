@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { checkArray, checkString } from '@dwcp/base'
+import { checkArray, checkString, system } from '@dwcp/base'
 import type { MachineProvider } from '@dwcp/interface'
 import { readUserData } from './cloud-init.js'
 import { type ProviderOptions, tagOf } from './tags.js'
@@ -30,6 +30,7 @@ export function localProvider(options: LocalOptions): MachineProvider {
   const power = `${tagOf(options)}.on`
   checkString('directory', options.directory)
   checkArray('command', options.command)
+  if (!system().hasSignals) throw new RangeError(`the local provider needs a Unix shell, which ${system().name} lacks: use it on Linux`)
   const { command } = options
   const directory = resolve(options.directory)
   const isOn = (name: string): boolean => existsSync(join(directory, name, power))

@@ -1,4 +1,4 @@
-import { checkArray, checkObject, checkString } from '@dwcp/base'
+import { checkArray, checkObject, checkString, whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../owned.js'
@@ -50,7 +50,8 @@ export class Kinds {
   require(kind: string = PROGRAM_KIND): HostingDriver {
     const driver = this.find(kind)
     if (driver !== undefined) return driver
-    const what = kind === MACHINE_KIND ? ': start it with a folder of machines (--machines)' : `, only ${this.names.join(', ')}`
+    const remedy = whyNotHere('virtual machines') ?? 'start it with a folder of machines (--machines)'
+    const what = kind === MACHINE_KIND ? `: ${remedy}` : `, only ${this.names.join(', ')}`
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `node ${this.#self} runs no workloads of the kind ${kind}${what}`, { details: { kind } })
   }
 

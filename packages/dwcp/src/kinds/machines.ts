@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { HostingDriver } from '@dwcp/interface'
+import { whyNotHere } from '@dwcp/base'
+import { DwcpError, type HostingDriver } from '@dwcp/interface'
 import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/migration/qemu'
 
 export const MACHINE_KIND = 'qemu'
@@ -15,8 +16,9 @@ export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>
 /** Carries the migrations of libvirt's domains. */
 export type Relay = LibvirtRelay
 
-/** Loads the driver of virtual machines, which other nodes never do. @throws RangeError */
+/** Loads the driver of virtual machines, which other nodes never do. @throws RangeError, `ERR_CORE_UNSUPPORTED` */
 export async function openMachineDriver(definitions: string, dataDirectory: string, { secretsOf }: MachineHooks): Promise<HostingDriver> {
+  requireLinux('virtual machines')
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
   const { createQemuDriver } = await import('@dwcp/migration/qemu')
@@ -24,5 +26,11 @@ export async function openMachineDriver(definitions: string, dataDirectory: stri
 }
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {
+  requireLinux('the domains of libvirt')
   return new (await import('@dwcp/migration/qemu')).LibvirtRelay(options)
+}
+
+function requireLinux(what: string): void {
+  const problem = whyNotHere(what)
+  if (problem !== undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', problem)
 }

@@ -1,6 +1,6 @@
-import { rename, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, readFileLimited, untilRoom } from '@dwcp/base'
+import { isAddressInUse, readFileLimited, untilRoom, renameOver } from '@dwcp/base'
 import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
@@ -40,7 +40,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...(homes.length > 0 && { homes: Object.fromEntries(homes) }) })
     if (next === text || signal.aborted) return
     await writeFile(`${path}.new`, next, { mode: 0o600 })
-    await rename(`${path}.new`, path)
+    await renameOver(`${path}.new`, path)
     text = next
   }
   return {

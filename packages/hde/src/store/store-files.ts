@@ -1,5 +1,5 @@
-import { type FileHandle, mkdir, open, readdir, rename, unlink } from 'node:fs/promises'
-import { readInto, syncDirectory, writeAll } from '@dwcp/base'
+import { type FileHandle, mkdir, open, readdir, unlink } from 'node:fs/promises'
+import { readInto, syncDirectory, writeAll, renameOver } from '@dwcp/base'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import type { HdeErrorCode } from '../errors.js'
 
@@ -32,7 +32,7 @@ export const diskFiles: StoreFiles = {
     return lockDirectory(directory, code)
   },
   open: async (path, flags) => storeFile(await open(path, flags, 0o600)),
-  rename,
+  rename: renameOver,
   unlink,
   list: (directory) => readdir(directory),
   syncDirectory,

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { codeOf, messageOf } from '@dwcp/base'
+import { codeOf, messageOf, whyNotHere } from '@dwcp/base'
 import { machineError } from './errors.js'
 
 /** What this host offers to virtual machines. */
@@ -24,6 +24,8 @@ const INSTALL = `install QEMU ${OLDEST} or later (on Debian and Ubuntu: apt inst
 
 /** Asks the programs of QEMU on the PATH what they are. It never rejects. */
 export async function inspectHost(): Promise<MachineHost> {
+  const problem = whyNotHere('virtual machines')
+  if (problem !== undefined) return { accelerator: 'tcg', whyNoKvm: problem, types: {}, problem }
   const whyNoKvm = findKvmObstacle()
   const host = whyNoKvm === undefined ? ({ accelerator: 'kvm' } as const) : ({ accelerator: 'tcg', whyNoKvm } as const)
   try {

@@ -1,14 +1,19 @@
+import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { isRunning, readKernelFile } from '@dwcp/base'
+import { readKernelFile } from '../host/cgroups.js'
+import { isRunning } from './processes.js'
+import { system } from './system.js'
 
 const POLL_MS = 20
 
 /**
  * Ends a process and all its descendants. If only a script itself were ended, its present step would go on. Processes that still run after
- * `graceMs` are killed. Resolves when none is left.
+ * `graceMs` are killed. Resolves when none is left. Windows cannot ask a process to end, so there all are killed at once.
  */
 export async function endProcessTree(root: number, graceMs: number): Promise<void> {
+  if (!system().hasSignals) return killTreeOnWindows(root)
   const killAtMs = performance.now() + graceMs
   let tree = withDescendants([root])
   signalAll(tree, 'SIGTERM')
@@ -18,6 +23,12 @@ export async function endProcessTree(root: number, graceMs: number): Promise<voi
     tree = withDescendants(tree)
   }
   signalAll(tree, 'SIGKILL')
+}
+
+function killTreeOnWindows(root: number): void {
+  // Without the path, Windows would look in the working directory first.
+  const taskkill = join(process.env['SystemRoot'] ?? 'C:\\Windows', 'System32', 'taskkill.exe')
+  if (spawnSync(taskkill, ['/F', '/T', '/PID', `${root}`], { stdio: 'ignore' }).status !== 0) signalAll(new Set([root]), 'SIGKILL')
 }
 
 function signalAll(tree: ReadonlySet<number>, signal: NodeJS.Signals): void {
@@ -32,7 +43,7 @@ function signalAll(tree: ReadonlySet<number>, signal: NodeJS.Signals): void {
 
 /** The processes of `roots` that still run, and all their descendants. */
 function withDescendants(roots: Iterable<number>): ReadonlySet<number> {
-  const parents = parentsOfAll()
+  const parents = system().isLinux ? parentsInProc() : parentsByPs()
   if (parents.size === 0) return new Set([...roots].filter(isRunning))
   const tree = new Set([...roots].filter((pid) => parents.has(pid)))
   // The loop also visits the processes that it adds.
@@ -41,7 +52,7 @@ function withDescendants(roots: Iterable<number>): ReadonlySet<number> {
 }
 
 /** The parent of each process. The map is empty if the system has no `/proc`. */
-function parentsOfAll(): ReadonlyMap<number, number> {
+function parentsInProc(): ReadonlyMap<number, number> {
   const parents = new Map<number, number>()
   for (const name of namesIn('/proc')) {
     const pid = Number(name)
@@ -53,6 +64,13 @@ function parentsOfAll(): ReadonlyMap<number, number> {
     if (status !== '' && state !== 'Z') parents.set(pid, Number(parent))
   }
   return parents
+}
+
+/** The same for macOS. The map is empty if `ps` does not tell. */
+function parentsByPs(): ReadonlyMap<number, number> {
+  const { output } = spawnSync('/bin/ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'stat='], { encoding: 'utf8' })
+  const rows = [...(output?.[1] ?? '').matchAll(/^ *(\d+) +(\d+) +[^Z ]/gm)]
+  return new Map(rows.map(([, pid, parent]) => [Number(pid), Number(parent)]))
 }
 
 function namesIn(folder: string): readonly string[] {

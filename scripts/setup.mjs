@@ -11,7 +11,7 @@ import { ownPnpm, root, show } from './workspace.mjs'
 const PNPM = 'pnpm@12.21.0'
 /** The first minor version that our tools run on, by major version. They run on all later major versions. */
 const OLDEST_NODE = { 20: 19, 22: 12 }
-const PURPOSES = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'install', 'release']
+const PURPOSES = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'install', 'release', 'windows']
 
 const { values } = parseArgs({ options: { for: { type: 'string', default: 'start' } } })
 if (!PURPOSES.includes(values.for)) fail(`--for ${values.for}: give one of ${PURPOSES.join(', ')}`)

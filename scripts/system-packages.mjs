@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'release']
+const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'release', 'windows']
 const LABS = ['test', 'bench']
 const MACHINES = ['vm', ...LABS]
 /** Debian 12 has QEMU 7.2, which works. This suite has one that a migration can hold until the pause. */
@@ -52,7 +52,9 @@ const PACKAGES = [
   { name: 'libfabric-dev', for: ALWAYS, present: () => existsSync('/usr/include/rdma/fabric.h'), without: 'RDMA' },
   { name: 'g++-aarch64-linux-gnu', for: ['release'], present: () => onPath('aarch64-linux-gnu-g++'), without: 'the addon for arm64' },
   { name: 'qemu-user', for: ['release'], present: () => onPath('qemu-aarch64'), without: 'the test of the addon for arm64' },
-  { name: 'iproute2', for: LABS, present: () => onPath('ip'), without: 'the WAN lab' },
+  { name: 'iproute2', for: [...LABS, 'windows'], present: () => onPath('ip'), without: 'the WAN lab' },
+  { name: 'wine', for: ['windows'], present: () => onPath('wine'), without: 'the checks with Node for Windows' },
+  { name: 'wine64', for: ['windows'], present: () => existsSync('/usr/lib/wine/wine64'), without: 'the checks with Node for Windows' },
   { name: 'nftables', for: LABS, present: () => onPath('nft'), without: 'the NAT lab' },
   { name: 'qemu-system-x86', for: MACHINES, present: () => onPath('qemu-system-x86_64'), without: 'virtual machines' },
   { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },

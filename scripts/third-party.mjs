@@ -26,6 +26,24 @@ export function thirdPartyOverrides(destination) {
   return overrides
 }
 
+/**
+ * Copies the same packages into a folder `node_modules`, without links. One that exists in several versions goes into the packages that
+ * need it.
+ *
+ * @param {string} modules
+ */
+export function copyThirdParty(modules) {
+  const found = closure()
+  const names = [...found.values()].map(({ name }) => name)
+  const isSingle = (directory) => names.filter((name) => name === found.get(directory).name).length === 1
+  const copy = (directory, folder) => {
+    const { name, needs } = found.get(directory)
+    cpSync(directory, join(folder, name), { recursive: true, dereference: true })
+    for (const one of needs) if (!isSingle(one)) copy(one, join(folder, name, 'node_modules'))
+  }
+  for (const directory of found.keys()) if (isSingle(directory)) copy(directory, modules)
+}
+
 function pack(directory, destination) {
   const { name, version } = readJson(join(directory, 'package.json'))
   const tarball = join(destination, `${name.replace('@', '').replace('/', '-')}-${version}.tgz`)

@@ -19,7 +19,10 @@ export function checkZstd(): Finding {
   const { kind, reason, canEncode } = codecBackend().zstd
   if (kind === 'native') return ok(`native: ${reason}`)
   if (canEncode) return warning(`JavaScript and Node’s zlib: ${reason}`, slowerWithout('libzstd1'))
-  return missing(`it can decode but not encode: ${reason}`, `${system().isLinux ? `${INSTALL}, and libzstd1; or ` : ''}use Node 22.15 or later`)
+  return missing(
+    `it can decode but not encode: ${reason}`,
+    `${system().isLinux ? `${INSTALL}, and libzstd1; or ` : ''}use Node 22.15 or later`,
+  )
 }
 
 function slowerWithout(library: string): string {
@@ -27,11 +30,9 @@ function slowerWithout(library: string): string {
   return isLinux ? `slower; for the native one: ${INSTALL}, and ${library}` : `slower, which is usual on ${name}`
 }
 
-export const checkLz4 = (): Finding =>
-  preferNative(codecBackend().lz4, 'JavaScript', slowerWithout('liblz4-1'))
+export const checkLz4 = (): Finding => preferNative(codecBackend().lz4, 'JavaScript', slowerWithout('liblz4-1'))
 
-export const checkHash = async (): Promise<Finding> =>
-  preferNative((await loadHash()).backend, 'WebAssembly', slowerWithout('libxxhash0'))
+export const checkHash = async (): Promise<Finding> => preferNative((await loadHash()).backend, 'WebAssembly', slowerWithout('libxxhash0'))
 
 export function checkSocketOptions(): Finding {
   const { kind, reason } = socketBackend()

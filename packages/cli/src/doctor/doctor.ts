@@ -1,5 +1,5 @@
-import { system } from '@dwcp/base'
 import { existsSync } from 'node:fs'
+import { system } from '@dwcp/base'
 import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/machines'
 import { probeRdma } from '@dwcp/native-rdma'
 import * as addon from './addon-checks.js'

@@ -1,6 +1,6 @@
-import { system } from '@dwcp/base'
 import { mkdtemp, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { system } from '@dwcp/base'
 import type { ImageKernel, MachineHost } from '@dwcp/core/machines'
 import { quantile } from '../quantile.js'
 import { formatBytes, formatDuration } from '../units.js'

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { type ControlArguments, Deferred, onAbort, endProcessTree, system } from '@dwcp/base'
+import { type ControlArguments, Deferred, endProcessTree, onAbort, system } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { ControlCaller } from '../control/call.js'
 import { usageError } from '../errors.js'

@@ -1,6 +1,6 @@
-import { system } from '@dwcp/base'
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
+import { system } from '@dwcp/base'
 import { usageError } from '../errors.js'
 
 /** The state holds 32 levels, below which an empty list or object is still a value. */

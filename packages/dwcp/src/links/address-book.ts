@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, readFileLimited, untilRoom, renameOver } from '@dwcp/base'
+import { isAddressInUse, readFileLimited, renameOver, untilRoom } from '@dwcp/base'
 import type { Address, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'

@@ -1,5 +1,5 @@
 import { type FileHandle, mkdir, open, readdir, unlink } from 'node:fs/promises'
-import { readInto, syncDirectory, writeAll, renameOver } from '@dwcp/base'
+import { readInto, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import type { HdeErrorCode } from '../errors.js'
 

@@ -6,6 +6,7 @@ import { TICKET_BYTES, TICKET_CHANNEL } from '../protocol/relay-messages.js'
 import type { Session } from '../session/session-types.js'
 import { connectedOne, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
+import type { Turns } from './turns.js'
 
 /** One way to get a TCP connection whose other end is a peer's listener. */
 export interface Route {
@@ -34,6 +35,8 @@ export interface RelayPath {
 export interface Home {
   readonly session: Session
   readonly address: Address
+  /** Bounds the connections that wait to be joined there. */
+  readonly turns?: Turns
 }
 
 /** @param given - A connection to the address, which is used if it is alive. */
@@ -47,6 +50,7 @@ export const directRoute = (address: Address, given?: Socket): Route => ({
 export function relayedRoute(name: string, target: NodeId, findHome: (signal: AbortSignal) => Promise<Home>): Route {
   const connect = async (signal: AbortSignal): Promise<RouteConnection> => {
     const home = await unlessAborted(signal, findHome(signal))
+    using _turn = await home.turns?.take(signal)
     const socket = await connectThrough(home, target, signal)
     const relay: RelayPath = { node: home.session.peer.nodeId, connect: async (later) => (await connect(later)).socket }
     return { socket, address: home.address, relay }

@@ -3,7 +3,7 @@ import { type Clock, isDwcpError, type Logger, type NodeId } from '@dwcp/interfa
 import { CONNECT_TIMEOUT_MS, type DialHooks } from '../connect/open-session.js'
 import { race } from '../connect/race.js'
 import type { Route, RouteConnection } from '../connect/routes.js'
-import type { HandshakeTurns } from './handshake-turns.js'
+import type { Turns } from '../connect/turns.js'
 
 /** What the owner of a dial contributes to its handshake. */
 export type DialAttempt = Required<Pick<DialHooks, 'previous' | 'beforeHello' | 'opened'>>
@@ -12,7 +12,7 @@ export interface PeerDialerEnvironment {
   readonly clock: Clock
   readonly logger: Logger
   /** Undefined without TLS. */
-  readonly turns: HandshakeTurns | undefined
+  readonly turns: Turns | undefined
   /** The peer's addresses, and then its homes. */
   readonly routes: () => readonly Route[]
   readonly open: (connection: RouteConnection, hooks: DialHooks, signal: AbortSignal) => Promise<unknown>

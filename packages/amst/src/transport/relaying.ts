@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Address, Clock, NodeId } from '@dwcp/interface'
 import { directRoute, type Home, type Route, relayedRoute } from '../connect/routes.js'
+import { type TurnLimits, Turns } from '../connect/turns.js'
 import { amstError } from '../errors.js'
 import { answerCalls } from '../relay/call-back.js'
 import { Relay } from '../relay/relay.js'
@@ -18,6 +19,11 @@ export interface RelayingEnvironment {
 
 /** More homes of one peer are not tried. */
 const HOMES_MAX = 4
+/**
+ * Node accepts one connection in each turn of its event loop, which is few for a busy relay. Without this bound, a fleet that forms
+ * fills the relay's accept queue with connections whose callers have given up.
+ */
+const JOINS: TurnLimits = { atOnce: 2, turnMs: 5000 }
 
 /** A transport's three parts in relaying: as a caller, as a target and as the relay. */
 export class Relaying {
@@ -26,6 +32,7 @@ export class Relaying {
   readonly #options: TransportOptions
   readonly #environment: RelayingEnvironment
   readonly #isOn: boolean
+  readonly #turns = new WeakMap<TcpSession, Turns>()
 
   /** @throws RangeError for a wrong limit. */
   constructor(options: TransportOptions, environment: RelayingEnvironment) {
@@ -65,7 +72,9 @@ export class Relaying {
     const session = await this.#environment.reach(home, signal)
     const address = this.#addressOf(session)
     if (address === undefined) throw amstError('ERR_AMST_RELAY', `its home "${home}" has no address in the directory`, { retryable: true })
-    return { session, address }
+    const turns = this.#turns.get(session) ?? new Turns(this.#environment.clock, JOINS)
+    this.#turns.set(session, turns)
+    return { session, address, turns }
   }
 
   /** Where the peer of a session listens. */

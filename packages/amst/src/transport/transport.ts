@@ -46,7 +46,7 @@ import type { IncomingTransfer } from '../storage/incoming-transfer.js'
 import { checkSource } from '../storage/sources.js'
 import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
-import { HandshakeTurns } from './handshake-turns.js'
+import { type TurnLimits, Turns } from '../connect/turns.js'
 import { watchHost } from './host-watch.js'
 import { IDLE_CHANNEL, IDLE_LOOKS } from './idle-release.js'
 import { LinkAdvice } from './link-advice.js'
@@ -54,6 +54,9 @@ import { PeerConnection } from './peer-connection.js'
 import { PeerDialer } from './peer-dialer.js'
 import { Relaying } from './relaying.js'
 import type { AmstTransport, DialAddressOptions, TransportOptions } from './transport-types.js'
+
+/** A TLS handshake takes some milliseconds of processor time at each end. */
+const HANDSHAKES: TurnLimits = { atOnce: 8, turnMs: 2000 }
 
 type OnMessage = (from: Principal, payload: Uint8Array, atMs: number) => void
 type OnObject = (from: Principal, object: IncomingObject) => Promise<void>
@@ -90,7 +93,7 @@ class SessionTransport implements AmstTransport {
   readonly #advice: LinkAdvice | undefined
   readonly #rate: RateLimit
   readonly #relaying: Relaying
-  readonly #turns: HandshakeTurns | undefined
+  readonly #turns: Turns | undefined
   readonly #onMessage = new Map<string, OnMessage>()
   readonly #onObject = new Map<string, OnObject>()
   readonly #feeds = new Set<LatestQueue<PeerChange>>()
@@ -124,7 +127,7 @@ class SessionTransport implements AmstTransport {
     this.maxDatagramBytes = datagrams ? Math.min(DATAGRAM_PAYLOAD_MAX, this.maxMessageBytes) : 0
     this.#rate = new RateLimit(clock, options.rateBytesPerSecond)
     this.#advice = options.advisor && new LinkAdvice(options.advisor, clock)
-    this.#turns = tls ? new HandshakeTurns(clock) : undefined
+    this.#turns = tls ? new Turns(clock, HANDSHAKES) : undefined
     this.#relaying = new Relaying(options, {
       clock,
       sessionWith: (peer) => this.#links.get(peer)?.session,

@@ -1,10 +1,10 @@
 import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { HandshakeTurns } from './handshake-turns.ts'
+import { Turns } from './turns.ts'
 
 test('eight handshakes run at once, the others wait in order, and a frozen one loses its turn after 2 s', async () => {
   const clock = new ManualClock()
-  const turns = new HandshakeTurns(clock)
+  const turns = new Turns(clock, { atOnce: 8, turnMs: 2000 })
   const aborts = Array.from({ length: 12 }, () => new AbortController())
   const given = new Map<number, Disposable>()
   const waits = aborts.map(async ({ signal }, index) => given.set(index, await turns.take(signal)))

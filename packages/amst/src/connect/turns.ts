@@ -1,24 +1,27 @@
 import { Deferred, disposable, onAbort } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 
-/** A handshake takes some milliseconds of processor time at each end. Many at once would all finish late, or all time out. */
-const AT_ONCE = 8
-/** A turn ends after this time at the latest, so that frozen peers do not hold up the dials to others. */
-const TURN_MS = 2000
+/** How many may run at once. A turn ends after `turnMs` at the latest, so that frozen peers do not hold up the dials to others. */
+export interface TurnLimits {
+  readonly atOnce: number
+  readonly turnMs: number
+}
 
-/** Bounds the TLS handshakes that one transport has begun. The others wait in order. */
-export class HandshakeTurns {
+/** Bounds steps of dials that would all finish late, or all time out, if many ran at once. The others wait in order. */
+export class Turns {
   readonly #clock: Clock
+  readonly #limits: TurnLimits
   readonly #waiting = new Set<Deferred>()
   #running = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, limits: TurnLimits) {
     this.#clock = clock
+    this.#limits = limits
   }
 
   /** Waits for a turn, which lasts until the result is disposed of. @throws the signal's reason. */
   async take(signal: AbortSignal): Promise<Disposable> {
-    if (this.#running < AT_ONCE) this.#running += 1
+    if (this.#running < this.#limits.atOnce) this.#running += 1
     else {
       const waiter = new Deferred()
       this.#waiting.add(waiter)
@@ -29,7 +32,7 @@ export class HandshakeTurns {
       late[Symbol.dispose]()
       this.#pass()
     })
-    const late = this.#clock.after(TURN_MS, () => turn[Symbol.dispose]())
+    const late = this.#clock.after(this.#limits.turnMs, () => turn[Symbol.dispose]())
     return turn
   }
 

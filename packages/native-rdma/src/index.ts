@@ -48,6 +48,7 @@ export {
   type RdmaWaitOptions,
 } from './rdma.js'
 export {
+  acceptWaiting,
   descriptorOf,
   getCongestionControl,
   setCongestionControl,

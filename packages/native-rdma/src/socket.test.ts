@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, Socket } from 'node:net'
 import { expect, test } from 'vitest'
 import {
+  acceptWaiting,
   descriptorOf,
   getCongestionControl,
   setCongestionControl,
@@ -29,6 +31,21 @@ async function withConnection(use: (client: Socket, peer: Socket) => Promise<voi
     await once(server, 'close')
   }
 }
+
+test.runIf(isNative)('accepts the connections that wait behind the one that Node has accepted, and loses none of their bytes', async () => {
+  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  expect(acceptWaiting(server)).toBeUndefined()
+  // The kernel completes these while this process accepts nothing.
+  const call = `require('net').connect(${(server.address() as AddressInfo).port}, '127.0.0.1')`
+  execFileSync(process.execPath, ['-e', `for (const text of 'abc') ${call}.on('finish', function () { this.destroy() }).end(text)`])
+  const taken = [acceptWaiting(server), acceptWaiting(server)]
+  const [last] = (await once(server, 'connection')) as [Socket]
+  expect(taken.map((socket) => socket?.isPaused() && socket.remoteAddress)).toEqual(['127.0.0.1', '127.0.0.1'])
+  expect((await Promise.all([...taken, last].map(async (socket) => String(await socket?.toArray())))).sort()).toEqual(['a', 'b', 'c'])
+  server.close()
+  expect(acceptWaiting(server)).toBeUndefined()
+})
 
 test('finds the descriptor of a connected socket, and none before and after', async () => {
   expect(descriptorOf(new Socket())).toBeUndefined()

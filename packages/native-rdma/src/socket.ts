@@ -1,5 +1,6 @@
 export type { Backend } from './addon/addon.js'
 export {
+  acceptWaiting,
   descriptorOf,
   getCongestionControl,
   setCongestionControl,

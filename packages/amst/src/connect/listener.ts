@@ -4,6 +4,7 @@ import { createServer, isIP, type Server as NetServer, type Socket } from 'node:
 import { AsyncQueue, writeAddress } from '@dwcp/base'
 import { type Address, type NodeId, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
+import { acceptWaiting } from '@dwcp/native-rdma/socket'
 import { isLiteral } from '../address.js'
 import { checkOptions } from '../check-options.js'
 import { DatagramSocket } from '../datagram/udp-socket.js'
@@ -41,6 +42,8 @@ export interface ListenHooks {
   readonly unhandled?: (peer: Principal, instance: string) => (channel: string, payload: Uint8Array) => void
 }
 
+const ACCEPTED_AT_ONCE = 64
+
 export class Listener implements Server {
   readonly nodeId: NodeId
   readonly #options: ListenOptions
@@ -70,7 +73,7 @@ export class Listener implements Server {
     this.#furtherAddresses = otherAddresses(options.addresses ?? [])
     const security = securityFor(options, options.host ?? '127.0.0.1')
     this.#common = { classes, clock, hash, limits, logger, security, sharedRate: this.#rate }
-    this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#acceptor.accept(socket))
+    this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket))
     this.#acceptor = new ConnectionAcceptor({
       options,
       limits,
@@ -118,6 +121,16 @@ export class Listener implements Server {
   destroy(reason?: Error): void {
     this.#stop()
     for (const session of this.#sessions) session.destroy(reason)
+  }
+
+  /** A relay gets two connections for each link of others, which must not wait for as many turns of the event loop. */
+  #accept(first: Socket): void {
+    this.#acceptor.accept(first)
+    for (let count = 1; this.#hooks.relay && count < ACCEPTED_AT_ONCE; count++) {
+      const socket = acceptWaiting(this.#server)
+      if (socket === undefined) return
+      this.#acceptor.accept(socket.setNoDelay(true))
+    }
   }
 
   #stop(): void {

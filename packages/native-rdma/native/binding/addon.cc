@@ -28,7 +28,7 @@ namespace dwcp {
 namespace {
 
 // src/addon/addon.ts refuses an addon that was built for another signature of these functions.
-constexpr uint32_t kBindingVersion = 20;
+constexpr uint32_t kBindingVersion = 21;
 
 // Opens the library if that hasn't happened yet, and returns { usable, reason }.
 Napi::Value Capability(Napi::Env env, const std::string& name) {
@@ -119,6 +119,7 @@ void ExportDescriptors(Exports& exports) {
   exports.Call("getCongestionControl", GetCongestionControl);
   exports.Call("setMaxPacingRate", SetMaxPacingRate);
   exports.Call("setNotSentLowWater", [](int fd, uint64_t bytes) { return SetNotSentLowWater(fd, std::min<uint64_t>(bytes, UINT32_MAX)); });
+  exports.Call("acceptWaiting", AcceptWaiting);
   exports.Call("tcpInfo", [](Napi::Env env, int fd) {
     std::array<double, kTcpInfoFields> fields;
     return ReadTcpInfo(fd, fields) ? ArrayOf<Napi::Float64Array>(env, fields) : env.Undefined();

@@ -35,6 +35,8 @@ bool SetNotSentLowWater(int fd, uint32_t bytes) {
   return setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes)) == 0;
 }
 
+int AcceptWaiting(int fd) { return accept4(fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC); }
+
 bool ReadTcpInfo(int fd, std::array<double, kTcpInfoFields>& fields) {
   tcp_info info = {};
   socklen_t length = sizeof(info);
@@ -78,6 +80,7 @@ bool SetCongestionControl(int, const std::string&) { return false; }
 std::string GetCongestionControl(int) { return ""; }
 bool SetMaxPacingRate(int, uint64_t) { return false; }
 bool SetNotSentLowWater(int, uint32_t) { return false; }
+int AcceptWaiting(int) { return -1; }
 bool ReadTcpInfo(int, std::array<double, kTcpInfoFields>&) { return false; }
 
 }  // namespace dwcp

@@ -16,6 +16,8 @@ std::string GetCongestionControl(int fd);
 // UINT64_MAX removes the limit.
 bool SetMaxPacingRate(int fd, uint64_t bytes_per_second);
 bool SetNotSentLowWater(int fd, uint32_t bytes);
+// Returns the descriptor of a connection that waits at a listening socket which does not block, or -1.
+int AcceptWaiting(int fd);
 
 // The fields are in the order in which src/stream/socket-options.ts reads them. Times are in microseconds.
 constexpr size_t kTcpInfoFields = 21;

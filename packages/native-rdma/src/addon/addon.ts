@@ -126,6 +126,8 @@ export interface Addon extends FabricAddon {
   setNotSentLowWater(fd: number, bytes: number): boolean
   /** Locks the file of `fd` until it is closed. @returns 0, or the system's error: EWOULDBLOCK if another descriptor has the lock. */
   lockFile(fd: number): number
+  /** @returns the descriptor of the connection, or -1 if none waits. */
+  acceptWaiting(fd: number): number
   tcpInfo(fd: number): Float64Array | undefined
   dirtyPagesStart(memory: ArrayBuffer): NativeHandle<'memory'> | string
   dirtyPagesCollect(tracker: NativeHandle<'memory'>, memory: ArrayBuffer): Uint32Array | string
@@ -247,7 +249,7 @@ interface FabricAddon {
 }
 
 /** The version in native/binding/addon.cc. An addon with another value was built from other sources. */
-const BINDING_VERSION = 20
+const BINDING_VERSION = 21
 const PACKAGE_NAME = '@dwcp/native-rdma'
 
 type Loaded = { readonly addon: Addon } | { readonly problem: string }

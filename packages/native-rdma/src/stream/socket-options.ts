@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net'
+import { type Server, Socket } from 'node:net'
 import { checkObject, checkString, wrongType } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
@@ -60,11 +60,23 @@ export function socketBackend(): Backend {
  * The descriptor of a connected socket (`node:net` or `node:tls`), or undefined before 'connect' and after 'close'. The socket owns it:
  * after the socket has closed, the number may name another file, so call this again before each use. @public
  */
-export function descriptorOf(socket: Socket): number | undefined {
+export function descriptorOf(socket: Socket | Server): number | undefined {
   checkObject('socket', socket)
   const handle: unknown = '_handle' in socket ? socket._handle : undefined
   if (typeof handle !== 'object' || handle === null || !('fd' in handle)) return undefined
   return typeof handle.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined
+}
+
+/**
+ * Accepts a connection that waits at a listening server, which does not hear of it. Node itself accepts only one in each turn of its
+ * event loop, which is few for a busy process.
+ * @returns a paused socket, or undefined if none waits.
+ * @public
+ */
+export function acceptWaiting(server: Server): Socket | undefined {
+  const fd = addonWith('socket').addon?.acceptWaiting(descriptorOf(server) ?? -1) ?? -1
+  const options = { fd, readable: true, writable: true, pauseOnCreate: true }
+  return fd < 0 ? undefined : new Socket(options)
 }
 
 /**

@@ -221,6 +221,9 @@ class DirectoryIdentity implements NodeIdentity {
   }
 }
 
+/** Each handshake and each verification reads the key, and an export takes longer than a signature. */
+const pems = new WeakMap<KeyObject, string>()
+
 /** Credentials whose `key` is a getter on the prototype, so that copying, printing or serializing the object does not reveal it. */
 class HiddenKey implements TlsCredentials {
   readonly cert: string
@@ -234,7 +237,9 @@ class HiddenKey implements TlsCredentials {
   }
 
   get key(): string {
-    return keyPem(this.#key)
+    const pem = pems.get(this.#key) ?? keyPem(this.#key)
+    pems.set(this.#key, pem)
+    return pem
   }
 
   // Without this method `inspect` with `getters: true` would print the key.

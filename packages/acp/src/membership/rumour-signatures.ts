@@ -1,4 +1,4 @@
-import type { Signer } from '@dwcp/interface'
+import type { SignedItem, Signer } from '@dwcp/interface'
 import { authorOf, type Rumour, signedBytes } from '../swim/messages.js'
 
 const DOMAIN = 'dwcp.swim.rumour.1'
@@ -8,6 +8,8 @@ export class RumourSignatures {
   readonly #signer: Signer
   readonly #fleet: string
   readonly #signed = new WeakMap<Rumour, Rumour>()
+  /** Each neighbour passes a rumour on, often before its first copy is verified. */
+  readonly #underWay = new Map<string, Promise<boolean>>()
 
   constructor(signer: Signer, fleet: string) {
     this.#signer = signer
@@ -31,14 +33,20 @@ export class RumourSignatures {
 
   /** Keeps the rumours that their authors have signed. A failure blames nobody: the author may not be admitted here yet. */
   async verified(rumours: readonly Rumour[]): Promise<Rumour[]> {
-    const verdicts = await this.#signer.verify(
-      rumours.map((rumour) => ({
-        signer: authorOf(rumour),
-        domain: DOMAIN,
-        message: signedBytes(this.#fleet, rumour),
-        signature: rumour.signature,
-      })),
-    )
+    const items = new Map<string, SignedItem>()
+    const keys = rumours.map((rumour) => {
+      const [message, { signature }] = [signedBytes(this.#fleet, rumour), rumour]
+      const key = `${message.length} ${Buffer.concat([message, signature]).toString('latin1')}`
+      if (!this.#underWay.has(key)) items.set(key, { signer: authorOf(rumour), domain: DOMAIN, message, signature })
+      return key
+    })
+    const batch = items.size === 0 ? Promise.resolve([]) : this.#signer.verify([...items.values()])
+    for (const [index, key] of [...items.keys()].entries())
+      this.#underWay.set(
+        key,
+        batch.then((all) => all[index] === true).finally(() => this.#underWay.delete(key)),
+      )
+    const verdicts = await Promise.all(keys.map(async (key) => this.#underWay.get(key)))
     return rumours.filter((_, index) => verdicts[index])
   }
 

@@ -35,6 +35,8 @@ import { RumourSignatures } from './rumour-signatures.js'
 /** The transport's channel on which members gossip. */
 export const MEMBERSHIP_CHANNEL = 'acp.swim'
 
+type GossipTransport = Pick<MessageTransport, 'self' | 'send' | 'receive' | 'peers'>
+
 const PROBLEM_PAUSE_MS = 60_000
 /** A message that has waited this long for a session is not sent. */
 const EXPIRY_MS = 5000
@@ -47,7 +49,7 @@ const SIGNATURE_CHECK_TICKS = 5 * TICKS_PER_INTERVAL
  * `onChange` reports into the transport's directory.
  * @throws RangeError for a name or a part of the profile that is too long, or a tuning that is not positive.
  */
-export function startMembership(transport: MessageTransport, options: MembershipOptions): Membership {
+export function startMembership(transport: GossipTransport, options: MembershipOptions): Membership {
   checkObject('transport', transport, 'send', 'receive', 'peers')
   checkObject('options', options)
   const { clock = systemClock, logger = silentLogger, onProblem, signer, tuning = {} } = options
@@ -61,7 +63,7 @@ export function startMembership(transport: MessageTransport, options: Membership
 }
 
 class SwimMembership implements Membership {
-  readonly #transport: MessageTransport
+  readonly #transport: GossipTransport
   readonly #options: MembershipOptions
   readonly #clock: Clock
   readonly #logger: Logger
@@ -81,7 +83,7 @@ class SwimMembership implements Membership {
   #verifyingCount = 0
   #isCarryingOut = false
 
-  constructor(transport: MessageTransport, options: MembershipOptions) {
+  constructor(transport: GossipTransport, options: MembershipOptions) {
     const tuning = { ...SWIM_DEFAULTS, ...withoutUndefined(options.tuning ?? {}) }
     for (const [name, value] of Object.entries(tuning))
       checkPositive(name, value, { max: name === 'probeIntervalMs' ? TIMER_MS_MAX : Infinity })
@@ -198,7 +200,7 @@ class SwimMembership implements Membership {
     if (this.#verifyingCount >= VERIFYING_MAX) return
     this.#verifyingCount += 1
     try {
-      const rumours = await this.#verifying.run(from, () => signatures.verified(unverified))
+      const rumours = await this.#verifying.run(from, () => signatures.verified(this.#swim.newsIn(unverified)))
       this.#step(() => this.#swim.receive(from, { kind: 'rumours', rumours }, this.#clock.monotonicMs()))
     } finally {
       this.#verifyingCount -= 1

@@ -125,12 +125,17 @@ export class Swim {
   /** Charges a message to its sender's budget, and removes the rumours that are known. @returns undefined if it is to be dropped. */
   admit(from: NodeId, message: SwimMessage): SwimMessage | undefined {
     if (this.#excluded.has(from)) return undefined
-    const rumours = message.kind === 'rumours' ? message.rumours.filter((rumour) => this.#mayBeNews(rumour)) : undefined
+    const rumours = message.kind === 'rumours' ? this.newsIn(message.rumours) : undefined
     if (rumours?.length === 0) return undefined
     const budgets = rumours ? this.#rumourBudgets : this.#probeBudgets
     if (budgets.take(from, this.#context.nowMs, rumours?.length)) return rumours ? { kind: 'rumours', rumours } : message
     this.#context.outputs.push({ kind: 'flood', peer: from })
     return undefined
+  }
+
+  /** Removes the rumours that are known by now. */
+  newsIn(rumours: readonly Rumour[]): Rumour[] {
+    return rumours.filter((rumour) => this.#mayBeNews(rumour))
   }
 
   receive(from: NodeId, message: SwimMessage, clockMs: number): void {

@@ -22,7 +22,7 @@ async function start({ root, ids, ...place }: NodesOrder): Promise<void> {
 }
 
 const knows = (node: DwcpNode, count: number): boolean =>
-  node.fleet.nodes().filter(({ state }) => state === 'alive').length === count && node.state.map('crowd').get('key') === 'value'
+  node.state.map('crowd').get('key') === 'value' && node.fleet.nodes().filter(({ state }) => state === 'alive').length === count
 
 answerParent({
   start,

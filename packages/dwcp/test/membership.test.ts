@@ -103,6 +103,19 @@ test('a revocation that finds the disk full takes effect when there is room', as
   await vi.waitFor(() => expect(revoked(a)).toEqual(['b']), POLL)
 })
 
+test('a newcomer takes part in gossip only when it knows all statements', async () => {
+  const [op, a] = await createCluster(7 * DAY_MS, 'a', 'b')
+  if (!op || !a) throw new RangeError('two')
+  const first = await node(op)
+  const known: (readonly string[])[] = []
+  const watching = (async () => {
+    for await (const _ of first.fleet.changes()) if (first.fleet.nodes().length > 1) return known.push(members(a))
+  })()
+  await node(a, { join: [formatAddress(first.address)] })
+  await watching
+  expect(known).toEqual([['op', 'a', 'b']])
+})
+
 test('a certificate is renewed by the peer that has the authority, before it ends, and no link goes down', async () => {
   const [op, a] = await createCluster(60_000, 'a')
   if (!op || !a) throw new RangeError('two')

@@ -10,12 +10,15 @@ import { formatAddress } from '../links/peer-directory.js'
 import type { Own } from '../owned.js'
 import { supports } from './features.js'
 import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
+import { gateNewcomers } from './newcomer-gate.js'
 
 interface GossipParts {
   readonly network: Network
   readonly metadata: NodeMetadata
   readonly region: string
   readonly signer: Signer | undefined
+  /** Whether the trust stores of this node and a peer are still being made equal. */
+  readonly isCatchingUp: (peer: NodeId) => boolean
   readonly reputation: Reputation
   readonly own: Own
   readonly clock: Clock
@@ -23,11 +26,12 @@ interface GossipParts {
 }
 
 /** Starts the membership protocol with the nodes that greet in the name of this fleet, and learns the addresses and homes of all members from it. */
-export function startGossip({ network, metadata, region, signer, reputation, own, clock, logger }: GossipParts): Membership {
+export function startGossip({ network, metadata, region, signer, isCatchingUp, reputation, own, clock, logger }: GossipParts): Membership {
   const { advertised, fleet, greetings, homes, links, peers, transport } = network
   const address = formatAddress(advertised.address)
-  const membership = own(
-    startMembership(transport, {
+  const mustWait = (peer: NodeId): boolean => membership.member(peer) === undefined && isCatchingUp(peer)
+  const membership: Membership = own(
+    startMembership(gateNewcomers(transport, { mustWait, clock }), {
       fleet,
       address,
       region,

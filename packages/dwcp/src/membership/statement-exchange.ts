@@ -10,6 +10,8 @@ const MAX_BYTES = 8 << 20
 const MAX_STATEMENTS = 20_000
 /** How long a computed digest is used again if no change was reported. */
 const DIGEST_MS = 1000
+/** Stores that still differ after this time may never agree. */
+const EXCHANGE_MS = 10_000
 
 /**
  * Exchanges the statements of trust stores. Each node tells its peers the digest of what it knows. A node whose own digest differs
@@ -22,6 +24,8 @@ export class StatementExchange {
   readonly #lastSent = new Map<NodeId, string>()
   /** The last pair of differing digests (this node's and the peer's) that was handled. */
   readonly #compared = new Map<NodeId, string>()
+  /** The last digest of each peer, and when its first one came. */
+  readonly #heard = new Map<NodeId, { readonly digest: string; readonly sinceMs: number }>()
   #computed: { readonly digest: string; readonly atMs: number } | undefined
 
   constructor(context: MembershipContext) {
@@ -52,7 +56,14 @@ export class StatementExchange {
 
   disconnected(peer: NodeId): void {
     this.#forget(peer)
+    this.#heard.delete(peer)
     this.#connected.delete(peer)
+  }
+
+  /** Whether a peer has just connected, and its statements are not yet those of this node. */
+  isCatchingUp(peer: NodeId): boolean {
+    const heard = this.#heard.get(peer)
+    return heard !== undefined && this.#context.clock.monotonicMs() < heard.sinceMs + EXCHANGE_MS && heard.digest !== this.digest
   }
 
   /** Call this when the trust store has new statements. */
@@ -64,6 +75,7 @@ export class StatementExchange {
   /** Compares the digest of a peer with that of this node, and sends the peer what it may lack. */
   async compare(peer: NodeId, digest: Uint8Array): Promise<void> {
     const [mine, theirs] = [this.digest, Buffer.from(digest).toString('hex')]
+    this.#heard.set(peer, { digest: theirs, sinceMs: this.#heard.get(peer)?.sinceMs ?? this.#context.clock.monotonicMs() })
     if (mine === theirs || this.#compared.get(peer) === `${mine} ${theirs}`) return
     this.#compared.set(peer, `${mine} ${theirs}`)
     // The peer may have more than this node, so it has to see the difference too.

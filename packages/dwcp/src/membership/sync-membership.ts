@@ -36,6 +36,8 @@ export interface Membership extends AsyncDisposable {
    * what it lacked.
    */
   settled(peer: NodeId): Promise<void>
+  /** Whether a peer has connected in the last 10 s, and one of the two nodes still lacks statements of the other. */
+  isCatchingUp?(peer: NodeId): boolean
   /** Makes the option `enroll` of a listener, which answers members that renew their certificates. Other callers go to `otherwise`. */
   enroll(otherwise?: Enroll): Enroll
 }
@@ -100,6 +102,7 @@ export async function keepMembership({
   return {
     enroll: (otherwise) => answerRenewals(context, issuer, otherwise),
     state: () => Buffer.from(exchange.digest, 'hex'),
+    isCatchingUp: (peer) => exchange.isCatchingUp(peer),
     settled: (peer) => tasks.idle(peer),
     async [Symbol.asyncDispose]() {
       closing.abort(new Error('the node is closing'))

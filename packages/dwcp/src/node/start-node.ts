@@ -164,7 +164,8 @@ async function openParts(
   const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
-  const membership = startGossip({ ...gossip, network, metadata: metadataOf(context), own })
+  const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
+  const membership = startGossip({ ...gossip, network, isCatchingUp, metadata: metadataOf(context), own })
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
     whyUnreachable(peer, error, { transport, membership, hasTls: !!tls })
   const reach = own(new Reach({ network, membership, explain, clock, logger }))

@@ -230,12 +230,14 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await see('dialog', 'needs the role deployer')
   })
 
-  test('an incident is named, and what is down or short of copies is marked', async () => {
+  test('an incident is named, and what is down, short of copies, relayed or unreachable is marked', async () => {
     const view: FleetView = {
-      ...viewOf(['a', 'b'], { durable: { condition: 'short of copies', keepers: ['a'], wanted: 2 } }),
+      ...viewOf(['a', 'b', 'c'], { durable: { condition: 'short of copies', keepers: ['a'], wanted: 2 } }),
       group: { hasMajority: false, voters: ['a', 'b'], answering: ['a'] },
       down: [{ id: 'ledger', node: 'b', isDurable: true }],
       problems: [{ kind: 'member', message: 'member <i>b</i> does not answer' }],
+      relayed: [{ from: 'a', to: 'b', relay: 'p' }],
+      unreachable: [{ from: 'c', to: 'a', reason: 'there is no relay' }],
     }
     await using _socket = await openControlSocket(home, { fleet: async () => view, 'fleet-watch': async () => undefined })
     await page.goto((await startDashboard('.')).url)
@@ -243,6 +245,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await see('.totals', /1 down.*1 of 2 voters answer no majority/)
     await see('tr:has-text("ledger")', 'down')
     await see('tr', 'short of copies copies 1/2 on a')
+    await see('main:has(.picture .relayed):has(.picture .unreachable) .details', /Relayed links to\s*b by p\s*Cannot reach\s*c/)
   })
 
   test('a hundred nodes do not overlap, a running migration is drawn, and a failed move says why', async () => {

@@ -28,7 +28,8 @@ function whyNoRelay(peer: NodeId, metadata: NodeMetadata | undefined, parts: Par
   if (!parts.hasTls) return ['a relay needs TLS', 'Give the nodes identities with "dwcp trust"']
   if (metadata?.relays === undefined) return ['its version takes no calls through a relay', `Upgrade ${peer}`]
   const homes = named(metadata.homes ?? [])
-  if (homes !== '') return [`no call gets through its relay ${homes}`, 'Check that both nodes can dial that relay and are trusted there']
+  if (homes !== '')
+    return [`no call gets through its relay ${homes}`, 'Check that both nodes can dial that relay and have the right to use it']
   const dialled = dialledDirectly(parts)
   const offering = named(dialled.flatMap(({ id, offersRelay }) => (offersRelay ? [id] : [])))
   if (offering !== '') return ['it has no relay', `Let it dial ${offering}`]

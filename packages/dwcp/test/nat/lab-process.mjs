@@ -38,7 +38,7 @@ answerParent({
     node = await startNode({ ...options, tls: await openIdentity(identity, { nodeId: options.id }), clock, logger: loggerTo(log) })
   },
   run: async ({ program, durable }) => void (await node.run(readFileSync(program), { id: workload, on: node.id, durable })),
-  migrate: async (to) => void (await node.migrate(workload, to)),
+  migrate: async (to) => void (await node.migrate(workload, to, { downtimeMs: 1000, exceedDowntime: true })),
   status: () => node.workloads().find(({ id }) => id === workload),
   members: () => node.fleet.nodes(),
   view: () => ({ members: node.fleet.nodes().map(({ id, state }) => `${id} ${state}`), links: node.links(), workloads: node.workloads() }),

@@ -5,11 +5,11 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** The longest come first, since two run at a time. */
-const CHECKS = ['kills', 'demo', 'group', 'command', 'readme']
+const CHECKS = ['kills', 'demo', 'group', 'command', 'files', 'readme']
 /** This only ends a check that hangs. Wine is ten times slower on a busy host. */
 const CHECK_TIMEOUT_MS = 600_000
-/** Wine would offer to download Mono and Gecko, add menu entries, and write messages of its own. */
-const WINE = { WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=', WINEDEBUG: '-all' }
+/** Wine would offer to download Mono and Gecko, add menu entries, and write messages of its own. Without a locale, its file names are ASCII. */
+const WINE = { WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=', WINEDEBUG: '-all', LC_ALL: 'C.UTF-8' }
 
 const [application, ...given] = process.argv.slice(2)
 const isWine = process.platform === 'linux'

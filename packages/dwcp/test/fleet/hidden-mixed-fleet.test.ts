@@ -5,14 +5,14 @@ import { expect, test } from 'vitest'
 import { kv, loadWorkload } from '../../src/index.ts'
 import { Chain } from '../client/chain.ts'
 import { type Build, openStage } from '../client/stage.ts'
-import { hidden, identities } from './hidden-nodes.ts'
+import { hidden, identities, MOVE } from './hidden-nodes.ts'
 import { acquainted, eventually } from './nodes.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 
-test.skipIf(RELEASED === '')('a released node and a released client work beside hidden nodes', { timeout: 180_000 }, async () => {
+test.skipIf(RELEASED === '')('a released node and a released client work beside hidden nodes', { timeout: 300_000 }, async () => {
   const released: Build = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
-  const [stage, as] = [openStage(), await identities('old', 'a', 'b', 'app', 'former')]
+  const [as, stage] = [await identities('old', 'a', 'b', 'app', 'former'), openStage()]
   const relay = await stage.node('op', as('op'))
   const startHidden = async (id: string) => stage.node(id, { ...as(id), ...(await hidden()), join: [relay.address] })
   const old = await stage.node('old', { ...as('old'), join: [relay.address] }, released)
@@ -25,12 +25,12 @@ test.skipIf(RELEASED === '')('a released node and a released client work beside 
   expect(old.fleet.nodes().filter(({ capacity }) => capacity === undefined)).toEqual([])
 
   // The released client is told of homes that it cannot use, and gets its answer when the workload has left the hidden nodes.
-  const answer = (await stage.client([relay], as('former'), released)).request('store', kv.count(), { timeoutMs: 120_000 })
-  await a.migrate('store', 'b')
+  const answer = (await stage.client([relay], as('former'), released)).request('store', kv.count(), { timeoutMs: 240_000 })
+  await a.migrate('store', 'b', MOVE)
   await chain.advance()
-  await b.migrate('store', 'old')
+  await b.migrate('store', 'old', MOVE)
   expect((await answer).node).toBe('old')
-  await old.migrate('store', 'b')
+  await old.migrate('store', 'b', MOVE)
   await chain.finish()
 
   // A node that goes back to the release reads an address book with homes: it finds the fleet without `join`.

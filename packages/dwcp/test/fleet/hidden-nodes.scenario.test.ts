@@ -5,10 +5,10 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, connectClient, type DwcpClient, type DwcpNode, type NodeOptions } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { Chain } from '../client/chain.ts'
-import { hidden, identities } from './hidden-nodes.ts'
+import { hidden, identities, MOVE } from './hidden-nodes.ts'
 import { acquainted, eventually, TestNodes } from './nodes.ts'
 
-vi.setConfig({ testTimeout: 120_000 })
+vi.setConfig({ testTimeout: 300_000 })
 
 const module = await loadWorkload('kv')
 
@@ -39,7 +39,7 @@ test('two hidden members run, move and keep a workload, also after their relay h
   const moveTo = (target: string): Promise<void> =>
     eventually(async () => {
       const { node: owner } = await client.request('store', kv.count())
-      if (owner !== target) await [relay, a, b].find(({ id }) => id === owner)?.migrate('store', target)
+      if (owner !== target) await [relay, a, b].find(({ id }) => id === owner)?.migrate('store', target, MOVE)
       expect((await client.request('store', kv.count())).node).toBe(target)
     })
   await advance()

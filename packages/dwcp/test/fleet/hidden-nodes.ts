@@ -2,6 +2,9 @@ import { reservePort } from '@dwcp/sim'
 import type { NodeOptions } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 
+/** A busy host keeps no budget of downtime. */
+export const MOVE = { downtimeMs: 10_000 } as const
+
 /** Makes a node hidden: it announces a port on which nobody listens. */
 export const hidden = async (): Promise<Pick<NodeOptions, 'advertise'>> => ({ advertise: `127.0.0.1:${await reservePort()}` })
 

@@ -22,10 +22,11 @@ const ESBUILD = {
 }
 const isWine = process.platform === 'linux'
 
-const work = mkdtempSync(join(tmpdir(), 'dwcp-systems-'))
+// The name is short, since on macOS the temporary directory takes half of what the path of a socket may have.
+const work = mkdtempSync(join(tmpdir(), 'dwcp-'))
 try {
   // Under Wine the folder is on drive C. Its name has a blank, as the home directories of many users have.
-  const application = join(work, 'drive_c', 'an app')
+  const application = join(work, isWine ? 'drive_c' : '', 'an app')
   layOutApplication(application)
   const words = [join(root, 'scripts', 'systems', 'run-checks.mjs'), application, ...process.argv.slice(2)]
   if (isWine) addWindowsTools(application)

@@ -30,5 +30,6 @@ assert.match(
   await run(DWCP, 'kv', 'lock', 'nightly', '--dir', 'group/c', '--', process.execPath, '-p', 'process.env.DWCP_LOCK_TOKEN'),
   /^\d+\n$/,
 )
-for (const node of [b, c]) await node.kill()
+// A node only logs some refusals of the system, such as those to save the fleet's state.
+for (const node of [a, b, c]) assert.doesNotMatch((await node.kill()).text, /\b(EPERM|EACCES|EBUSY)\b/)
 console.log('a keeper has taken over, with TLS between the three')

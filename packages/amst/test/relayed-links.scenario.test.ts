@@ -116,6 +116,26 @@ test('the dead connections of a hidden node that has a new address do not keep i
   await nat.close()
 })
 
+test('a session through a frozen relay that is doubted goes on through the other home', async () => {
+  const network = new Network()
+  const [first] = [await network.startRelay('first'), await network.startRelay('second')]
+  const proxy = await openProxy(first.address)
+  network.announce('first', proxy.address)
+  const options = { limits: { idleTimeoutMs: 600_000 }, datagrams: false }
+  const [a, b] = [await network.startHidden('a', ['first', 'second'], options), await network.startHidden('b', ['first'], options)]
+  await until(() => a.say('b', 'before') && b.got.length > 0)
+  b.say('second', 'join')
+  await until(() => b.transport.sessionStats('second') !== undefined)
+  network.announce('a', NOWHERE, ['second'])
+  network.announce('b', NOWHERE, ['second'])
+  proxy.freeze()
+  for (const { transport } of [a, b]) transport.doubtRelay?.('first')
+  await until(() => a.transport.sessionStats('b')?.relay === 'second')
+  await until(() => a.say('b', 'after') && b.got.includes('a after'))
+  expect(b.transport.sessionStats('a')?.relay).toBe('second')
+  await proxy.close()
+})
+
 test('a relay keeps an idle session for as long as a relayed one needs it', async () => {
   const network = new Network()
   const idle = { afterMs: 40, mayClose: (peer: string) => peer !== 'b' }

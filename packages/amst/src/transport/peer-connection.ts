@@ -1,4 +1,4 @@
-import { Backoff, codeOf, Deferred, every, LinkedAbort, messageOf, SharedAbort, unlessAborted } from '@dwcp/base'
+import { Backoff, Deferred, every, LinkedAbort, messageOf, SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
 import { AMST_ERROR_CODES, type AmstError, amstError } from '../errors.js'
@@ -32,6 +32,8 @@ export interface Message extends Required<NotifyOptions> {
 /** More than a message costs in the session's queue beyond its bytes, so that all that wait here fit into that queue. */
 const MESSAGE_COST_BYTES = 512
 const NO_TAG = new Uint8Array(8)
+/** For how long a session that is in doubt is watched. */
+const DOUBT_MS = 5000
 
 /**
  * Detects two running processes with the same name and no address. A restarted one replaces its former process once; two running ones
@@ -281,6 +283,13 @@ export class PeerConnection {
     if (!this.#current && this.#environment.clock.monotonicMs() < this.#wantedUntilMs) this.#startDialling()
   }
 
+  /** Ends the present session if it is silent now. */
+  doubt(): void {
+    const { clock } = this.#environment
+    const check = this.session && destroyWhenSilent(this.session, clock)
+    clock.after(DOUBT_MS, () => check?.[Symbol.dispose]())
+  }
+
   async close(): Promise<void> {
     const reason = amstError('ERR_AMST_CLOSED', 'the transport is closed')
     this.#over.abort(reason)
@@ -347,8 +356,9 @@ export class PeerConnection {
     this.#isHelloSent = false
     if (failure === undefined || this.#current || this.#over.signal.aborted) return
     const { error, isCostly } = failure
-    if (!isCrossing(error)) {
-      this.#failure = error
+    this.#failure = error
+    // A peer that refuses can be reached. Mostly it does so because its own dial is kept.
+    if (!isDwcpError(error, 'ERR_AMST_REFUSED')) {
       for (const { reject } of this.#impatient) reject(this.#unreachable('the dial failed'))
       dialFailed(isAmstError(error) ? error : this.#unreachable('the dial failed'))
     }
@@ -386,8 +396,5 @@ export class PeerConnection {
     return amstError('ERR_AMST_UNREACHABLE', text, { retryable: true, details: { peer: this.#peer } })
   }
 }
-
-/** Whether the peer has refused only because its own dial is kept. */
-const isCrossing = (error: Error): boolean => codeOf(error) === 'ERR_AMST_REFUSED' && error.message.includes('both nodes ')
 
 const isAmstError = (error: Error): error is AmstError => AMST_ERROR_CODES.some((code) => isDwcpError(error, code))

@@ -73,6 +73,8 @@ export interface AmstTransport extends MessageTransport, AsyncDisposable {
    * @throws as `connect` does, and a retryable `ERR_AMST_REFUSED` if that node has a session with this one or is dialling it.
    */
   dialAddress?(address: Address, options?: DialAddressOptions): Promise<NodeId>
+  /** Checks the sessions that lead through a relay, and ends those that are silent for a second, so that another home can be dialled. */
+  doubtRelay?(relay: NodeId): void
   /** Closes the listener and, gracefully, every session. */
   close(): Promise<void>
 }

@@ -270,6 +270,10 @@ class SessionTransport implements AmstTransport {
     this.#links.get(peer)?.session?.setMode(mode)
   }
 
+  doubtRelay(relay: NodeId): void {
+    for (const link of this.#links.values()) if (link.session?.origin.relay === relay) link.doubt()
+  }
+
   setRate(bytesPerSecond: number): void {
     this.#rate.set(bytesPerSecond)
   }

@@ -58,7 +58,8 @@ export function startGossip({ network, metadata, region, signer, isCatchingUp, r
     const [former, profile] = [profiles.get(id), parseMetadata(bytes)]
     setBounded(profiles, id, profile)
     // A greeting or the address book may know of homes that a node which has just started has yet to announce.
-    if (!isDeepStrictEqual(profile?.homes, former?.homes)) peers.setHomes(id, profile?.homes ?? [])
+    const isDecided = profile?.isHidden === true || (profile?.homes ?? []).length > 0
+    if (isDecided && !isDeepStrictEqual(profile?.homes, former?.homes)) peers.setHomes(id, profile?.homes ?? [])
   }
   const isRelay = (id: NodeId): boolean => profiles.get(id)?.relays === true && !profiles.get(id)?.isHidden
   homes.gossip = {
@@ -70,6 +71,7 @@ export function startGossip({ network, metadata, region, signer, isCatchingUp, r
   own(membership.onChange(learnHomes))
   own(membership.onChange(learnAddress))
   own(membership.onChange(({ id, state }) => state === 'gone' && links.lose(id)))
+  own(membership.onChange(({ id, state }) => state === 'gone' && transport.doubtRelay?.(id)))
 
   const warned = new Map<string, true>()
   const warnOnce = (message: string): void => {

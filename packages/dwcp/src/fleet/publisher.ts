@@ -18,7 +18,8 @@ const FORECAST_MS = 10_000
 /** Tells the fleet of this node's room, workloads and links. It writes and sends nothing while they stay the same, or nobody listens. */
 export class Publisher implements Disposable {
   readonly #parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }
-  #metadata: NodeMetadata
+  /** Undefined at first, since the metadata may have changed after gossip began. */
+  #metadata: NodeMetadata | undefined
   #records: FleetRecords = new Map()
   /** The keys of this node's entries in the shared state, including those of its former processes. */
   readonly #stored = new Set<string>()
@@ -29,7 +30,6 @@ export class Publisher implements Disposable {
 
   constructor(parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }) {
     this.#parts = parts
-    this.#metadata = parts.ownMetadata()
     const { self } = parts.network.transport
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
     this.#listeners = [

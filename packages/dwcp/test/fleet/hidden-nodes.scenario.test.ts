@@ -1,5 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Deferred } from '@dwcp/base'
+import { createHostingMemoryDriver } from '@dwcp/compliance'
+import { silentLogger } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type ClientOptions, connectClient, type DwcpClient, type DwcpNode, type NodeOptions } from '../../src/index.ts'
@@ -67,6 +70,25 @@ test('a hidden node finds a second home, through which a client reaches it when 
   await first.close()
   const client = await clientOf(door, as('app'))
   expect((await client.request('store', kv.count(), { timeoutMs: 60_000 })).node).toBe('a')
+})
+
+test('a hidden node is known as such although it learns that while it still starts', async () => {
+  const [as, nodes] = [await identities('a'), new TestNodes()]
+  const relay = await nodes.start('op', as('op'))
+  // A node lists the disks of its drivers after gossip has begun. Its group dials the relay meanwhile.
+  const homes = new Deferred()
+  const disks = { list: () => homes.promise.then(() => []), find: async () => undefined }
+  const logger = { ...silentLogger, info: (_: unknown, text: string) => void (text.includes('reached through') && homes.resolve()) }
+  const drivers = [{ ...createHostingMemoryDriver({ host: new Map() }), disks } as never]
+  await nodes.start('a', {
+    ...as('a'),
+    ...(await hidden()),
+    peers: { op: relay.address },
+    group: { members: ['a', 'op'] },
+    drivers,
+    logger,
+  })
+  await eventually(() => expect(relay.fleet.nodes()[0]).toMatchObject({ id: 'a', state: 'alive', isHidden: true }))
 })
 
 test('a group of hidden members finds together from its address books', async () => {

@@ -307,10 +307,8 @@ class Planner {
 
   #replaceVoter(): void {
     const rooms = [...this.#rooms.values()]
-    const learners = rooms.filter(
-      ({ isRented, node, spec }) =>
-        !isRented && !node.isVoter && node.state === 'alive' && !node.isDraining && !node.isUntrusted && !spec?.drain,
-    )
+    const staying = rooms.filter(({ isRented, node, spec }) => !isRented && node.state === 'alive' && !node.isDraining && !spec?.drain)
+    const learners = staying.filter(({ node }) => !node.isVoter && !node.isUntrusted)
     const learner = learners.find(({ node }) => !node.isHidden) ?? learners[0]
     const [gone] = rooms.filter(({ node: { id, isVoter, state }, spec }) => {
       return isVoter && state === 'gone' && this.#lasts(`gone ${id}`) >= millisecondsIn(spec?.replaceAfter ?? '')

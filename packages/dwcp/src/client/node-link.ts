@@ -2,8 +2,9 @@ import { type ConnectOptions, connect, type Session } from '@dwcp/amst'
 import { LinkedAbort } from '@dwcp/base'
 import type { Address, NodeId } from '@dwcp/interface'
 import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'
+import { refuseObjects } from '../links/refuse-objects.js'
 import { RESULTS_CHANNEL } from '../workloads/batch-messages.js'
-import { type NodePlace, refuseObjects, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
+import { type NodePlace, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 
 /** A client's connection to one node. Messages arrive in order, and none is lost while it is open. */
 export interface NodeLink {

@@ -1,7 +1,7 @@
 // What nodes say of their disks, and which of those are a workload's newest.
 import type { NodeId, WorkloadDisks, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Name } from '../workloads/message-parser.js'
+import { Name } from '../links/message-parser.js'
 
 /** What a node publishes about the disks that it has of one workload. */
 export interface DiskRecord extends Omit<WorkloadDisks, 'note'> {

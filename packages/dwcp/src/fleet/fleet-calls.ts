@@ -13,7 +13,7 @@ import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { RETRY_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
-import { messageParser, Name } from '../workloads/message-parser.js'
+import { messageParser, Name } from '../links/message-parser.js'
 import type { FleetRequest } from './fleet-messages.js'
 
 export interface FleetCallParts {

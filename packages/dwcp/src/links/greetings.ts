@@ -2,9 +2,9 @@ import type { AmstTransport } from '@dwcp/amst'
 import type { Address, NodeId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
-import { messageParser, Name } from '../workloads/message-parser.js'
 import { isAnyHost, plainHost } from './advertised-address.js'
 import { setBounded } from './bounded-map.js'
+import { messageParser, Name } from './message-parser.js'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** The greetings that two nodes exchange when they connect: the name of the fleet, any homes, and then the address. Clients send none. */

@@ -20,7 +20,6 @@ import {
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
-import { refuseObjects } from '../workloads/request-messages.js'
 import type { AddressBook } from './address-book.js'
 import { doubtAbout, hasIPv6, isLoopback, needsIPv6, parseAdvertised, resolveHost, whyNoHome } from './advertised-address.js'
 import { watchClocks } from './clock-watch.js'
@@ -31,6 +30,7 @@ import { OwnAddress } from './own-address.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
+import { refuseObjects } from './refuse-objects.js'
 
 /** A node's sessions, the addresses of its peers, and what it has measured of its links. */
 export interface Network {

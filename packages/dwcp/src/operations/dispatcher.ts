@@ -2,6 +2,7 @@ import { tracingChannel } from 'node:diagnostics_channel'
 import { checkFunction, checkObject, checkSignal, checkString, disposable, isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Principal } from '@dwcp/interface'
 import * as v from 'valibot'
+import { Name } from '../links/message-parser.js'
 import {
   type AddedOperation,
   type NodeOperations,
@@ -13,7 +14,6 @@ import {
   type Role,
 } from '../node/operation-types.js'
 import { callAsTenant } from '../rulebook.js'
-import { Name } from '../workloads/message-parser.js'
 import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
 import { isDryRun, withDryRun } from './dry-run.js'

@@ -1,8 +1,8 @@
 import { readDuration } from '@dwcp/interface'
 import * as v from 'valibot'
+import { Name } from '../links/message-parser.js'
 import { LineSchema, LOG_LEVELS, MAX_LINES, PageSchema, readLogs, readPage } from '../logs/read-logs.js'
 import { callAsTenant } from '../rulebook.js'
-import { Name } from '../workloads/message-parser.js'
 import { DEPLOY, type Operations, operation, operationError } from './operation.js'
 import { Amount, Count, Flag, Text } from './schemas.js'
 

@@ -3,7 +3,7 @@ import type { MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { RETRY_MS } from '../limits.js'
-import { messageParser, Name } from './message-parser.js'
+import { messageParser, Name } from '../links/message-parser.js'
 
 /** Asks other nodes whether they still keep the paused copy of a workload that they gave to this node, and could take it back. */
 export interface PausedCopies extends Disposable {

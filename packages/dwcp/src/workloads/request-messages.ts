@@ -1,9 +1,9 @@
 import { isUint8Array } from 'node:util/types'
-import { DEFAULT_LIMITS, type Session } from '@dwcp/amst'
+import { DEFAULT_LIMITS } from '@dwcp/amst'
 import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
-import { type MessageParser, messageParser, Name } from './message-parser.js'
+import { type MessageParser, messageParser, Name } from '../links/message-parser.js'
 
 /** The channel on which clients ask where workloads are. Clients and nodes of former versions send requests on it too, one at a time. */
 export const WORKLOAD_CHANNEL = 'workload'
@@ -138,9 +138,4 @@ export const parseReply: MessageParser<NodeReply> = messageParser(
 
 export function encodeMessage(message: Question | NodeReply): Uint8Array {
   return encode(message)
-}
-
-/** Refuses all objects. Nodes of former versions send some to measure their links, and these would wait for a reader. */
-export async function refuseObjects(session: Session): Promise<void> {
-  for await (const object of session.incoming) object.reject(new Error('a session for requests takes no objects'))
 }

@@ -2,10 +2,11 @@ import type { AmstTransport, Session } from '@dwcp/amst'
 import { asError } from '@dwcp/base'
 import type { Clock, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { CLIENT_SERVICE } from '../links/link-monitor.js'
+import { refuseObjects } from '../links/refuse-objects.js'
 import { CALLS_CHANNEL, readCalls } from './batch-messages.js'
 import { Caller, type CallerLink } from './caller.js'
 import { RequestHandler, type RequestHandlerParts } from './request-handler.js'
-import { parseQuestion, refuseObjects, WORKLOAD_CHANNEL } from './request-messages.js'
+import { parseQuestion, WORKLOAD_CHANNEL } from './request-messages.js'
 import { Whereabouts, type WhereaboutsParts } from './whereabouts.js'
 
 /** Answers the requests of clients to the workloads of this node. */

@@ -32,6 +32,7 @@ assert.match(await refusal('send', resolve('files', 'SMALL'), `${url}tree`), /ER
 assert.deepEqual(readFileSync(join(served, 'tree', 'small')), FILES.small)
 if (process.platform === 'win32') {
   assert.match(await refusal('send', tree, `${url}..\\out`), /takes no name with \\/)
+  assert.match(await refusal('send', tree, `${url}a:b`), /takes no name with \\ :/)
   assert.match(await refusal('send', tree, back), /is a path on this computer/)
 }
 assert.deepEqual(readdirSync('files').sort(), ['SMALL', 'back', 'served', 'tree'])

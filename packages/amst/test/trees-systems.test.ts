@@ -66,7 +66,19 @@ describe.each(['darwin', 'win32'])('with the rules of %s', (platform) => {
     mkdirSync(join(to, 'Photos'))
     expect(codesOf(await send())).toEqual({ photos: 'ERR_AMST_NAME_TAKEN', readme: 'ERR_AMST_NAME_TAKEN' })
     await expect(send('PHOTOS')).rejects.toThrow(/"PHOTOS" is refused: .* only in case/)
+    expect((await send()).failures[0]?.reason).toContain('remove the other file at the receiver')
     expect(namesIn(to)).toEqual(['Photos', 'README'])
+  })
+
+  test('a request gets no file of another case', async () => {
+    const { to, served, send } = await scene(platform, ['Dir/README'])
+    await send()
+    const back = ground()
+    await using mine = await openTreeDirectory(back)
+    for (const path of ['Dir/readme', 'dir/README'])
+      await expect(mine.get(await served.call(), [path])).rejects.toThrow(`there is no "${path}" here, only a name in another case`)
+    await mine.get(await served.call(), ['Dir/README'])
+    expect(namesIn(back)).toEqual(namesIn(join(to, 'Dir')))
   })
 
   test('the folder of incomplete files is closed in any case, and a name must be UTF-8', async () => {

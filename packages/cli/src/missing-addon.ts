@@ -1,3 +1,4 @@
+import { system } from '@dwcp/base'
 import { type Backend, socketBackend } from '@dwcp/native-rdma'
 import { printNotice } from './output.js'
 
@@ -13,5 +14,7 @@ export function warnAboutMissingAddon(): void {
 /** The warning, or undefined if the addon is loaded, even if some of its parts are not available here. */
 export function missingAddonText({ isAddonMissing, reason }: Backend): string | undefined {
   if (!isAddonMissing) return undefined
+  const { isLinux, name } = system()
+  if (!isLinux) return `no addon. JavaScript serves, slower, which is usual on ${name}`
   return `${reason}. JavaScript serves, slower: "dwcp doctor" says what to do`
 }

@@ -1,7 +1,8 @@
+import { existsSync, readdirSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { unlessAborted, whyNoFileName } from '@dwcp/base'
+import { foldName, system, unlessAborted, whyNoFileName } from '@dwcp/base'
 import type { ControlCaller } from './control/call.js'
 import { callNode } from './control/control-socket.js'
 import { cliError, usageError } from './errors.js'
@@ -16,11 +17,18 @@ export function stateRoot(): string {
   return join(process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state'), 'dwcp')
 }
 
-/** @throws `ERR_CLI_USAGE` if the name is not usable as a file name. */
+/** @throws `ERR_CLI_USAGE` if the name is not usable as a file name, or would lead to the directory of another node. */
 export function stateDirectory(nodeId: string): string {
-  const why = whyNoFileName(checkNodeId(nodeId))
+  const why = whyNoFileName(checkNodeId(nodeId)) ?? whyTaken(nodeId)
   if (why !== undefined) throw usageError(`--node-id ${nodeId} cannot name a directory, since ${why}: choose another, or give --dir`)
   return join(stateRoot(), nodeId)
+}
+
+function whyTaken(nodeId: string): string | undefined {
+  const on = system()
+  const names = on.foldsCase && existsSync(stateRoot()) ? readdirSync(stateRoot()) : []
+  const other = names.includes(nodeId) ? undefined : names.find((name) => foldName(name, on) === foldName(nodeId, on))
+  return other && `${on.name} ignores case and would open that of the node ${other}`
 }
 
 export function checkNodeId(nodeId: string): string {

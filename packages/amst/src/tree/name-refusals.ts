@@ -17,5 +17,6 @@ export const NAME_REFUSALS: Readonly<Record<NameFault | 'case', { readonly code:
 /** Returns the cause and the remedy in words, if the code is that of a refused name. */
 export function reasonOf(code: string): string | undefined {
   const refusal = Object.values(NAME_REFUSALS).find((one) => one.code === code)
-  return refusal && `${refusal.reason}: rename it, or what it links to`
+  const otherwise = refusal === NAME_REFUSALS.case ? 'remove the other file at the receiver' : 'what it links to'
+  return refusal && `${refusal.reason}: rename it, or ${otherwise}`
 }

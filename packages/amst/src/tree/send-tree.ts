@@ -10,6 +10,7 @@ import { checkUsable, namesOf, readTarget, shown } from './names.js'
 import { ANSWERS } from './offer.js'
 import { type DirectoryNode, type OpenDirectories, openDirectories } from './open-directories.js'
 import { OutgoingTree } from './outgoing-tree.js'
+import type { Spellings } from './spellings.js'
 import type { TreeProgress, TreeReport } from './tree-report.js'
 import { rootsIn, type TreeRoot } from './walk.js'
 
@@ -93,15 +94,20 @@ function rootsAt(directories: OpenDirectories, path: string | Uint8Array): reado
 }
 
 /** Returns what a peer has requested. It is always below the served directory. @throws `ERR_AMST_PATH` */
-export function rootsBelow(directories: OpenDirectories, root: DirectoryNode, path: Buffer): readonly TreeRoot[] {
+export function rootsBelow(directories: OpenDirectories, root: DirectoryNode, path: Buffer, spellings: Spellings): readonly TreeRoot[] {
   const names = namesOf(path)
   try {
     const last = names.at(-1)
     if (!last) return rootsIn(directories, root)
-    const node = follow(directories, root, names.slice(0, -1), path)
+    const node = follow(directories, root, names.slice(0, -1), path, spellings)
+    spellings.check(node, last)
     const isFile = lstatSync(directories.path(node, last)).isFile()
-    return path.at(-1) === 0x2f && !isFile ? rootsIn(directories, follow(directories, node, [last], path)) : [{ node, name: last }]
+    return path.at(-1) === 0x2f && !isFile
+      ? rootsIn(directories, follow(directories, node, [last], path, spellings))
+      : [{ node, name: last }]
   } catch (cause) {
+    if (isDwcpError(cause, 'ERR_AMST_NAME_TAKEN'))
+      throw amstError('ERR_AMST_PATH', `there is no "${shown(path)}" here, only a name in another case or Unicode normalisation`, { cause })
     if (isDwcpError(cause)) throw cause
     const isMissing = ['ENOENT', 'ENOTDIR', 'ELOOP'].includes(codeOf(cause))
     throw amstError(
@@ -116,7 +122,13 @@ export function rootsBelow(directories: OpenDirectories, root: DirectoryNode, pa
  * Returns the directory to which these names lead. Symbolic links are resolved here and never by the system, so the result is a chain of
  * real directories below the root, even if a link is replaced meanwhile.
  */
-function follow(directories: OpenDirectories, from: DirectoryNode, names: readonly Buffer[], path: Buffer): DirectoryNode {
+function follow(
+  directories: OpenDirectories,
+  from: DirectoryNode,
+  names: readonly Buffer[],
+  path: Buffer,
+  spellings: Spellings,
+): DirectoryNode {
   const refusal = (why: string): Error => amstError('ERR_AMST_PATH', `there is no "${shown(path)}" here: ${why}`)
   const leadsOut = 'a symbolic link in it leads out of the served directory'
   const left = names.map((name) => name.toString('latin1'))
@@ -128,7 +140,10 @@ function follow(directories: OpenDirectories, from: DirectoryNode, names: readon
     if (step === '..') {
       if (!node.parent) throw refusal(leadsOut)
       node = node.parent
-    } else if (lstatSync(directories.path(node, checkUsable(name))).isSymbolicLink()) {
+      continue
+    }
+    spellings.check(node, checkUsable(name))
+    if (lstatSync(directories.path(node, name)).isSymbolicLink()) {
       const target = readTarget(directories.path(node, name)).toString('latin1')
       if (target.startsWith('/')) throw refusal(leadsOut)
       if (++links > LINKS_MAX) throw refusal('its symbolic links form a loop')

@@ -14,6 +14,7 @@ import { openDirectories } from './open-directories.js'
 import { OutgoingTree } from './outgoing-tree.js'
 import { Placement } from './placement.js'
 import { distinct, rootsBelow, type TreeOptions } from './send-tree.js'
+import { Spellings } from './spellings.js'
 import { openStaging, type Staging } from './staging.js'
 import type { TreeProgress, TreeReport } from './tree-report.js'
 import { Turn } from './turn.js'
@@ -113,7 +114,8 @@ class ServedDirectory implements TreeDirectory {
       const directories = openDirectories()
       try {
         const root = directories.addRoot(this.#served.root)
-        const roots = distinct(paths.flatMap((path) => rootsBelow(directories, root, path)))
+        const spellings = new Spellings(directories)
+        const roots = distinct(paths.flatMap((path) => rootsBelow(directories, root, path, spellings)))
         const directory = Buffer.alloc(0)
         const { hash } = this.#served
         outgoing = new OutgoingTree({ directories, roots, directory, hash, comparesContents, resumes, class: 'bulk' })

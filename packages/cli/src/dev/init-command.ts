@@ -1,3 +1,4 @@
+import { system } from '@dwcp/base'
 import type { Command } from '../command.js'
 import { shellQuoted } from '../shell-quoted.js'
 import { TEMPLATES, type TemplateName } from './templates.js'
@@ -12,7 +13,10 @@ export function addInitCommand(program: Command): void {
     .json()
     .action(async (directory: string, { template }: { readonly template: TemplateName }, { output }: Command) => {
       const { files, command } = await (await import('./write-project.js')).writeProject(directory, template)
-      const steps = [`cd ${shellQuoted(directory)}`, `npm run dev   ${output.palette.dim(`# ${command}`)}`]
+      // cmd.exe knows neither single quotes nor comments.
+      const steps = system().hasWindowsNames
+        ? [`cd "${directory}"`, 'npm run dev']
+        : [`cd ${shellQuoted(directory)}`, `npm run dev   ${output.palette.dim(`# ${command}`)}`]
       const text = [`${directory} has ${files.join(', ')}`, '', 'Start it, and open http://localhost:8080 in two windows:']
       output.tell([...text, ...steps.map((step) => `  ${step}`)], { directory, template, files, command })
     })

@@ -54,8 +54,9 @@ export async function runLocked(caller: ControlCaller, lock: LockRequest, [file 
     if (child.signalCode !== null) caller.input?.destroy()
     return child.exitCode ?? SIGNAL_EXIT_BASE + constants.signals[child.signalCode ?? 'SIGTERM']
   } catch (error) {
-    if (error instanceof Error && 'syscall' in error) throw usageError(`${file} cannot be run: ${error.message}`, error)
-    throw error
+    if (!(error instanceof Error && 'syscall' in error)) throw error
+    const remedy = system().hasWindowsNames && /\.(bat|cmd)$/i.test(file) ? '; write cmd /c before a batch file' : ''
+    throw usageError(`${file} cannot be run: ${error.message}${remedy}`, error)
   } finally {
     release.abort()
     await held.catch(() => undefined)

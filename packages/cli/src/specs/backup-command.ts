@@ -1,5 +1,5 @@
-import { resolve } from 'node:path'
-import { isAbsoluteAnywhere } from '@dwcp/base'
+import { basename, resolve } from 'node:path'
+import { faultOfName, isAbsoluteAnywhere, NAME_FAULTS, system } from '@dwcp/base'
 import type { BackupReport } from '@dwcp/control'
 import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
@@ -165,6 +165,7 @@ export function parsePlace(text: string): string {
   if (repository !== undefined) return /^\w+:/.test(repository) ? text : `restic:${resolve(repository)}`
   if (/^(s3|sftp|rest|b2|azure|gs|swift|rclone|https?):/.test(text))
     throw usageError('this is no directory: write restic: before a repository')
+  if (faultOfName(Buffer.from(basename(text)), system()) === 'device') throw usageError(`${NAME_FAULTS.device}: choose another directory`)
   return resolve(text)
 }
 

@@ -41,6 +41,8 @@ export function parseLocation(text: string): ServedLocation | SshLocation {
 function parseServed(text: string): ServedLocation {
   const [, authority, path = ''] = /^dwcp:\/\/([^/]+)(?:\/(.*))?$/s.exec(text) ?? []
   if (authority === undefined) throw usageError(`${text}: write dwcp://host:port/path, or user@host:path for ssh`)
+  // A server on Linux would take `a\b` for one name.
+  if (system().hasWindowsNames && path.includes('\\')) throw usageError(`${text}: Windows takes no name with \\, so write / between names`)
   const hasPort = /:\d+$/.test(authority) && !authority.endsWith(']')
   return { kind: 'served', address: parseAddress(hasPort ? authority : `${authority}:${TRANSFER_PORT}`, text), path }
 }

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { createConnection } from 'node:net'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
-import { withoutUndefined, writeAddress } from '@dwcp/base'
+import { system, withoutUndefined, writeAddress } from '@dwcp/base'
 import { asUsageError, usageError } from '../errors.js'
 import { requireUtf8, withRawBytes } from '../typed-bytes.js'
 import { copy, type Remote } from './copy.js'
@@ -17,6 +17,9 @@ export async function sendPaths(words: readonly string[], flags: CopyFlags): Pro
   const [paths, last] = [words.slice(0, -1), words.at(-1)]
   if (last === undefined || paths.length === 0) throw usageError('say what to send, and where to: dwcp send <path...> <destination>')
   const location = parseLocation(requireUtf8(last))
+  // The question mark in the prefix for long paths is no wildcard.
+  const pattern = system().hasWindowsNames && paths.find((path) => /[*?]/.test(path.replace(/^[\\/]{2}\?/, '')))
+  if (pattern) throw usageError(`${pattern}: the shells of Windows expand no wildcards, so name each file, or send their directory`)
   const { checksum: comparesContents = false, links, resume: resumes } = flags
   const staging = stagingFor([hostname(), ...paths.map((one) => resolve(one))])
   await using remote = await reach(location, flags, { direction: 'in', paths: [location.path || '.'], links, staging })

@@ -1,6 +1,6 @@
 import { DwcpError, type DwcpErrorOptions } from '@dwcp/interface'
 
-/** All error codes of this package. Its README lists causes and remedies. */
+/** The error codes of this package, without each {@link AmstFurtherErrorCode}. Its README lists causes and remedies. */
 export const AMST_ERROR_CODES = [
   'ERR_AMST_CANCELLED',
   'ERR_AMST_CLOSED',
@@ -10,12 +10,6 @@ export const AMST_ERROR_CODES = [
   'ERR_AMST_INCOMPLETE',
   'ERR_AMST_LIMIT',
   'ERR_AMST_LOCKED',
-  'ERR_AMST_NAME_ALIAS',
-  'ERR_AMST_NAME_CHARACTER',
-  'ERR_AMST_NAME_DEVICE',
-  'ERR_AMST_NAME_ENCODING',
-  'ERR_AMST_NAME_ENDING',
-  'ERR_AMST_NAME_TAKEN',
   'ERR_AMST_NO_HANDLER',
   'ERR_AMST_PATH',
   'ERR_AMST_PEER_LOST',
@@ -24,7 +18,6 @@ export const AMST_ERROR_CODES = [
   'ERR_AMST_READ_ONLY',
   'ERR_AMST_REFUSED',
   'ERR_AMST_REJECTED',
-  'ERR_AMST_RELAY',
   'ERR_AMST_REQUEST_FAILED',
   'ERR_AMST_SECURITY_MISMATCH',
   'ERR_AMST_SINK',
@@ -38,10 +31,27 @@ export const AMST_ERROR_CODES = [
 ] as const
 /** One of {@link AMST_ERROR_CODES}. @public */
 export type AmstErrorCode = (typeof AMST_ERROR_CODES)[number]
-/** The errors that this package throws and rejects with. @public */
-export type AmstError = DwcpError<AmstErrorCode>
 
-export const amstError = (code: AmstErrorCode, message: string, options?: DwcpErrorOptions): AmstError =>
+const FURTHER_CODES = [
+  'ERR_AMST_NAME_ALIAS',
+  'ERR_AMST_NAME_CHARACTER',
+  'ERR_AMST_NAME_DEVICE',
+  'ERR_AMST_NAME_ENCODING',
+  'ERR_AMST_NAME_ENDING',
+  'ERR_AMST_NAME_TAKEN',
+  'ERR_AMST_RELAY',
+] as const
+/**
+ * What goes wrong with relays, and with the names of files on Windows and macOS. It is a type of its own, because programs may handle
+ * every {@link AmstErrorCode}. @public
+ */
+export type AmstFurtherErrorCode = (typeof FURTHER_CODES)[number]
+export const ALL_CODES: readonly (AmstErrorCode | AmstFurtherErrorCode)[] = [...AMST_ERROR_CODES, ...FURTHER_CODES]
+
+/** The errors that this package throws and rejects with. @public */
+export type AmstError = DwcpError<AmstErrorCode | AmstFurtherErrorCode>
+
+export const amstError = (code: AmstError['code'], message: string, options?: DwcpErrorOptions): AmstError =>
   new DwcpError(code, message, options)
 
 export const messageTooLong = (payload: Uint8Array, limitBytes: number): RangeError =>

@@ -7,7 +7,7 @@ export { type Enroll, type EnrollmentOptions, requestEnrollment } from './connec
 export { listen } from './connect/listener.js'
 export type { ListenOptions, Server } from './connect/server-types.js'
 export type { DatagramStats } from './datagram/datagram-path.js'
-export { AMST_ERROR_CODES, type AmstError, type AmstErrorCode } from './errors.js'
+export { AMST_ERROR_CODES, type AmstError, type AmstErrorCode, type AmstFurtherErrorCode } from './errors.js'
 export { type AmstLimits, DEFAULT_LIMITS } from './limits.js'
 export type { SendOptions } from './objects/outgoing-objects.js'
 export type { Security, SecurityOptions } from './protocol/credentials.js'

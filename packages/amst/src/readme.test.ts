@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { AMST_ERROR_CODES } from './errors.ts'
+import { ALL_CODES } from './errors.ts'
 import { DEFAULT_LIMITS, resolveLimits } from './limits.ts'
 import { V1_DEFAULT_LIMITS } from './v1/limits.ts'
 
@@ -8,7 +8,7 @@ const page = await readFile(new URL('../README.md', import.meta.url), 'utf8')
 
 test('every error code has its cause and remedy in the README, and no other is there', () => {
   const rows = [...page.matchAll(/^\| `(ERR_AMST_[A-Z_]+)` \| [^|]+ \| [^|]+ \|$/gm)].map((row) => row[1])
-  expect(rows).toEqual([...AMST_ERROR_CODES])
+  expect(rows).toEqual(ALL_CODES.toSorted())
 })
 
 test('every limit is in the README', () => {

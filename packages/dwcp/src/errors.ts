@@ -1,5 +1,5 @@
 import type { ConfigurationErrorCode, GroupErrorCode, KvErrorCode, WalErrorCode } from '@dwcp/acp'
-import type { AmstErrorCode } from '@dwcp/amst'
+import type { AmstErrorCode, AmstFurtherErrorCode } from '@dwcp/amst'
 import type { AssErrorCode } from '@dwcp/ass'
 import type { HdeErrorCode } from '@dwcp/hde'
 import type { ItpErrorCode } from '@dwcp/itp'
@@ -59,6 +59,7 @@ type CallErrorCode =
  */
 export type DwcpErrorCode =
   | AmstErrorCode
+  | AmstFurtherErrorCode
   | AssErrorCode
   | CallErrorCode
   | ConfigurationErrorCode

@@ -37,7 +37,7 @@ function runs(command) {
 // Everything that the binary depends on; the addon is ABI-stable, so the version of node is no part of it.
 const hash = createHash('sha256').update(`${process.platform} ${process.arch}`)
 const sources = Array.from(readdirSync(join(root, 'native'), { recursive: true }), (file) => `native/${file}`)
-for (const name of ['binding.gyp', ...sources].sort()) {
+for (const name of ['binding.gyp', ...sources].map(String).sort()) {
   if (/\.(gyp|cc|h)$/.test(name)) hash.update(name).update(readFileSync(join(root, name)))
 }
 const fingerprint = hash.digest('hex')

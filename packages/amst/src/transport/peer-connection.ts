@@ -1,7 +1,7 @@
 import { Backoff, Deferred, every, LinkedAbort, messageOf, SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
-import { AMST_ERROR_CODES, type AmstError, amstError } from '../errors.js'
+import { ALL_CODES, type AmstError, amstError } from '../errors.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions } from '../session/session-types.js'
 import { DirectPathSearch } from './direct-path-search.js'
@@ -397,4 +397,4 @@ export class PeerConnection {
   }
 }
 
-const isAmstError = (error: Error): error is AmstError => AMST_ERROR_CODES.some((code) => isDwcpError(error, code))
+const isAmstError = (error: Error): error is AmstError => ALL_CODES.some((code) => isDwcpError(error, code))

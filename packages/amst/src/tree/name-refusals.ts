@@ -1,8 +1,8 @@
 import { NAME_FAULTS, type NameFault } from '@dwcp/base'
-import type { AmstErrorCode } from '../errors.js'
+import type { AmstFurtherErrorCode } from '../errors.js'
 
 /** Why a receiver refuses a name. Each cause has a code of its own, because only the code travels back to the sender. */
-export const NAME_REFUSALS: Readonly<Record<NameFault | 'case', { readonly code: AmstErrorCode; readonly reason: string }>> = {
+export const NAME_REFUSALS: Readonly<Record<NameFault | 'case', { readonly code: AmstFurtherErrorCode; readonly reason: string }>> = {
   encoding: { code: 'ERR_AMST_NAME_ENCODING', reason: NAME_FAULTS.encoding },
   character: { code: 'ERR_AMST_NAME_CHARACTER', reason: NAME_FAULTS.character },
   device: { code: 'ERR_AMST_NAME_DEVICE', reason: NAME_FAULTS.device },

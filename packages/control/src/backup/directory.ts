@@ -151,7 +151,8 @@ export class Draft implements AsyncDisposable {
     await rm(path, { recursive: true, force: true })
     await mkdir(path, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       // A missing drive of Windows gives an error that names another path. A link to a missing disk gives ENOTDIR.
-      if (isSystemError(error, 'ENOENT', 'ENOTDIR')) error.message = `${root} cannot be made: is its disk connected? (${error.message})`
+      if (error instanceof Error && isSystemError(error, 'ENOENT', 'ENOTDIR'))
+        error.message = `${root} cannot be made: is its disk connected? (${error.message})`
       throw error
     })
     return new Draft(root, path, await basesAfter(root, last, nowMs), signal)

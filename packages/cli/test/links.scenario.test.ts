@@ -4,9 +4,19 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type DwcpNode, enroll, foundCluster, installBundle, type NodeOptions, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import {
+  type DwcpNode,
+  enroll,
+  foundCluster,
+  installBundle,
+  type NodeOptions,
+  openIdentity,
+  openTrustStore,
+  revokeMember,
+  startNode,
+} from '@dwcp/core'
 import { loadWorkload } from '@dwcp/core/samples'
-import { reservePort } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { openMonitor } from '@dwcp/telemetry'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { lastObject, type Run, run } from './command-line.ts'
@@ -68,6 +78,13 @@ test('two hidden nodes without TLS fail the check on every node, do not hold up 
     expect(lastObject(await fleetOn('p', '--json'))).toMatchObject({ relayed: [], unreachable: [{ from: 'a', to: 'b' }] })
     expect(await metricsOf(b)).toContain('dwcp_indirect_peers{state="unreachable"} 1')
   })
+  // Both orders wait 10 s for an answer.
+  if (IS_WHOLE) {
+    const module = await loadWorkload('kv')
+    await a.run(module, { id: 'here' })
+    const orders = [() => a.migrate('here', 'b'), () => a.run(module, { id: 'there', on: 'b' })]
+    await Promise.all(orders.map((order) => eventually(() => expect(order()).rejects.toThrow(/cannot reach [ab]: .* a relay needs TLS/))))
+  }
 
   for (const [node, { host, port }] of [
     [a, addresses.a],
@@ -111,4 +128,16 @@ test('a relayed link is shown and is no problem, and the lead and the copies go 
   await eventually(() => expect(a.fleet.nodes().map(({ state }) => state)).toEqual(['alive', 'alive', 'alive']))
   await a.run(module, { id: 'store', durable: { replicas: 1 } })
   await eventually(() => expect(a.workloads()[0]?.durable?.keepers).toEqual(['a', 'p']))
+})
+
+test('the check of a revoked node says that the others refuse it', async () => {
+  const p = await start('p', await identityOf('p', 'p'))
+  const a = await start('a', { ...(await identityOf('a', 'p')), join: [p.address] })
+  await eventually(() => expect(a.fleet.nodes().map(({ id }) => id)).toEqual(['a', 'p']))
+  await revokeMember(join(home, 'id-p'), 'a')
+  await eventually(async () => {
+    const { status, stdout } = await fleetOn('a', '--check')
+    expect(stdout).toMatch(/^! a: other nodes refuse this one, .* on p\. .*new identity directory$/m)
+    expect(status).toBe(1)
+  })
 })

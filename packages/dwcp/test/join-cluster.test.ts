@@ -6,7 +6,7 @@ import { connect as connectTls, createServer, type TLSSocket } from 'node:tls'
 import { connect, listen, requestEnrollment, type Server } from '@dwcp/amst'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { enroll, foundCluster, joinCluster, openIdentity, openTrustStore, rotateAuthority } from '../src/index.ts'
+import { enroll, foundCluster, joinCluster, openIdentity, openTrustStore, revokeMember, rotateAuthority } from '../src/index.ts'
 
 interface Operator {
   readonly home: string
@@ -63,6 +63,19 @@ test('who has a token joins, and opens a session with the certificate it got', a
   using trust = await openTrustStore(home)
   await using session = await connect(server.address, { nodeId: 'a', tls: identity, trust })
   expect(session.peer).toMatchObject({ nodeId: 'op', domain: 'trusted' })
+})
+
+test('a revoked identity is told to join with a new directory, and the same token works there', async () => {
+  const { home, server, invite } = await operator()
+  const root = await place()
+  await joinCluster(join(root, 'old'), await invite(), server.address, { nodeId: 'a' })
+  await revokeMember(home, 'a')
+  const token = await invite()
+  await expect(joinCluster(join(root, 'old'), token, server.address)).rejects.toMatchObject({
+    code: 'ERR_AMST_REJECTED',
+    message: expect.stringContaining('join with a new directory'),
+  })
+  expect(await joinCluster(join(root, 'new'), token, server.address, { nodeId: 'a' })).toMatchObject({ nodeId: 'a' })
 })
 
 test('after a rotation tokens of the new authority are good, and former ones are not shown to it', async () => {

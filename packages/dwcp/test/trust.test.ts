@@ -96,3 +96,22 @@ test('nodes with identities move a workload; certificates change meanwhile and n
   await expect(first.migrate('chain', second.address)).rejects.toMatchObject({ code: 'ERR_AMST_UNTRUSTED' })
   await ask()
 })
+
+test('a client names the node that its trust store lacks, and reaches it once it has the statements', async () => {
+  const [op, client] = await createCluster('client')
+  if (op === undefined || client === undefined) throw new RangeError('two')
+  const home = join(op.home, '..', 'late')
+  using identity = await openIdentity(home, { nodeId: 'late' })
+  await installBundle(home, (await enroll(op.home, await identity.request())).bundle)
+  using tls = await openIdentity(home)
+  using trust = await openTrustStore(home)
+  await using late = await node({ home, identity: tls, trust })
+  await late.run(await loadWorkload('hash-chain'), { id: 'chain', seed: 1 })
+  const ask = async (): Promise<unknown> => {
+    await using questions = await connectClient({ nodes: [late.address], tls: client.identity, trust: client.trust })
+    return await questions.request('chain', hashChain.status())
+  }
+  await expect(ask()).rejects.toThrow(/the trust store on this side lacks "late": .*dwcp trust export/)
+  await client.trust.accept(trust.statements())
+  expect(await ask()).toHaveProperty('payload')
+})

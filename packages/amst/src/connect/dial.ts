@@ -4,7 +4,14 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { asError, codeOf, LinkedAbort, writeAddress } from '@dwcp/base'
 import type { Address, Clock, NodeId } from '@dwcp/interface'
 import { amstError } from '../errors.js'
-import { certifiedName, checkTrust, dateFault, type SecurityOptions, secureContextOf, TLS_VERSIONS } from '../protocol/credentials.js'
+import {
+  certifiedName,
+  checkListenerTrust,
+  dateFault,
+  type SecurityOptions,
+  secureContextOf,
+  TLS_VERSIONS,
+} from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
 
@@ -84,7 +91,7 @@ export function dial(
     else begin()
     socket.once('secureConnect', () => {
       try {
-        const trusted = checkTrust(socket, security)
+        const trusted = checkListenerTrust(socket, security)
         if (security.expect !== undefined) checkExpected(security.expect, trusted?.nodeId ?? certifiedName(socket), address)
         settle()
       } catch (error) {

@@ -121,6 +121,19 @@ export function checkTrust(
   }
 }
 
+/** Does {@link checkTrust} for a caller. The listener does not get this error, so it names the node, the reason and the remedy. */
+export function checkListenerTrust(socket: Socket, options: Parameters<typeof checkTrust>[1]): Principal | undefined {
+  try {
+    return checkTrust(socket, options)
+  } catch (error) {
+    const { cause } = asError(error)
+    if (codeOf(cause) === 'ERR_SECURITY_EXPIRED') throw error
+    const remedy = 'if it has joined later, give the output of "dwcp trust export" on a node that knows it to "dwcp trust add" here'
+    const [verb, rest] = codeOf(cause) === 'ERR_SECURITY_NOT_ADMITTED' ? ['lacks', remedy] : ['refuses', messageOf(cause)]
+    throw amstError('ERR_AMST_UNTRUSTED', `the trust store on this side ${verb} "${certifiedName(socket)}": ${rest}`, { cause })
+  }
+}
+
 /** Whether a change takes a role or the trusted domain from a peer. A session keeps the principal with which it began. */
 function isDemotion(change: TrustChange, { domain, nodeId, roles }: Principal): boolean {
   if (change.kind !== 'role' || change.nodeId !== nodeId) return false

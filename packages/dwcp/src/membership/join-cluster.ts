@@ -1,5 +1,5 @@
 import { requestEnrollment } from '@dwcp/amst'
-import { type Address, type Clock, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
+import { type Address, type Clock, DwcpError, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
 import { discardIdentity, hasIdentity, type Installation, installBundle, openIdentity, verifyInviter } from '@dwcp/security'
 
 /** The options for joining a cluster. */
@@ -42,7 +42,9 @@ export async function joinCluster(
     // If only the answer was lost, the key has been admitted and must stay.
     const isRefused = !isSent || (isDwcpError(error) && String(error.details['peerCode']).startsWith('ERR_SECURITY_'))
     if (isNew && isRefused) await discardIdentity(directory)
-    throw error
+    if (!isDwcpError(error) || error.details['peerCode'] !== 'ERR_SECURITY_REVOKED') throw error
+    const text = `the identity in ${directory} was revoked for good: join with a new directory`
+    throw new DwcpError(error.code, text, { details: error.details, cause: error })
   })
   return installBundle(directory, bundle, { token, clock })
 }

@@ -16,6 +16,7 @@ import { doorProblems, openGuestNetworks } from '../fleet/guest-networks.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import type { Reach } from '../fleet/reach.js'
+import { watchRefusals } from '../fleet/refusals.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
@@ -136,6 +137,7 @@ export function openFleet(
       epochOf: (workload) => ownership.known(workload)?.epoch ?? 0,
     }),
   )
+  own(context.warnings.add(watchRefusals(network)))
   own(context.warnings.add(() => doorProblems(doors())))
 
   return {

@@ -363,8 +363,16 @@ export class Scheduler {
   /** Asks a node whether it can take a workload. Nothing has been sent to it yet, so its silence counts as a refusal. */
   async #ask(node: NodeId, question: FleetRequest & { readonly workload: WorkloadId }, signal: AbortSignal | undefined): Promise<void> {
     await this.#parts.calls.call(node, question, signal).catch((error: unknown) => {
-      throw isDwcpError(error, 'ERR_CORE_NO_ANSWER') ? noRoom(question.workload, { [node]: 'it does not answer' }) : error
+      if (!isDwcpError(error, 'ERR_CORE_NO_ANSWER')) throw error
+      throw noRoom(question.workload, { [node]: this.#whyUnreachable(node) ?? 'it does not answer' })
     })
+  }
+
+  /** The cause and the remedy, if the fleet knows that this node and another one get no session. */
+  #whyUnreachable(node: NodeId): string | undefined {
+    const isOurs = (one: NodeId, other: NodeId): boolean => one === this.#self && other === node
+    const pair = this.#parts.view.unreachable().find(({ from, to }) => isOurs(from, to) || isOurs(to, from))
+    return pair && `${pair.from} cannot reach ${pair.to}: ${pair.reason}`
   }
 
   /** Refuses a node that may not get the workload's state. */
@@ -424,6 +432,11 @@ export class Scheduler {
           },
         })
         .catch((error: unknown) => {
+          if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) {
+            const { code, details, retryable } = error
+            const why = this.#whyUnreachable(target)
+            if (why !== undefined) throw new DwcpError(code, why, { details, retryable, cause: error })
+          }
           // The driver of machines speaks of files and of "the target", and does not know the name of its node.
           if (needs.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
           const { code, details, message, retryable } = error

@@ -36,7 +36,7 @@ export async function openBorder(parts: Parts, listen: Address, postQuantum: 're
   // The transport dials in the background, and tells only its logger what went wrong.
   const debug: Logger['debug'] = (fields, message) => {
     const hint = fields['code'] === 'ERR_AMST_TLS' || fields['code'] === 'ERR_AMST_UNTRUSTED' ? DISTRUST : ''
-    if ('port' in fields) refusals.set(fields['peer'], `${hint}${String(fields['error'])}`)
+    if ('peer' in fields && 'code' in fields) refusals.set(fields['peer'], `${hint}${String(fields['error'])}`)
     logger.debug(fields, message)
   }
   const transport = await createTransport({

@@ -1,7 +1,8 @@
 import type { Membership } from '@dwcp/acp/swim'
-import type { DwcpError, NodeId } from '@dwcp/interface'
+import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { Network } from '../links/network.js'
 import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
+import type { FleetView } from './fleet-view.js'
 
 interface Parts {
   readonly transport: Pick<Network['transport'], 'sessionStats'>
@@ -22,6 +23,18 @@ export function whyUnreachable(peer: NodeId, error: DwcpError | undefined, parts
   const [cause, remedy] = whyNoRelay(peer, metadata, parts)
   const advertise = `give ${peer} an address that others can dial, with --advertise`
   return `${peer} does not answer at ${member?.address}, and ${cause}. ${remedy}, or ${advertise}`
+}
+
+/** The cause and the remedy, if the fleet knows that two nodes get no session. */
+export function whyNoLink(view: FleetView, one: NodeId, other: NodeId): string | undefined {
+  const pair = view.unreachable().find(({ from, to }) => (from === one && to === other) || (from === other && to === one))
+  return pair && `${pair.from} cannot reach ${pair.to}: ${pair.reason}`
+}
+
+/** The same failure with a better message, if there is one. */
+export function reworded(error: DwcpError, message: string | undefined): DwcpError {
+  const { code, details, retryable } = error
+  return message === undefined ? error : new DwcpError(code, message, { details, retryable, cause: error })
 }
 
 function whyNoRelay(peer: NodeId, metadata: NodeMetadata | undefined, parts: Parts): readonly [cause: string, remedy: string] {

@@ -14,6 +14,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
+import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { isOfImage, MACHINE_KIND } from '../kinds/machines.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
@@ -364,15 +365,8 @@ export class Scheduler {
   async #ask(node: NodeId, question: FleetRequest & { readonly workload: WorkloadId }, signal: AbortSignal | undefined): Promise<void> {
     await this.#parts.calls.call(node, question, signal).catch((error: unknown) => {
       if (!isDwcpError(error, 'ERR_CORE_NO_ANSWER')) throw error
-      throw noRoom(question.workload, { [node]: this.#whyUnreachable(node) ?? 'it does not answer' })
+      throw noRoom(question.workload, { [node]: whyNoLink(this.#parts.view, this.#self, node) ?? 'it does not answer' })
     })
-  }
-
-  /** The cause and the remedy, if the fleet knows that this node and another one get no session. */
-  #whyUnreachable(node: NodeId): string | undefined {
-    const isOurs = (one: NodeId, other: NodeId): boolean => one === this.#self && other === node
-    const pair = this.#parts.view.unreachable().find(({ from, to }) => isOurs(from, to) || isOurs(to, from))
-    return pair && `${pair.from} cannot reach ${pair.to}: ${pair.reason}`
   }
 
   /** Refuses a node that may not get the workload's state. */
@@ -432,15 +426,10 @@ export class Scheduler {
           },
         })
         .catch((error: unknown) => {
-          if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) {
-            const { code, details, retryable } = error
-            const why = this.#whyUnreachable(target)
-            if (why !== undefined) throw new DwcpError(code, why, { details, retryable, cause: error })
-          }
+          if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) throw reworded(error, whyNoLink(view, this.#self, target))
           // The driver of machines speaks of files and of "the target", and does not know the name of its node.
           if (needs.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
-          const { code, details, message, retryable } = error
-          throw new DwcpError(code, `the target ${target} refuses ${workload.id}: ${message}`, { details, retryable, cause: error })
+          throw reworded(error, `the target ${target} refuses ${workload.id}: ${error.message}`)
         })
     })
   }

@@ -1,6 +1,7 @@
 import { codeOf, messageOf, sleepUntilAborted } from '@dwcp/base'
 import { type Address, type Clock, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { RETRY_MS } from '../limits.js'
+import { isPrivate } from '../links/advertised-address.js'
 import type { Network } from '../links/network.js'
 import { formatAddress } from '../links/peer-directory.js'
 
@@ -48,7 +49,7 @@ export async function keepJoined(
       let failure: unknown
       try {
         peer = await network.resolve(address, signal)
-        network.links.use(peer, 'joining')
+        if (!isBehindNat(network, peer)) network.links.use(peer, 'joining')
         network.homes.addSeed(peer)
         network.greetings.dial(peer)
       } catch (error) {
@@ -63,6 +64,12 @@ export async function keepJoined(
     }
     await sleepUntilAborted(clock, peer === undefined ? Math.min(MAX_PAUSE_MS, RETRY_MS * 2 ** attempt) : MAX_PAUSE_MS, signal)
   }
+}
+
+/** Such a link is measured only when work uses it. The probes of all laptops that join at once would fill the memory of their relay. */
+function isBehindNat({ advertised, transport }: Network, seed: NodeId): boolean {
+  const host = transport.sessionStats(seed)?.streams[0]?.remoteHost
+  return host !== undefined && isPrivate(advertised.address) && !isPrivate({ host })
 }
 
 /**

@@ -1,4 +1,4 @@
-import { sleepUntilAborted } from '@dwcp/base'
+import { SharedAbort, sleepUntilAborted } from '@dwcp/base'
 import type { Clock, MessageTransport, NodeId } from '@dwcp/interface'
 
 const LOOK_MS = 20
@@ -16,7 +16,7 @@ export function gateNewcomers(
     send: (...message) => transport.send(...message),
     peers: (options) => transport.peers(options),
     receive(channel, handler) {
-      const over = new AbortController()
+      const over = new SharedAbort()
       const held = new Map<NodeId, () => void>()
       const deliverLater = async (peer: NodeId): Promise<void> => {
         while (mustWait(peer) && !over.signal.aborted) await sleepUntilAborted(clock, LOOK_MS, over.signal)

@@ -3,7 +3,7 @@ import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
+import { asError, codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
@@ -151,9 +151,8 @@ export class Draft implements AsyncDisposable {
     await rm(path, { recursive: true, force: true })
     await mkdir(path, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       // A missing drive of Windows gives an error that names another path. A link to a missing disk gives ENOTDIR.
-      if (error instanceof Error && isSystemError(error, 'ENOENT', 'ENOTDIR'))
-        error.message = `${root} cannot be made: is its disk connected? (${error.message})`
-      throw error
+      if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
+      throw Object.assign(asError(error), { message: `${root} cannot be made: is its disk connected? (${messageOf(error)})` })
     })
     return new Draft(root, path, await basesAfter(root, last, nowMs), signal)
   }

@@ -76,7 +76,11 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
       <div class={`picture ${isDense ? 'dense' : ''}`}>
         <svg viewBox={`${-width / 2} ${-height / 2} ${width} ${height}`} role="listbox" aria-label="Nodes">
           {Array.from(pairs, ([key, { from, to, kind }]) => (
-            <path key={key} class={`line ${kind} ${from === selected || to === selected || kind === 'unreachable' ? '' : 'faint'}`} d={curve(from, to)} />
+            <path
+              key={key}
+              class={`line ${kind} ${from === selected || to === selected || kind === 'unreachable' ? '' : 'faint'}`}
+              d={curve(from, to)}
+            />
           ))}
           {fleet.workloads.map(
             ({ id, node, migration }) => migration && <path key={`${node}/${id}`} class="line migration" d={curve(node, migration.to)} />,

@@ -45,7 +45,8 @@ export function Totals({ fleet: { nodes, workloads, group, down = [], problems =
 
 export function NodeDetails({ node, fleet }: { readonly node: FleetMember; readonly fleet: FleetView }): VNode {
   const names = fleet.workloads.filter((workload) => workload.node === node.id).map(({ id }) => id)
-  const peerIn = ({ from, to }: Pick<RelayedLink, 'from' | 'to'>): readonly string[] => (from === node.id ? [to] : to === node.id ? [from] : [])
+  const peerIn = ({ from, to }: Pick<RelayedLink, 'from' | 'to'>): readonly string[] =>
+    from === node.id ? [to] : to === node.id ? [from] : []
   const relayed = (fleet.relayed ?? []).flatMap((link) => peerIn(link).map((peer) => `${peer} by ${link.relay}`))
   const unreachable = (fleet.unreachable ?? []).flatMap(peerIn)
   return (

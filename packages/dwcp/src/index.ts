@@ -174,6 +174,7 @@ export type {
   WorkloadId,
   WorkloadImage,
   WorkloadManifest,
+  WorkloadSleep,
   WorkloadSpec,
   WorkloadTarget,
   WorkloadTiming,

@@ -81,6 +81,7 @@ export type {
   WorkloadDriver,
   WorkloadImage,
   WorkloadManifest,
+  WorkloadSleep,
   WorkloadSpec,
   WorkloadTarget,
   WorkloadTiming,

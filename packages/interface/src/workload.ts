@@ -239,10 +239,27 @@ export interface HostedWorkload extends Workload {
   /** The WebAssembly module that it runs, if it runs one. It must not be changed. */
   readonly module?: Uint8Array
   /**
+   * Present if `module` may have to be read from the disk: the same without code and data, and so with only its imports and the custom
+   * sections of DWCP. It is the same object while the workload sleeps and wakes, and another one after an upgrade.
+   */
+  readonly outline?: Uint8Array
+  /** Present while it sleeps, and so takes no thread and no memory. A request wakes it. */
+  readonly sleep?: WorkloadSleep | undefined
+  /**
    * Lets go of a workload that outlives its node, and leaves it as it is, running or paused. A closing node calls this instead of
    * `close`, and its next process finds the workload with `recover` of the driver.
    */
   detach?(): Promise<void>
+}
+
+/** One sleep of a workload. */
+export interface WorkloadSleep {
+  /** Whether the workload waits for something that it has begun, such as an effect. */
+  readonly isBusy: boolean
+  /** What the node on which it fell asleep has stored with it. */
+  readonly note: string | undefined
+  /** Resolves when the workload has woken, or has left this node. */
+  readonly ended: Promise<void>
 }
 
 /** The target of a driver that can host what arrives. */

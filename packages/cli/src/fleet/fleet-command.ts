@@ -129,6 +129,7 @@ function workloadRow({
     kind,
     condition?.name,
     durable?.condition === 'running' ? undefined : durable?.condition,
+    durable?.isAsleep && 'asleep',
     durable && `copies ${copiesText(durable)}`,
     migration && `moving to ${migration.to}: ${migration.phase}`,
   ]

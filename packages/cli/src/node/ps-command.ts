@@ -50,8 +50,8 @@ function print(
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
     const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
-      const what = shards === undefined ? kind : `one of ${shards} shards`
-      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (what ?? ''))
+      const what = [shards === undefined ? kind : `one of ${shards} shards`, durable?.isAsleep && 'asleep'].filter(Boolean).join(', ')
+      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : what)
       const shown = state === 'running' ? (guest?.name ?? state) : state
       const condition = durable === undefined || durable.condition === 'running' ? shown : durable.condition
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { openWal } from '@dwcp/acp'
-import { Deferred, disposable, KeyedSerialQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, disposable, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, encodeEnding, type Grant, isDwcpError, type UpgradeReport, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
 import {
@@ -66,6 +67,8 @@ export class DurableWorkloads implements AsyncDisposable {
   readonly kept: KeptWorkloads
   readonly holds: Holds
   readonly formerStates: FormerStates
+  /** After a restart, workloads are read a few at a time, and first those for which a client asks. */
+  readonly loads: LoadQueue<WorkloadId> = new LoadQueue(availableParallelism())
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
@@ -359,7 +362,8 @@ export class DurableWorkloads implements AsyncDisposable {
     try {
       const found = (await this.#store.find(id))?.content
       await this.#marks.check(id, found, this.#closing.signal)
-      await this.#run(await this.#store.recover(id, epoch), grant, { found, mayBeHeld: true })
+      const workload = await this.loads.run(id, () => this.#store.recover(id, epoch), this.#closing.signal)
+      await this.#run(workload, grant, { found, mayBeHeld: true })
     } catch (error) {
       this.#closing.signal.throwIfAborted()
       this.loaded.failures.set(id, error)

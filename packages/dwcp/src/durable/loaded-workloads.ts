@@ -103,7 +103,7 @@ export class LoadedWorkloads {
       wanted,
       unsafeBytes,
       checkpointAgeMs,
-      ...withoutUndefined({ lastTrap: stats?.lastTrap }),
+      ...withoutUndefined({ lastTrap: stats?.lastTrap, isAsleep: stats?.isAsleep || undefined }),
     }
     if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
     if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }

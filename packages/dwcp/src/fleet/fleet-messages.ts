@@ -205,6 +205,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           reason: v.exactOptional(v.string()),
           lastTrap: v.exactOptional(v.string()),
           program: v.exactOptional(Name),
+          isAsleep: v.exactOptional(v.literal(true)),
         }),
       ),
       kind: v.exactOptional(Name),

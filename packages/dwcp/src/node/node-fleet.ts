@@ -233,6 +233,7 @@ function durableOf({ durable, reason }: WorkloadStatus, program: string | undefi
     condition,
     keepers,
     wanted,
+    ...(durable.isAsleep && { isAsleep: true }),
     ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX), program }),
   }
 }

@@ -31,7 +31,11 @@ export function serveRequests(
       onReply: (from, message) => client.onReply(from, message),
       markOf: (workload) => durable.current?.markOf(workload),
       showMark: (workload, mark) => durable.current?.showMark(workload, mark),
-      find: (workload) => table.answering(workload),
+      find: (workload) => {
+        const local = table.answering(workload)
+        if (local === undefined) durable.current?.loads.hurry(workload)
+        return local
+      },
       location: (workload) => {
         const there = table.location(workload)
         return there && isOutdated(workload, there.owner) ? undefined : there

@@ -68,6 +68,8 @@ export class EffectRunner {
       try {
         if (!isRestored) await this.#parts.restored(signal)
         isRestored = true
+        // A program that has fallen asleep with nothing under way begins no effect before something else wakes it.
+        if (this.#program.sleep?.isBusy === false) await unlessAborted(signal, this.#program.sleep.ended)
         const answer = await this.#program.request(encodeEffectsPoll(after))
         // An upgrade gives no bytes, and the new program may count from 1.
         if (answer.length === 0) after = 0

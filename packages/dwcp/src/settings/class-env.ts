@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { Kv } from '@dwcp/acp'
 import { disposable, KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
@@ -6,7 +7,7 @@ import * as v from 'valibot'
 import { asAdministrator } from '../membership/group-members.js'
 import type { DeclaredEnv, Rulebook } from '../rulebook.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { OwnedProgram } from '../workloads/owned-programs.js'
+import { type OwnedProgram, outlineOf } from '../workloads/owned-programs.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import { envOfModule, hasNoEnv } from './module-settings.js'
@@ -31,6 +32,8 @@ interface Attended {
   /** Ends the watch over its spec, which is made anew for each module. */
   watch?: LinkedAbort
   declared?: DeclaredEnv | undefined
+  /** The digest of what was declared and stored when it was last brought up to date. Undefined while that is not known. */
+  given?: string | undefined
   /** Whether a loop is trying to bring it up to date, and whether that has to go round once more. */
   isCatchingUp?: boolean
   isBehind?: boolean
@@ -73,7 +76,7 @@ export class ClassEnv {
   }
 
   attend(program: OwnedProgram): void {
-    const attended = { program }
+    const attended = { program, module: undefined, given: program.sleep?.note }
     this.#classes.set(program.id, attended)
     program.signal.addEventListener('abort', () => this.#classes.get(program.id) === attended && this.#classes.delete(program.id))
     this.review(program.id)
@@ -81,14 +84,20 @@ export class ClassEnv {
 
   /** Call this when a workload has changed. An upgrade or a revert may have given it a heap that lacks something. */
   review(workload: WorkloadId): void {
-    const [attended, module] = [this.#classes.get(workload), this.#parts.table.find(workload)?.module]
+    const [attended, module] = [this.#classes.get(workload), outlineOf(this.#parts.table.find(workload))]
     if (attended === undefined || attended.module === module) return
+    if (attended.module !== undefined) attended.given = undefined
     attended.module = module
     attended.watch?.abort()
     attended.watch?.[Symbol.dispose]()
     const { isImported, settings } = envOfModule(module) ?? {}
     if (isImported) void this.#followSpec(attended)
     else if (settings !== undefined) void this.#catchUp(attended)
+  }
+
+  /** What a class that falls asleep stores, so that the next process or owner need not wake it to ask for its env. */
+  sleepNoteOf(workload: WorkloadId): string | undefined {
+    return this.#classes.get(workload)?.given
   }
 
   /** Carries out an order for a class of this node. @throws `ERR_WORKLOAD_MOVED` if it is not loaded here at this moment. */
@@ -103,7 +112,7 @@ export class ClassEnv {
       })
       return v.parse(RunningEnvSchema, state)
     }
-    const marks = envOfModule(found?.module)
+    const marks = envOfModule(outlineOf(found))
     if (found !== undefined && marks === undefined) throw hasNoEnv(workload)
     if (attended === undefined || marks === undefined)
       throw new DwcpError('ERR_WORKLOAD_MOVED', `${workload} is moving or recovering; try again`, { retryable: true })
@@ -127,7 +136,7 @@ export class ClassEnv {
   async firstPartOf(workload: WorkloadId, module: Uint8Array): Promise<Uint8Array | undefined> {
     const { clock, closing, table } = this.#parts
     const { isImported, settings } = envOfModule(module) ?? {}
-    const isFirstUse = isImported && !envOfModule(table.find(workload)?.module)?.isImported
+    const isFirstUse = isImported && !envOfModule(outlineOf(table.find(workload)))?.isImported
     if (!isFirstUse && settings === undefined) return undefined
     const late = (): DwcpError =>
       new DwcpError('ERR_CORE_NO_ANSWER', `the env of ${workload} cannot be read without a majority of the group`)
@@ -210,9 +219,27 @@ export class ClassEnv {
     attended.isCatchingUp = true
     while (attended.isBehind) {
       attended.isBehind = false
-      await this.#persist(id, signal, () => this.#update(attended))
+      await this.#persist(id, signal, () => this.#updateUnlessAsleep(attended))
     }
     attended.isCatchingUp = false
+  }
+
+  /** A sleeper is woken only if its spec or its secrets have changed. */
+  async #updateUnlessAsleep(attended: Attended): Promise<void> {
+    const { module, program } = attended
+    const { id, signal } = program
+    const digest = async (): Promise<string> => {
+      if (!envOfModule(module)?.isImported) return 'first settings'
+      attended.declared = await this.#declaredNow(id, signal)
+      const stored = await Promise.all(ownersOf(id, attended.declared).map((owner) => this.#parts.secrets.shelf.read(owner, signal)))
+      return hash('sha256', JSON.stringify([attended.declared, stored]), 'base64url')
+    }
+    // A change after this brings another round.
+    const wanted = await digest()
+    if (program.sleep !== undefined && attended.given === wanted) return
+    attended.given = undefined
+    await this.#update(attended)
+    if (attended.module === module) attended.given = wanted
   }
 
   /** Hears of secrets that were set while their class could not be reached, and keeps a copy of each key on this member. */

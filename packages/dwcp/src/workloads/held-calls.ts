@@ -1,7 +1,7 @@
 import type { HostedWorkload } from '@dwcp/interface'
 import type { Caller } from './caller.js'
 
-export type Answering = Required<Pick<HostedWorkload, 'request'>> & Pick<HostedWorkload, 'module'>
+export type Answering = Required<Pick<HostedWorkload, 'request'>> & Pick<HostedWorkload, 'module' | 'outline'>
 
 export const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
 

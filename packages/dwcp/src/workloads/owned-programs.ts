@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
-import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId, type WorkloadSleep } from '@dwcp/interface'
 import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
 
 /** A kind of effect that a class needs its node to allow. */
@@ -18,6 +18,8 @@ export interface OwnedProgram {
   readonly id: WorkloadId
   /** Aborts when the workload has moved, ended or become something else than a class. */
   readonly signal: AbortSignal
+  /** Present while it sleeps. A request wakes it. */
+  readonly sleep: WorkloadSleep | undefined
   /**
    * Sends a request in the name of the node. Any number may be open. It waits while the program is stopped or has failed.
    *
@@ -28,7 +30,7 @@ export interface OwnedProgram {
   noteUse(use: EffectUse): Disposable
 }
 
-type WithModule = Pick<HostedWorkload, 'module'>
+export type WithModule = Pick<HostedWorkload, 'module' | 'outline'>
 
 const RETRY_MS = 50
 /** A class that has used a host or a function this recently is taken to need it. */
@@ -36,7 +38,11 @@ const USE_MS = 600_000
 const NO_TRAITS: ModuleTraits = { hasLaterImports: false, source: undefined }
 const knownTraits = new WeakMap<Uint8Array, ModuleTraits>()
 
-export function traitsOf({ module }: WithModule): ModuleTraits {
+/** As much of a workload's module as tells what it is. Unlike the module, that is in memory while the workload sleeps. */
+export const outlineOf = (workload: WithModule | undefined): Uint8Array | undefined => workload?.outline ?? workload?.module
+
+export function traitsOf(workload: WithModule): ModuleTraits {
+  const module = outlineOf(workload)
   if (module === undefined) return NO_TRAITS
   const traits = knownTraits.get(module) ?? moduleTraits(module)
   knownTraits.set(module, traits)
@@ -104,6 +110,10 @@ class NodeCaller implements OwnedProgram {
     this.signal = this.#ending.signal
     this.workload = workload
     this.#clock = clock
+  }
+
+  get sleep(): WorkloadSleep | undefined {
+    return this.workload.sleep
   }
 
   noteUse(use: EffectUse): Disposable {

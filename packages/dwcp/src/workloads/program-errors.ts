@@ -1,9 +1,7 @@
-import { type Clock, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { decodeResult } from '@dwcp/program/wire'
 import type { ReportedProblem } from './health-types.js'
-import { traitsOf } from './owned-programs.js'
-
-type WithModule = Pick<HostedWorkload, 'module'>
+import { outlineOf, traitsOf, type WithModule } from './owned-programs.js'
 
 /** The last calls of one release of a class. */
 interface Recent {
@@ -33,8 +31,8 @@ export class ProgramErrors {
   note(workload: WorkloadId, local: WithModule, answer: Uint8Array): boolean {
     const isError = isErrorOf(local, answer)
     if (!isError && this.#recent.size === 0) return false
-    const known = this.#recent.get(workload)
-    const recent = known !== undefined && known.module === local.module ? known : { module: local.module, errors: 0, lastErrorMs: 0 }
+    const [known, module] = [this.#recent.get(workload), outlineOf(local)]
+    const recent = known !== undefined && known.module === module ? known : { module, errors: 0, lastErrorMs: 0 }
     recent.errors = ((recent.errors << 1) | Number(isError)) & (2 ** CALLS - 1)
     if (isError) recent.lastErrorMs = this.#clock.monotonicMs()
     if (recent.errors === 0) this.#recent.delete(workload)
@@ -45,7 +43,7 @@ export class ProgramErrors {
   /** It also forgets the classes that have left, ended, been upgraded or stopped failing. */
   problems(): readonly ReportedProblem[] {
     for (const [workload, { lastErrorMs, module }] of this.#recent)
-      if (this.#find(workload)?.module !== module || this.#clock.monotonicMs() - lastErrorMs > RECENT_MS) this.#recent.delete(workload)
+      if (outlineOf(this.#find(workload)) !== module || this.#clock.monotonicMs() - lastErrorMs > RECENT_MS) this.#recent.delete(workload)
     return [...this.#recent]
       .filter(([, { errors }]) => 2 * errors.toString(2).replaceAll('0', '').length >= CALLS)
       .map(([workload]) => ({

@@ -1,9 +1,9 @@
 // How a node knows and tells the number of a program's shards. docs/wire/requests.md describes the bytes.
 import { ByteWriter } from '@dwcp/base'
-import { DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { customSection, moduleTraits } from '@dwcp/migration'
 import type { Answering } from './held-calls.js'
-import { checkClientRequest, traitsOf } from './owned-programs.js'
+import { checkClientRequest, outlineOf, traitsOf, type WithModule } from './owned-programs.js'
 
 /** A request with this count only asks for the true one. */
 export const UNKNOWN_COUNT = 0
@@ -31,9 +31,9 @@ export function shardedModule(workload: WorkloadId, module: Uint8Array | undefin
 }
 
 /** How many shards the program of a workload has. Undefined if it is no class. */
-export function shardCountOf(workload: Pick<HostedWorkload, 'module'> | undefined): number | undefined {
-  if (workload?.module === undefined || traitsOf(workload).source === undefined) return undefined
-  const { module } = workload
+export function shardCountOf(workload: WithModule | undefined): number | undefined {
+  const module = outlineOf(workload)
+  if (module === undefined || traitsOf({ module }).source === undefined) return undefined
   const count = knownCounts.get(module) ?? (Number(new TextDecoder().decode(customSection(module, SHARDS_SECTION))) || 1)
   knownCounts.set(module, count)
   return count

@@ -52,7 +52,7 @@ export async function* reborn(
 ): AsyncGenerator<CheckpointPart> {
   for await (const part of whole(new MemoryDigest(hash).verify(decodeParts(bytes, limits)))) {
     if (part.kind !== 'state') yield part
-    else yield { kind: 'state', state: { ...part.state, term, profile: { ...part.state.profile, life, settings } } }
+    else yield { kind: 'state', state: { ...part.state, term, asleep: undefined, profile: { ...part.state.profile, life, settings } } }
   }
 }
 

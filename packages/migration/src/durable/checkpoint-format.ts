@@ -22,6 +22,17 @@ export interface CheckpointState extends LogPosition, Failures {
   readonly maxMemoryBytes: number
   readonly memoryDigest: string
   readonly host: Uint8Array
+  readonly asleep?: SleepMark | undefined
+}
+
+/** Says that the program was idle at a checkpoint, and what a node must know of it without loading it. Former versions drop it. */
+export interface SleepMark {
+  /** The outline of its module, in base64. */
+  readonly outline: string
+  readonly hasTimeOfDay: boolean
+  /** Whether it had calls or effects under way. */
+  readonly isBusy: boolean
+  readonly note?: string | undefined
 }
 
 /** Where a disk has the module and the memory to which the pages of its last checkpoint are added. */
@@ -56,6 +67,7 @@ const State = v.object({
   memoryBytes: MemoryBytes,
   maxMemoryBytes: MemoryBytes,
   memoryDigest: Name,
+  asleep: v.optional(v.object({ outline: v.string(), hasTimeOfDay: v.boolean(), isBusy: v.boolean(), note: v.optional(Name) })),
 })
 
 /**

@@ -1,11 +1,13 @@
-import { sleepUntilAborted } from '@dwcp/base'
+import { type SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
 import { type CheckpointSink, lendCheckpoint } from './checkpoint-copies.js'
+import type { CheckpointPart, CheckpointState } from './checkpoint-format.js'
 import type { CheckpointSchedule } from './checkpoint-schedule.js'
 import { isDamage } from './disk-health.js'
 import type { DiskSet } from './disk-set.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
+import type { Sleeper } from './sleeper.js'
 
 interface CheckpointerParts {
   readonly runtime: Runtime
@@ -13,13 +15,17 @@ interface CheckpointerParts {
   readonly epoch: number
   readonly schedule: CheckpointSchedule
   readonly ending: AbortSignal
+  /** Keeps a sleeper from being loaded while its checkpoint is written. */
+  readonly files: SerialQueue
   disks(): DiskSet
-  instance(): Instance
+  instance(): Instance | Sleeper
   /** Runs a task while nothing else reads or writes a checkpoint, or replaces the instance. */
   exclusive(task: () => Promise<void>): Promise<void>
   /** Called when a checkpoint that was due has been written or has failed. */
   review(): void
 }
+
+type Amend = (state: CheckpointState) => CheckpointState
 
 const RETRY_MS = 500
 
@@ -33,19 +39,21 @@ export class Checkpointer {
   }
 
   /** Writes the pages that have changed. The caller has the workload's turn. */
-  take(): Promise<void> {
-    const { disk, epoch, runtime, schedule } = this.#parts
-    return schedule.take(async (cost, isRepeated) => {
+  take(amend?: Amend): Promise<void> {
+    const { disk, epoch, files, runtime, schedule } = this.#parts
+    const write: Parameters<CheckpointSchedule['take']>[0] = async (cost, isRepeated) => {
       // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
       const instance = this.#parts.instance()
       const base = instance.hasBase && !isDamage(schedule.error) ? disk.state.memoryDigest : undefined
-      await this.#parts.disks().checkpoint(instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost }))
+      const parts = instance.checkpoint(epoch, base === undefined ? undefined : { base, isRepeated, cost })
+      await this.#parts.disks().checkpoint(amend === undefined ? parts : amended(parts, amend))
       instance.hasBase = true
       runtime.logger.debug(
         { workload: disk.id, pages: cost.pages, pausedMs: cost.pauseMsLongest, pausedMsTotal: cost.pauseMsTotal },
         'a checkpoint was taken',
       )
-    })
+    }
+    return files.run(() => schedule.take(write))
   }
 
   /** Writes the first checkpoint of an instance that replaces the present one. The caller has the workload's turn. */
@@ -86,4 +94,8 @@ export class Checkpointer {
     const { disk, runtime } = this.#parts
     runtime.logger.warn({ workload: disk.id, error }, 'a checkpoint could not be written; the log still has every answer')
   }
+}
+
+async function* amended(parts: AsyncIterable<CheckpointPart>, amend: Amend): AsyncGenerator<CheckpointPart> {
+  for await (const part of parts) yield part.kind === 'state' ? { kind: 'state', state: amend(part.state) } : part
 }

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { checkInteger, checkObject, checkString, KeyedSerialQueue, LinkedAbort, untilAborted } from '@dwcp/base'
+import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { checkRun } from '../wasm/driver/wasm-driver.js'
@@ -19,6 +20,7 @@ import { KeptWorkload } from './kept-workload.js'
 import { LocalDisk } from './local-disk.js'
 import { MemoryDigest } from './memory-digest.js'
 import { recover } from './recovery.js'
+import { Sleeper } from './sleeper.js'
 import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from './state-disk.js'
 
 /** Options of {@link openDurableStore}. */
@@ -26,6 +28,8 @@ export interface DurableStoreOptions extends WasmDriverOptions {
   /** A write-ahead log that nothing else uses. The store closes it. */
   readonly wal: WriteAheadLog
 }
+
+const SLEEP_AFTER_MS = 60_000
 
 interface Entry {
   readonly disk: LocalDisk
@@ -41,7 +45,10 @@ export async function openDurableStore(directory: string, given: DurableStoreOpt
   checkObject('wal', wal, 'log', 'logs', 'close')
   try {
     checkString('directory', directory)
-    const runtime = { ...options, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
+    const { sleepAfterMs = SLEEP_AFTER_MS } = options
+    checkNumber('sleepAfterMs', sleepAfterMs, { min: 0 })
+    const sleep = { sleepAfterMs, wakes: new LoadQueue<string>(availableParallelism()) }
+    const runtime = { ...options, ...sleep, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
     const store = new FileStore(directory, wal, runtime)
     await store.open()
     return store
@@ -167,7 +174,8 @@ class FileStore implements DurableStore {
     return this.#load(id, epoch, async (disk) => {
       const { term } = disk.records.at(-1) ?? disk.state
       if (epoch < term) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" has run under epoch ${term}, so it cannot go on under ${epoch}`)
-      return [await recover(this.#runtime, disk, disk.records), disk.records]
+      const sleeper = this.#runtime.sleepAfterMs > 0 ? Sleeper.storedOn(disk) : undefined
+      return [sleeper ?? (await recover(this.#runtime, disk, disk.records)), disk.records]
     })
   }
 
@@ -237,7 +245,7 @@ class FileStore implements DurableStore {
   #load(
     id: string,
     epoch: number,
-    load: (disk: LocalDisk) => Promise<readonly [Instance, readonly LogRecord[]]>,
+    load: (disk: LocalDisk) => Promise<readonly [Instance | Sleeper, readonly LogRecord[]]>,
   ): Promise<DurableWorkload> {
     return this.#turns.run(id, async () => {
       // The epoch is written into the log, where a wrong one would make the records unreadable.
@@ -245,11 +253,11 @@ class FileStore implements DurableStore {
       await this.#entries.get(id)?.workload?.closing
       const { disk } = this.#borrow(id)
       const entry = this.#entry(id)
-      entry.lending.abort(wasmError('ERR_WORKLOAD_STATE', `"${id}" is loaded on this node`))
-      const onClosed = (): void => {
-        entry.workload = undefined
-        entry.lending = new AbortController()
-      }
+      const isLoaded = wasmError('ERR_WORKLOAD_STATE', `"${id}" is loaded on this node`)
+      entry.lending.abort(isLoaded)
+      // A stack that was never read, or a closure, would keep `load` and its module in memory while the workload sleeps.
+      void isLoaded.stack
+      const onClosed = unload.bind(undefined, entry)
       try {
         await this.#health.guard(() => disk.logged())
         const [instance, records] = await load(disk)
@@ -286,6 +294,11 @@ class FileStore implements DurableStore {
   #log(id: string): WorkloadLog {
     return this.#wal.log({ cluster: 'durable', group: id, epoch: 0 })
   }
+}
+
+function unload(entry: Entry): void {
+  entry.workload = undefined
+  entry.lending = new AbortController()
 }
 
 function describe(disk: LocalDisk): StoredWorkload | undefined {

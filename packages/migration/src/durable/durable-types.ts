@@ -1,4 +1,4 @@
-import type { DwcpError, Grant, UpgradeReport, WorkloadTarget } from '@dwcp/interface'
+import type { DwcpError, Grant, UpgradeReport, WorkloadSleep, WorkloadTarget } from '@dwcp/interface'
 import type { WasmRunOptions } from '../wasm/driver/wasm-driver.js'
 import type { WasmWorkload } from '../wasm/driver/wasm-workload.js'
 import type { DiskContent, StateDisk } from './state-disk.js'
@@ -29,6 +29,8 @@ export interface DurableStats {
   readonly lastTrap?: string | undefined
   /** Whether the program stands still for the last round and the hand-over of a migration. */
   readonly isStoppedForMove?: boolean
+  /** Whether the program has been idle, and so has no worker now. */
+  readonly isAsleep?: boolean
   /** The bytes of the records that not all disks have yet. */
   readonly unsafeBytes: number
   readonly checkpointAgeMs: number
@@ -75,8 +77,12 @@ export interface DurableWorkload extends WasmWorkload {
   readonly program: string
   /** The workload's {@link DiskContent.life}, and the last record that all required disks have. That is -1 while it is not known. */
   readonly position?: { readonly life: string; readonly index: number }
+  /** The module without its code and data. Reading `module` of a workload that sleeps reads the disk. */
+  readonly outline?: Uint8Array
+  /** Present while it sleeps. `stats`, `checkpoint`, `copy`, `tryUpgrade` and its keepers do not wake it. */
+  readonly sleep?: WorkloadSleep | undefined
   durableStats(): DurableStats
-  /** Calls `listener` whenever `durableStats().state` changes. */
+  /** Calls `listener` whenever `state` or `isAsleep` of `durableStats()` changes. */
   onChange(listener: () => void): Disposable
   /** From now on, answers wait for the disk with this name, also while it is not added or has not caught up. */
   requireDisk(name: string): void
@@ -180,7 +186,7 @@ export interface DurableStore extends AsyncDisposable {
   /** Restores a checkpoint under an unused `id`, reads it back from the worker without running it, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary>
   /**
-   * Loads a workload from the disk, verifies it and replays its log. It runs after `start`.
+   * Loads a workload from the disk, verifies it and replays its log. It runs after `start`. One that sleeps is read only when it wakes.
    *
    * @param epoch - If other disks have copies, this must be higher than every epoch under which the workload has run.
    * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`

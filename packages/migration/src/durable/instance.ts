@@ -1,10 +1,11 @@
 import { isArrayBuffer } from 'node:util/types'
+import type { LoadQueue } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import type { WasmRuntime } from '../wasm/driver/wasm-options.js'
+import type { WasmDriverOptions, WasmRuntime } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
 import { type ProgramSetup, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { wasmError } from '../wasm/errors.js'
-import { moduleTraits } from '../wasm/module/class-module.js'
+import { moduleTraits, outlineOf } from '../wasm/module/class-module.js'
 import { BATCH_PAGES, batchesOf, PAGE_BYTES } from '../wasm/page-lists.js'
 import type { CheckpointBatch } from '../wasm/worker/recorder.js'
 import { Suspect } from '../wasm/worker/suspect.js'
@@ -13,8 +14,11 @@ import type { Profile } from './durable-settings.js'
 import { MemoryDigest } from './memory-digest.js'
 
 /** What all durable workloads of a node share. */
-export interface Runtime extends WasmRuntime {
+export interface Runtime extends WasmRuntime, Pick<WasmDriverOptions, 'sleepNoteOf'> {
   readonly hash: Hash
+  readonly sleepAfterMs: number
+  /** Sleepers take turns here to be loaded. */
+  readonly wakes: LoadQueue<string>
 }
 
 interface InstanceOptions {
@@ -48,6 +52,7 @@ export class Instance {
   readonly #options: InstanceOptions
   readonly #digest: MemoryDigest
   #watch: NodeJS.Timeout | undefined
+  outline: Uint8Array
   /** The limit for how long the worker may be silent. */
   limit: 'stopTimeoutMs' | 'upgradeTimeoutMs' = 'stopTimeoutMs'
   /** The index behind which the records of this worker follow. */
@@ -74,6 +79,7 @@ export class Instance {
     this.#digest = options.digest ?? new MemoryDigest(hash)
     this.thread = thread
     this.module = module
+    this.outline = outlineOf(module)
     this.program = programDigest(module)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })

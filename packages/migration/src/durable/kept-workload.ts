@@ -1,4 +1,4 @@
-import { codeOf, Deferred, disposable, messageOf, Notifier, SerialQueue, unlessAborted } from '@dwcp/base'
+import { codeOf, Deferred, disposable, messageOf, SerialQueue, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
   type DwcpError,
@@ -7,9 +7,11 @@ import {
   silentLogger,
   type UpgradeReport,
   type WorkloadManifest,
+  type WorkloadSleep,
 } from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../wasm/driver/worker-thread.js'
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
+import { NODE_REQUEST_BYTE } from '../wasm/module/class-module.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
 import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
@@ -28,6 +30,8 @@ import { OpenRequests } from './open-requests.js'
 import { recover } from './recovery.js'
 import { predecessorOf } from './revert.js'
 import { Revivals } from './revivals.js'
+import { SleepCycle } from './sleep-cycle.js'
+import { Sleeper } from './sleeper.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from './upgrade.js'
 
@@ -44,8 +48,9 @@ interface KeptWorkloadOptions {
 const FREE_DELAY_MS = 50
 /** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
 const UNKNOWN_WORK_SHARE = 0.75
+const ignore = (): void => undefined
 
-/** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap or in an upgrade. */
+/** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap, an upgrade or a sleep. */
 export class KeptWorkload implements DurableWorkload {
   readonly id: string
   readonly settings: DurableSettings
@@ -59,18 +64,18 @@ export class KeptWorkload implements DurableWorkload {
   readonly #tasks = new SerialQueue()
   readonly #finished = new Deferred<WorkloadEnd>()
   readonly #ending = new AbortController()
-  readonly #replaced = new Notifier()
+  readonly #files = new SerialQueue()
+  readonly #cycle: SleepCycle
   readonly #listeners = new Set<() => void>()
   readonly #requests = new OpenRequests({
     ending: this.#ending.signal,
-    ask: (request, options) => this.#use(({ workload }) => workload.request(request, options)),
+    ask: (request, options) => this.#cycle.use(({ workload }) => workload.request(request, options), true),
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
   #lastTrap: string | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
-  #instance: Instance
   #closing: Promise<void> | undefined
   #state: DurableStats['state'] = 'running'
   #move: 'copying' | 'stopped' | undefined
@@ -78,30 +83,32 @@ export class KeptWorkload implements DurableWorkload {
   #isStarted = false
   #isHeld = false
 
-  constructor(instance: Instance, { records, ...options }: KeptWorkloadOptions) {
+  constructor(instance: Instance | Sleeper, { records, ...options }: KeptWorkloadOptions) {
     this.id = options.disk.id
     this.#options = options
     this.#profile = options.disk.state.profile
     this.settings = this.#profile.settings
     this.finished = this.#finished.promise
-    this.#instance = instance
     this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
-    this.#checkpointer = new Checkpointer({
-      ...options,
-      schedule: this.#schedule,
-      ending: this.#ending.signal,
-      disks: () => this.#disks,
-      instance: () => this.#instance,
-      exclusive: (task) => this.#exclusive(task),
-      review: () => this.#review(),
+    const exclusive = this.#exclusive.bind(this)
+    const shared = { ...options, ending: this.#ending.signal, files: this.#files, disks: () => this.#disks, exclusive }
+    const review = this.#review.bind(this)
+    this.#checkpointer = new Checkpointer({ ...shared, schedule: this.#schedule, instance: () => this.#instance, review })
+    this.#cycle = new SleepCycle(instance, {
+      ...shared,
+      checkpointer: this.#checkpointer,
+      isMoving: () => this.#move !== undefined,
+      adopt: (next) => this.#adopt(next),
+      // The requests are sent again, since a keeper may have a sound copy.
+      onError: (error) => this.fail(error, this.#stopped()),
     })
     this.#disks = new DiskSet(options.disk, {
       term: options.epoch,
       records,
-      exclusive: (task) => this.#exclusive(task),
+      exclusive,
       checkpoint: () => this.#checkpointer.take(),
-      onProgress: () => this.#review(),
+      onProgress: review,
       onError: (error) => this.fail(error),
     })
     this.#disks.begin(instance.lastCheck)
@@ -120,6 +127,14 @@ export class KeptWorkload implements DurableWorkload {
     return this.#instance.module
   }
 
+  get outline(): Uint8Array {
+    return this.#instance.outline
+  }
+
+  get sleep(): WorkloadSleep | undefined {
+    return this.#cycle.sleeper
+  }
+
   /** Resolves when a workload that is ending has let go of its disk. */
   get closing(): Promise<void> | undefined {
     return this.#closing
@@ -129,20 +144,22 @@ export class KeptWorkload implements DurableWorkload {
     this.#ending.signal.throwIfAborted()
     if (this.#isStarted) return
     this.#isStarted = true
-    await this.#use((instance) => this.#run(instance))
+    if (this.sleep === undefined) await this.#cycle.use((instance) => this.#run(instance))
+    else this.#cycle.start()
     this.#review()
   }
 
   request(request: WorkloadRequest, { signal, onHeld }: WasmRequestOptions = {}): Promise<Uint8Array> {
+    if (request.payload?.[0] !== NODE_REQUEST_BYTE) this.#cycle.noteCall()
     return signal?.aborted ? Promise.reject(signal.reason) : unlessAborted(signal, this.#requests.answer(request, onHeld && { onHeld }))
   }
 
   stats(): Promise<WasmStats> {
-    return this.#use(({ workload }) => workload.stats())
+    return this.#cycle.stats()
   }
 
   digest(): Promise<Digest> {
-    return this.#use(({ workload }) => workload.digest())
+    return this.#cycle.use(({ workload }) => workload.digest())
   }
 
   durableStats(): DurableStats {
@@ -154,6 +171,7 @@ export class KeptWorkload implements DurableWorkload {
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
       lastTrap: this.#lastTrap,
       isStoppedForMove: this.#move === 'stopped',
+      isAsleep: this.sleep !== undefined,
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
       checkpointAgeMs: ageMs,
@@ -197,14 +215,16 @@ export class KeptWorkload implements DurableWorkload {
     this.#checkSettled()
     this.#move = 'copying'
     const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#checkpointer.lend, () => (this.#move = 'stopped')]
-    return new Shipping(this.#instance, this.#disks, { ending: this.#ending.signal, exclusive, lend, onStop, resume: () => this.resume() })
+    const options = { ending: this.#ending.signal, exclusive, lend, onStop, resume: () => this.resume() }
+    return new Shipping(this.#cycle.awake(), this.#disks, options)
   }
 
   async revive(): Promise<void> {
     await this.#exclusive(async () => {
-      const instance = this.#instance
+      const { instance } = this.#cycle
       this.#checkSettled()
-      if (instance.failure === null) throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" has not failed, so there is nothing to revive`)
+      if (instance === undefined || instance.failure === null)
+        throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" has not failed, so there is nothing to revive`)
       await this.#revivals.revive(instance, this.#disks.index, this.#isStarted)
       this.#review()
     })
@@ -227,7 +247,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   async describe(): Promise<WorkloadManifest> {
-    const manifest = await this.#use(({ workload }) => workload.describe())
+    const manifest = await this.#cycle.use(({ workload }) => workload.describe())
     return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#profile) } }
   }
 
@@ -236,7 +256,7 @@ export class KeptWorkload implements DurableWorkload {
     this.#move = 'copying'
     try {
       const { epoch: term, runtime } = this.#options
-      for await (const chunk of exportWithLog(this.#instance, this.#disks, { hash: runtime.hash, term }, control)) {
+      for await (const chunk of exportWithLog(await this.#cycle.awake(), this.#disks, { hash: runtime.hash, term }, control)) {
         if (chunk.kind === 'stopped') this.#move = 'stopped'
         yield chunk
       }
@@ -247,7 +267,7 @@ export class KeptWorkload implements DurableWorkload {
 
   async resume(): Promise<void> {
     this.#move = undefined
-    await this.#use(({ workload }) => workload.resume())
+    if (this.sleep === undefined) await this.#cycle.use(({ workload }) => workload.resume())
     this.#review()
   }
 
@@ -257,10 +277,9 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   close(): Promise<void> {
-    const reason = wasmError('ERR_WORKLOAD_STOPPED', `"${this.id}" has stopped on this node; ask again`, { workload: this.id })
-    return this.end({ kind: 'closed' }, reason, async () => {
-      await this.#instance.thread.call('stop', undefined)
-      if (this.#disks.records.length > 0) await this.#checkpointer.take()
+    return this.end({ kind: 'closed' }, this.#stopped(), async () => {
+      await this.#cycle.instance?.thread.call('stop', undefined)
+      if (this.#cycle.sleeper?.isUnsaved ?? this.#disks.records.length > 0) await this.#checkpointer.take()
     })
   }
 
@@ -269,17 +288,17 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   /** Stops the workload on this node, because its disk cannot be used. */
-  fail(cause: unknown): void {
+  fail(cause: unknown, reason?: DwcpError<WorkloadErrorCode>): void {
     const code = WORKLOAD_ERROR_CODES.find((known) => known === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED'
     const error = wasmError(code, messageOf(cause), {}, cause)
-    void this.end({ kind: 'failed', error: endingError(error) }, error)
+    void this.end({ kind: 'failed', error: endingError(error) }, reason ?? error)
   }
 
   /** Stops the workload on this node. Open and later requests get `reason`. */
   end(end: WorkloadEnd, reason: DwcpError<WorkloadErrorCode>, lastCheckpoint?: () => Promise<void>): Promise<void> {
     const close = async (): Promise<void> => {
       this.#ending.abort(reason)
-      this.#replaced.notify()
+      this.#cycle.stop()
       this.#revivals.cancel()
       this.#disks.detach(reason)
       if (lastCheckpoint !== undefined) await this.#tasks.run(lastCheckpoint).catch((error: unknown) => this.#checkpointer.warn(error))
@@ -292,6 +311,7 @@ export class KeptWorkload implements DurableWorkload {
         // A task in progress may still bring another instance.
         await this.#tasks.run(() => this.#instance.close())
       }
+      await this.#files.idle()
       await this.#options.disk.idle()
       this.#options.onClosed()
       this.#finished.resolve(end)
@@ -300,25 +320,18 @@ export class KeptWorkload implements DurableWorkload {
     return this.#closing
   }
 
-  async #use<Result>(call: (instance: Instance) => Promise<Result>): Promise<Result> {
-    // Repeats until the instance is not replaced during the call.
-    for (;;) {
-      this.#ending.signal.throwIfAborted()
-      const instance = this.#instance
-      try {
-        return await call(instance)
-      } catch (error) {
-        this.#ending.signal.throwIfAborted()
-        if (!instance.isRetired) throw error
-        if (instance === this.#instance) await this.#replaced.wait()
-      }
-    }
+  get #instance(): Instance | Sleeper {
+    return this.#cycle.current
+  }
+
+  #stopped(): DwcpError<WorkloadErrorCode> {
+    return wasmError('ERR_WORKLOAD_STOPPED', `"${this.id}" has stopped on this node; ask again`, { workload: this.id })
   }
 
   async #replace(follow: (former: Instance, change: Change) => Promise<Successor>): Promise<UpgradeReport | undefined> {
     const report = await this.#exclusive(async () => {
+      const former = await this.#cycle.awake()
       this.#checkSettled()
-      const former = this.#instance
       let successor: Successor | undefined
       this.#isUpgrading = true
       try {
@@ -349,9 +362,11 @@ export class KeptWorkload implements DurableWorkload {
     })
   }
 
-  #adopt(instance: Instance): void {
-    this.#instance = instance
+  #adopt(instance: Instance | Sleeper): void {
+    if (instance instanceof Sleeper || this.sleep !== undefined) for (const listener of this.#listeners) queueMicrotask(listener)
+    this.#cycle.set(instance)
     this.#isHeld = false
+    if (instance instanceof Sleeper) return this.#isStarted ? this.#cycle.start() : undefined
     this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
     instance.startIndex = this.#disks.index
     instance.watch()
@@ -364,8 +379,9 @@ export class KeptWorkload implements DurableWorkload {
       this.#review()
     }
     void instance.thread.ended.then((end) => {
-      if (end.kind === 'finished') this.#finish()
-      if (end.kind !== 'failed') return
+      // If the workload is closed first, that settles `finished`.
+      if (end.kind === 'finished') void this.#disks.safe().then(() => this.#finished.resolve(end), ignore)
+      if (end.kind !== 'failed' || (instance.isRetired && instance !== this.#instance)) return
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
@@ -378,12 +394,12 @@ export class KeptWorkload implements DurableWorkload {
     // If the worker dies, `ended` reports it.
     if (this.#isStarted) this.#run(instance).catch(() => undefined)
     this.#review()
-    this.#replaced.notify()
   }
 
   #run(instance: Instance): Promise<void> {
     const starting = instance.workload.start()
     if (!this.#ending.signal.aborted) this.#revivals.watch(instance, this.#disks.index)
+    this.#cycle.start()
     return starting
   }
 
@@ -403,14 +419,6 @@ export class KeptWorkload implements DurableWorkload {
     }
   }
 
-  #finish(): void {
-    // If the workload is closed first, that settles `finished`.
-    this.#disks.safe().then(
-      () => this.#finished.resolve({ kind: 'finished' }),
-      () => undefined,
-    )
-  }
-
   /** The error with which requests are refused while the log cannot grow. */
   get #full(): unknown {
     const { error } = this.#schedule
@@ -422,7 +430,7 @@ export class KeptWorkload implements DurableWorkload {
     if (this.#ending.signal.aborted) return
     const { gate, logBytes } = this.#disks
     const isHeld = gate.isFull || logBytes >= 2 * this.settings.logBytes
-    if (isHeld !== this.#isHeld) this.#instance.thread.call('hold', isHeld).catch(() => undefined)
+    if (isHeld !== this.#isHeld) this.#cycle.instance?.thread.call('hold', isHeld).catch(() => undefined)
     this.#isHeld = isHeld
     if (this.#isStarted && this.#move !== 'stopped') void this.#checkpointer.takeIfDue()
     const working = this.#full === undefined ? 'running' : 'disk full'

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import { closeSync, openSync, readSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { SerialQueue, syncDirectory } from '@dwcp/base'
+import { disposable, SerialQueue, syncDirectory } from '@dwcp/base'
 import { invalidState } from '../wasm/errors.js'
 import {
   CheckpointBody,
@@ -10,6 +11,7 @@ import {
   decodeParts,
   encodeParts,
   type ImageLayout,
+  programDigest,
 } from './checkpoint-format.js'
 import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
 import { Image } from './image.js'
@@ -188,6 +190,16 @@ export class LocalDisk {
     } else yield { kind: 'base', digest: base }
     for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') yield part
     yield { kind: 'state', state }
+  }
+
+  /** Reads the module of the last checkpoint, and holds up the thread meanwhile. */
+  readModule(): Uint8Array {
+    const { image, state } = this.#require()
+    const [file, module] = [openSync(join(this.#options.directory, image.name), 'r'), new Uint8Array(image.moduleBytes)]
+    using _file = disposable(() => closeSync(file))
+    readSync(file, module)
+    if (programDigest(module) !== state.program) throw damaged(this.id, 'its module has changed')
+    return module
   }
 
   async remove(): Promise<void> {

@@ -18,19 +18,24 @@ const REPLAY_RECORDS = 16
 
 /** Either end of a hand-over. It holds for one instance, so a trap ends it. */
 export class Shipping implements LogShipping {
-  readonly #instance: Instance
+  readonly #loading: Promise<Instance>
   readonly #disks: DiskSet
   readonly #options: ShippingOptions
+  /** Undefined while a sleeper is being loaded. */
+  #instance: Instance | undefined
   #unsent: ReturnType<DiskSet['follow']> | undefined
   #behindCheckpoint: readonly Uint8Array[] = []
 
-  constructor(instance: Instance, disks: DiskSet, options: ShippingOptions) {
-    this.#instance = instance
+  constructor(loading: Promise<Instance>, disks: DiskSet, options: ShippingOptions) {
+    this.#loading = loading
+    // If it cannot be loaded, the workload ends, and each method says so.
+    loading.then((instance) => (this.#instance = instance)).catch(() => undefined)
     this.#disks = disks
     this.#options = options
   }
 
-  send(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
+  async send(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
+    await this.#loading
     return this.#options.lend((bytes) => {
       this.#checkHealthy()
       this.#behindCheckpoint = this.#disks.records.map(({ data }) => data)
@@ -46,12 +51,12 @@ export class Shipping implements LogShipping {
     return records
   }
 
-  throttle(ratio: number): Promise<void> {
-    return this.#instance.thread.call('throttle', ratio)
+  async throttle(ratio: number): Promise<void> {
+    return (await this.#loading).thread.call('throttle', ratio)
   }
 
   async stop(): Promise<void> {
-    const { thread, workload } = this.#instance
+    const { thread, workload } = await this.#loading
     // The answers of the last slices arrive before the other requests are refused, so that their clients need not ask the copy.
     await thread.call('stop', undefined)
     await workload.stop(this.#options.ending)
@@ -64,11 +69,12 @@ export class Shipping implements LogShipping {
 
   replay(records: readonly Uint8Array[]): Promise<void> {
     return this.#options.exclusive(async () => {
+      const instance = await this.#loading
       for (let first = 0; first < records.length; first += REPLAY_RECORDS) {
         const batch = records.slice(first, first + REPLAY_RECORDS)
-        await this.#instance.thread.call('replay', batch)
+        await instance.thread.call('replay', batch)
         // The worker counts only the records that it has made itself.
-        this.#instance.startIndex += batch.length
+        instance.startIndex += batch.length
         for (const data of batch) this.#disks.append(data)
       }
     })
@@ -82,8 +88,9 @@ export class Shipping implements LogShipping {
   }
 
   #checkHealthy(): void {
-    const { failure, isRetired, workload } = this.#instance
     this.#options.ending.throwIfAborted()
+    if (this.#instance === undefined) return
+    const { failure, isRetired, workload } = this.#instance
     if (isRetired || failure !== null) throw wasmError('ERR_WORKLOAD_TRAPPED', `"${workload.id}" has failed, and cannot be handed over now`)
   }
 }

@@ -1,5 +1,6 @@
 import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 import type { DurableStore } from '../durable/durable-types.js'
+import type { Heartbeats } from './heartbeats.js'
 
 /** What {@link Keepers} needs of its node. */
 export interface KeepersOptions {
@@ -25,6 +26,11 @@ export interface KeepersOptions {
   readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
   /** Called when {@link Keepers.status} has changed. */
   readonly onChange: (workload: WorkloadId) => void
+}
+
+/** What the parts of {@link Keepers} share. */
+export interface KeepersContext extends KeepersOptions {
+  readonly heartbeats: Heartbeats
 }
 
 export const HEARTBEAT_MS = 250

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { messageOf, untilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
-import type { KeepersOptions } from './context.js'
+import type { KeepersContext } from './context.js'
 import { type Body, type LinkId, type Message, post, protocolError } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
@@ -11,7 +11,7 @@ const MAX_EARLY_APPENDS = 16
 /** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
 export class CopyWriter {
   readonly id: LinkId
-  readonly #options: Pick<KeepersOptions, 'store' | 'transport'>
+  readonly #options: Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'>
   readonly #owner: NodeId
   readonly #token = randomInt(1, 2 ** 48)
   readonly #closing = new AbortController()
@@ -23,7 +23,12 @@ export class CopyWriter {
   #opened: Body | undefined
 
   /** @param earlier - Resolves when no earlier link can change the disk any more. */
-  constructor(options: Pick<KeepersOptions, 'store' | 'transport'>, owner: NodeId, id: LinkId, earlier: Promise<void> | undefined) {
+  constructor(
+    options: Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'>,
+    owner: NodeId,
+    id: LinkId,
+    earlier: Promise<void> | undefined,
+  ) {
     this.id = id
     this.#options = options
     this.#owner = owner
@@ -32,7 +37,8 @@ export class CopyWriter {
 
   receive(message: Message, isDraining: boolean, isProven: boolean): void {
     const isOpen = message.kind === 'open'
-    if (message.kind === 'heartbeat' || (isOpen && (isProven || isDraining))) this.#reply({ kind: isDraining ? 'draining' : 'alive' })
+    if (!this.#closing.signal.aborted && (message.kind === 'heartbeat' || (isOpen && (isProven || isDraining))))
+      this.#options.heartbeats.send(this.#owner, this.id, isDraining ? 'draining' : 'alive')
     if (isOpen && this.#opened !== undefined) this.#reply(this.#opened)
     else if (message.kind === 'append' && message.token === this.#token) this.#append(message)
   }

@@ -1,9 +1,10 @@
 import { checkFields, checkFunction, LinkedAbort, sleep, withMethods } from '@dwcp/base'
 import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
 import { readFrames } from '../live/state-framing.js'
-import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { HEARTBEAT_MS, type KeepersContext, type KeepersOptions } from './context.js'
+import { Heartbeats } from './heartbeats.js'
 import type { ReplicatedWorkload } from './keeping.js'
-import { CHANNEL, decodeMessage, MAX_FRAME_BYTES, protocolError } from './messages.js'
+import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
 import { Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
 
@@ -31,7 +32,7 @@ const REQUIRED = {
  * theirs, and resumes a workload when its owner is gone, which may be an earlier process of this node.
  */
 export class Keepers implements AsyncDisposable {
-  readonly #options: KeepersOptions
+  readonly #options: KeepersContext
   readonly #closing = new AbortController()
   readonly #node: NodeState = { closing: this.#closing.signal, isDraining: false }
   readonly #standbys = new Map<WorkloadId, Standby>()
@@ -42,7 +43,9 @@ export class Keepers implements AsyncDisposable {
   constructor(options: KeepersOptions) {
     checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
-    this.#options = options
+    const isMember = (node: NodeId): boolean => options.members?.().includes(node) ?? true
+    const heartbeats = new Heartbeats({ transport, isMember, deliver: (from, beat) => this.#deliver(from, beat) })
+    this.#options = { ...options, heartbeats }
     this.stopDraining()
     this.#subscriptions = [
       transport.receive(CHANNEL, (from, payload) => this.#receive(from.nodeId, payload)),
@@ -117,6 +120,12 @@ export class Keepers implements AsyncDisposable {
 
   #tick(): void {
     this.#timer = this.#options.clock.after(HEARTBEAT_MS, () => this.#tick())
+    this.#options.heartbeats.gather('owner', () => this.#tickWorkloads())
+    // A restart or a failed migration may have left a copy that no record names.
+    for (const { id } of this.#options.store.list()) this.#standbyOf(id)
+  }
+
+  #tickWorkloads(): void {
     for (const { replication } of this.#led.values()) replication.tick()
     for (const [workload, standby] of this.#standbys) {
       if (standby.isGone) this.#standbys.delete(workload)
@@ -125,8 +134,6 @@ export class Keepers implements AsyncDisposable {
         void standby.check()
       }
     }
-    // A restart or a failed migration may have left a copy that no record names.
-    for (const { id } of this.#options.store.list()) this.#standbyOf(id)
   }
 
   #update(workload: WorkloadId): void {
@@ -150,8 +157,14 @@ export class Keepers implements AsyncDisposable {
   }
 
   #receive(from: NodeId, payload: Uint8Array): void {
+    if (from === this.#options.transport.self) return
+    const pulse = decodePulse(payload)
+    if (pulse !== undefined) return this.#options.heartbeats.receive(from, pulse)
     const message = decodeMessage(payload)
-    if (message === undefined || from === this.#options.transport.self) return
+    if (message !== undefined) this.#deliver(from, message)
+  }
+
+  #deliver(from: NodeId, message: Message): void {
     const receiver = this.#led.get(message.workload)?.replication ?? this.#standbyOf(message.workload)
     receiver?.receive(from, message)
   }
@@ -182,6 +195,7 @@ export class Keepers implements AsyncDisposable {
     for await (const { kind, peer } of this.#options.transport.peers({ signal: this.#node.closing })) {
       if (kind === 'up') for (const { replication } of this.#led.values()) replication.connected(peer.nodeId)
       if (kind !== 'down') continue
+      this.#options.heartbeats.forget(peer.nodeId)
       for (const { replication } of this.#led.values()) replication.disconnected(peer.nodeId)
       for (const standby of this.#standbys.values()) standby.disconnected(peer.nodeId)
     }

@@ -21,6 +21,24 @@ export type Body =
 
 export type Message = LinkId & Body
 
+/** A heartbeat, or the answer to one. */
+export type Beat = LinkId & { readonly kind: (typeof BEAT_KINDS)[number] }
+/** An owner's pulse stands for heartbeats, and a keeper's for their answers. */
+export type Side = 'owner' | 'keeper'
+/** The messages that are about all workloads of two nodes. */
+export type Pulse =
+  | { readonly kind: 'pulse' | 'missing'; readonly side: Side; readonly tokens: readonly number[] }
+  | { readonly kind: 'list'; readonly side: Side; readonly token: number; readonly beats: readonly Beat[] }
+
+/** How many beats a list has at most, and how many lists a pulse names. */
+export const BEATS_MAX = 64
+export const LISTS_MAX = 1024
+const LIST_BYTES_MAX = 64 << 10
+const BEAT_KINDS = ['heartbeat', 'alive', 'draining'] as const
+/** Their numbers begin at 16, which leaves room for further messages about one workload. */
+const PULSE_KINDS = ['pulse', 'list', 'missing'] as const
+const FIRST_PULSE_KIND = 16
+
 export const CHANNEL = 'dwcp.keepers.1'
 /** The longest frame of an object. A record must fit into one. */
 export const MAX_FRAME_BYTES: number = 64 * 2 ** 20
@@ -33,6 +51,41 @@ export const protocolError = (reason: string): DwcpError => new DwcpError('ERR_M
 /** Sends a short message ahead of all bulk data. */
 export function post(transport: MessageTransport, to: NodeId, id: LinkId, body: Body): void {
   transport.send(to, CHANNEL, encodeMessage(id, body), { class: 'consensus' })
+}
+
+export function postPulse(transport: MessageTransport, to: NodeId, pulse: Pulse): void {
+  const bytes = new ByteWriter().u8(FIRST_PULSE_KIND + PULSE_KINDS.indexOf(pulse.kind)).flag(pulse.side === 'keeper')
+  if (pulse.kind === 'list') {
+    bytes.varint(pulse.token).varint(pulse.beats.length)
+    for (const { epoch, kind, link, workload } of pulse.beats) bytes.u8(KINDS.indexOf(kind)).text16(workload).varint(epoch).varint(link)
+  } else {
+    bytes.varint(pulse.tokens.length)
+    for (const token of pulse.tokens) bytes.varint(token)
+  }
+  transport.send(to, CHANNEL, bytes.finishPooled(), { class: 'consensus' })
+}
+
+/** Returns undefined for bytes that are no such message. */
+export function decodePulse(bytes: Uint8Array): Pulse | undefined {
+  const kind = PULSE_KINDS[(bytes[0] ?? 0) - FIRST_PULSE_KIND]
+  if (kind === undefined || bytes.length > LIST_BYTES_MAX) return undefined
+  const from = new ByteReader(bytes, protocolError, 1)
+  const readBeat = (): Beat => {
+    const named = KINDS[from.u8()]
+    const beat = BEAT_KINDS.find((each) => each === named)
+    if (beat === undefined) throw from.error('a list has something else than beats')
+    return { kind: beat, workload: from.text16(), epoch: from.varint(), link: from.varint() }
+  }
+  try {
+    const side = from.flag() ? 'keeper' : 'owner'
+    const pulse: Pulse =
+      kind === 'list'
+        ? { kind, side, token: from.varint(), beats: readList(from, readBeat, BEATS_MAX) }
+        : { kind, side, tokens: readList(from, () => from.varint(), LISTS_MAX) }
+    return from.isAtEnd ? pulse : undefined
+  } catch {
+    return undefined
+  }
 }
 
 export function encodeMessage({ epoch, link, workload }: LinkId, body: Body): Uint8Array {
@@ -86,9 +139,9 @@ const readContent = (from: ByteReader): DiskContent => ({
   ends: readList(from, () => ({ index: from.varint(), term: from.varint() })),
 })
 
-function readList<Item>(from: ByteReader, readItem: () => Item): Item[] {
+function readList<Item>(from: ByteReader, readItem: () => Item, maxItems = MAX_ITEMS): Item[] {
   const length = from.varint()
-  if (length > Math.min(MAX_ITEMS, from.leftBytes)) throw from.error(`a list of ${length} items is too long`)
+  if (length > Math.min(maxItems, from.leftBytes)) throw from.error(`a list of ${length} items is too long`)
   const items: Item[] = []
   while (items.length < length) items.push(readItem())
   return items

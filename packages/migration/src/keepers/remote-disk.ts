@@ -2,7 +2,7 @@ import { Deferred, LinkedAbort } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { DiskContent, LogRecord, StateDisk } from '../durable/state-disk.js'
 import { frameHeader } from '../live/state-framing.js'
-import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
+import { HEARTBEAT_MS, type KeepersContext } from './context.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
 
 /** Longer appends travel as objects, which have flow control and need not be repeated. */
@@ -18,7 +18,7 @@ const FIRST_OPEN_RETRY_MS = 2
 export class RemoteDisk implements StateDisk {
   /** Whether the keeper has asked to be replaced. */
   isDraining = false
-  readonly #options: Pick<KeepersOptions, 'clock' | 'transport'>
+  readonly #options: Pick<KeepersContext, 'clock' | 'heartbeats' | 'transport'>
   readonly #to: NodeId
   readonly #id: LinkId
   readonly #closing = new AbortController()
@@ -32,7 +32,7 @@ export class RemoteDisk implements StateDisk {
   #silentMs = 0
   #isCaughtUp = false
 
-  constructor(options: Pick<KeepersOptions, 'clock' | 'transport'>, to: NodeId, id: LinkId) {
+  constructor(options: Pick<KeepersContext, 'clock' | 'heartbeats' | 'transport'>, to: NodeId, id: LinkId) {
     this.#options = options
     this.#to = to
     this.#id = id
@@ -96,7 +96,8 @@ export class RemoteDisk implements StateDisk {
     const { transport } = this.#options
     if (this.#silentMs >= silenceLimitMs) return this.close(`it has been silent for ${this.#silentMs} ms`)
     this.#silentMs += HEARTBEAT_MS
-    post(transport, this.#to, this.#id, { kind: this.#isCaughtUp ? 'heartbeat' : 'open' })
+    if (this.#isCaughtUp) this.#options.heartbeats.send(this.#to, this.#id, 'heartbeat')
+    else post(transport, this.#to, this.#id, { kind: 'open' })
     const [oldest] = this.#pending
     if (oldest === undefined) return
     if (oldest.waitedMs >= APPEND_TIMEOUT_MS) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)

@@ -1,6 +1,6 @@
 import { Deferred, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
-import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
+import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
 import type { ReplicatedWorkload } from './keeping.js'
 import { type Message, post } from './messages.js'
@@ -24,7 +24,7 @@ interface Link {
  * it, and they stop waiting only after the group has confirmed a list without it.
  */
 export class Replication {
-  readonly #options: KeepersOptions
+  readonly #options: KeepersContext
   readonly #workload: ReplicatedWorkload
   readonly #grant: Grant
   readonly #links = new Map<NodeId, Link>()
@@ -44,7 +44,7 @@ export class Replication {
   #isClosed = false
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
-  constructor(options: KeepersOptions, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
+  constructor(options: KeepersContext, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
     this.#options = options
     this.#workload = workload
     this.#grant = grant
@@ -82,14 +82,14 @@ export class Replication {
   }
 
   tick(): void {
-    const { transport } = this.#options
+    const { heartbeats, transport } = this.#options
     const noLink = { ...this.#grant, link: 0 }
     const { takeOverMs } = this.#workload.settings
     for (const [node, { disk }] of [...this.#links]) {
       if (this.#isMember(node)) disk.tick(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
       else disk.close('it is no longer a member of the group')
     }
-    for (const node of this.#listed) if (!this.#links.has(node)) post(transport, node, noLink, { kind: 'heartbeat' })
+    for (const node of this.#listed) if (!this.#links.has(node)) heartbeats.send(node, noLink, 'heartbeat')
     const { isStoppedForMove, state } = this.#workload.durableStats()
     this.#diskFullMs = state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
     const needsGroup = isStoppedForMove || [...this.#listed].some((node) => this.#failures.has(node))

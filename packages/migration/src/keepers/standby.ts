@@ -1,7 +1,7 @@
 import { codeOf, Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
 import type { StoredWorkload } from '../durable/durable-types.js'
-import { HEARTBEAT_MS, type KeepersOptions, MAX_REPLICAS } from './context.js'
+import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
 import { type Message, post, protocolError } from './messages.js'
@@ -32,7 +32,7 @@ export class Standby {
   formerOwner: NodeId | undefined
   /** Whether there is neither a copy nor a reason to expect one. */
   isGone = false
-  readonly #options: KeepersOptions
+  readonly #options: KeepersContext
   readonly #node: NodeState
   #grant: Grant
   #writer: CopyWriter | undefined
@@ -55,7 +55,7 @@ export class Standby {
   /** What this process has done with the workload in the present epoch. */
   #role: 'none' | 'runs' | 'failed' = 'none'
 
-  constructor(options: KeepersOptions, node: NodeState, grant: Grant) {
+  constructor(options: KeepersContext, node: NodeState, grant: Grant) {
     this.#options = options
     this.#node = node
     this.#grant = grant
@@ -174,8 +174,10 @@ export class Standby {
     const { workload } = this.#grant
     const isLeaving = this.#role === 'failed' || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
     if (!this.#isOwner || !(isLeaving || this.#isSilent || this.#role === 'runs' || this.#options.isHere(workload))) return
+    const noLink = { ...this.#grant, link: 0 }
     for (const node of this.#otherKeepers)
-      post(this.#options.transport, node, { ...this.#grant, link: 0 }, { kind: isLeaving ? 'resign' : 'heartbeat' })
+      if (isLeaving) post(this.#options.transport, node, noLink, { kind: 'resign' })
+      else this.#options.heartbeats.send(node, noLink, 'heartbeat')
     this.#comparison?.ask(this.#otherKeepers)
     this.#news.notify()
   }

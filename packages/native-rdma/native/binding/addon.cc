@@ -5,6 +5,9 @@
 #endif
 
 #include <cerrno>
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
 
 #include "../compression/dictionary.h"
 #include "../compression/lz4.h"
@@ -135,6 +138,12 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
   Exports exports(object);
   exports.Call("library", Capability);
   exports.Call("allocate", Allocate);
+#ifdef __GLIBC__
+  exports.Job("trimHeap", [] {
+    malloc_trim(0);
+    return Outcome{};
+  });
+#endif
   ExportCodecs(exports);
   ExportHashes(exports);
 #ifndef _WIN32

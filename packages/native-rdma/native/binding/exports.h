@@ -90,7 +90,7 @@ class Exports {
 
   template <class Result, class... Parameters>
   static auto ArgumentsOf(const Napi::CallbackInfo& info, Result (*)(Parameters...)) {
-    size_t at = 0;
+    [[maybe_unused]] size_t at = 0;
     // Braces make the conversions run in order.
     return std::tuple<std::decay_t<Parameters>...>{Next<std::decay_t<Parameters>>(info, at)...};
   }

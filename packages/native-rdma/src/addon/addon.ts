@@ -124,6 +124,8 @@ export interface Addon extends FabricAddon {
   getCongestionControl(fd: number): string
   setMaxPacingRate(fd: number, bytesPerSecond: number): boolean
   setNotSentLowWater(fd: number, bytes: number): boolean
+  /** Releases the free pages of `malloc`. Only with glibc, since other C libraries do that by themselves. */
+  trimHeap?(): Promise<Uint8Array>
   /** Locks the file of `fd` until it is closed. @returns 0, or the system's error: EWOULDBLOCK if another descriptor has the lock. */
   lockFile(fd: number): number
   /** @returns the descriptor of the connection, or -1 if none waits. */

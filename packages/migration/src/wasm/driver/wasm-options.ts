@@ -37,6 +37,13 @@ export interface WasmDriverOptions {
    * end. @defaultValue 60_000
    */
   readonly upgradeTimeoutMs?: number
+  /**
+   * A durable workload sleeps when no client has called it for this long, in ms, and its next timer is at least as far away. With 0 none
+   * sleeps. @defaultValue 60_000
+   */
+  readonly sleepAfterMs?: number
+  /** Gives a text that is stored with a workload that falls asleep. A node sets this itself. */
+  readonly sleepNoteOf?: (workload: string) => string | undefined
   /** How dirty pages are found: by the kernel (Linux 6.7 or later), or by comparing with a copy. @defaultValue whichever works */
   readonly dirtyTracking?: 'userfaultfd' | 'compare'
   /**

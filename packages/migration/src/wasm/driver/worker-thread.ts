@@ -10,6 +10,7 @@ import type { Command, CommandName, Commands } from '../worker/worker-commands.j
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
+import { returnMemorySoon } from './memory-return.js'
 import type { WasmRuntime } from './wasm-options.js'
 
 /** How the run of a workload on this node ended. */
@@ -91,6 +92,7 @@ export class WorkerThread {
     this.#exited = new Promise((resolve) => {
       this.#worker.once('exit', () => {
         this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" has ended`))
+        returnMemorySoon()
         resolve()
       })
     })

@@ -1,5 +1,5 @@
 // What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
-import { checkBytes, checkString } from '@dwcp/base'
+import { ByteWriter, checkBytes, checkString } from '@dwcp/base'
 import { FIRST_FUNCTIONS } from './host-functions.js'
 import { SECTION } from './module-layout.js'
 import { ModuleReader } from './module-reader.js'
@@ -54,6 +54,17 @@ export function customSection(module: Uint8Array, name: string): Uint8Array | un
   checkString('name', name)
   for (const content of sectionsOf(module, SECTION.custom)) if (content.name() === name) return content.rest()
   return undefined
+}
+
+/** A module with only the imports and the custom sections of DWCP, for which {@link moduleTraits} gives the same. */
+export function outlineOf(module: Uint8Array): Uint8Array {
+  const outline = new ByteWriter().raw(module.subarray(0, HEAD_BYTES))
+  for (const id of [SECTION.import, SECTION.custom])
+    for (const section of sectionsOf(module, id)) {
+      const content = module.subarray(section.offset, section.offset + section.leftBytes)
+      if (id === SECTION.import || section.name().startsWith('dwcp.')) outline.u8(id).varint(content.length).raw(content)
+    }
+  return new Uint8Array(outline.finish())
 }
 
 /** The request that gives a revived class the note with which it has failed. */

@@ -53,6 +53,9 @@ export function sleepRecord(sleptMs: number): Uint8Array {
   return new ByteWriter().u8(RECORD_KINDS.empty).varint(sleptMs).finish()
 }
 
+/** By how much a sleep of this length must grow to be recorded again: a tenth, within limits. A crash takes about that from the clock. */
+export const sleepStepMs = (sleptMs: number): number => Math.min(60_000, Math.max(1000, sleptMs / 10))
+
 export function failureRecord(message: string, shown: Iterable<RequestName>): Uint8Array {
   const record = new ByteWriter().u8(RECORD_KINDS.failure).text16(message.slice(0, MAX_MESSAGE_LENGTH))
   for (const [client, sequence] of shown) record.text16(client).varint(sequence)

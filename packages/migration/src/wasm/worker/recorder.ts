@@ -15,6 +15,7 @@ import {
   RECORD_KINDS,
   type RecordedInput,
   sleepRecord,
+  sleepStepMs,
   TICKS_PER_MS,
   writeInput,
 } from './record-format.js'
@@ -77,10 +78,6 @@ const RECORD_BYTES = 255 << 10
  */
 const WARY_MS = 60_000
 const MAX_ROUNDS = 8
-/** A sleep is recorded whenever it has grown by this share, within these limits. A crash takes about that much from the clock. */
-const SLEEP_SHARE = 0.1
-const LEAST_SLEEP_STEP_MS = 1000
-const MOST_SLEEP_STEP_MS = 60_000
 
 /** The worker's side of a durable workload: it turns slices into records, replays records, and picks the pages of checkpoints. */
 export class Recorder {
@@ -115,7 +112,7 @@ export class Recorder {
     program.admitBytes = RECORD_BYTES
     options.dirty.open('checkpoint')
     this.sleptMs = options.sinceMs()
-    if (!program.hasTimeOfDay) setInterval(() => this.#recordSleep(), LEAST_SLEEP_STEP_MS).unref()
+    if (!program.hasTimeOfDay) setInterval(() => this.#recordSleep(), sleepStepMs(0)).unref()
   }
 
   get mayRun(): boolean {
@@ -280,8 +277,7 @@ export class Recorder {
 
   #recordSleep(): void {
     const sinceMs = Math.floor(this.#options.sinceMs())
-    const stepMs = Math.min(MOST_SLEEP_STEP_MS, Math.max(LEAST_SLEEP_STEP_MS, SLEEP_SHARE * sinceMs))
-    if (!this.#options.isRunning() || !this.mayRun || sinceMs < this.sleptMs + stepMs) return
+    if (!this.#options.isRunning() || !this.mayRun || sinceMs < this.sleptMs + sleepStepMs(sinceMs)) return
     this.flush()
     this.sleptMs = sinceMs
     this.#send(sleepRecord(sinceMs))

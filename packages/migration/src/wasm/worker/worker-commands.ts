@@ -238,6 +238,15 @@ export class WorkerWorkload {
     },
     hold: (isHeld: boolean): void => this.#require(this.#loop).hold(isHeld),
     revive: (): void => this.#require(this.#recorder).revive(),
+    /** Tells for how long the program has had no slice, and in how long it needs the next one unless a request comes. */
+    idleness: (): { sinceMs: number; waitMs: number; isBusy: boolean; hasTimeOfDay: boolean } => {
+      const [program, loop] = [this.#require(this.#program), this.#require(this.#loop)]
+      const { clientRequests, hasTimeOfDay, isClass, more, wakeMs = 0 } = program
+      const isIdle = loop.isIdle && !more && !clientRequests.hasArrivals && clientRequests.unreceived === 0 && !clientRequests.open
+      if (isIdle) this.#recorder?.flush()
+      const isBusy = isIdle && isClass && program.busy() > 0
+      return { sinceMs: loop.sinceMs, waitMs: isIdle ? wakeMs - loop.nowMs : 0, isBusy, hasTimeOfDay }
+    },
     /** Gives how much work the program has under way, and stops it if there is none, or if told to stop it anyway. */
     stopUnlessBusy: (anyway?: boolean): number => {
       // A program that has trapped must not be called again.

@@ -1,4 +1,5 @@
 // Clients talk over sockets while their class moves, is upgraded, and loses owners and gateways. DWCP_SOCKET_FAULTS is the number of faults.
+// DWCP_SLEEPER_FAULTS runs it once more with a class that sleeps, and with calls, timers and effects in DWCP_SLEEPERS other objects.
 import { appendFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -7,6 +8,7 @@ import { reservePort, SeededRandom } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { openHome, startIn, WAIT } from './durable-nodes.ts'
+import { Crowd, sleepingRoom } from './sleeping-crowd.ts'
 
 interface Guest {
   readonly said: { readonly [Symbol.toStringTag]: 'Feed'; push(event: string): void }
@@ -17,6 +19,8 @@ interface Guest {
 const KINDS = ['move', 'upgrade', 'kill of a gateway', 'kill of the owner', 'take-over'] as const
 const DRAWN = [...KINDS, ...Array.from({ length: 6 }, () => KINDS.slice(0, 2)).flat()]
 const FAULTS = Number(process.env['DWCP_SOCKET_FAULTS'] ?? KINDS.length)
+const SLEEPER_FAULTS = Number(process.env['DWCP_SLEEPER_FAULTS'] ?? 0)
+const SLEEPERS = Number(process.env['DWCP_SLEEPERS'] ?? 10_000)
 const SAY_MS = 40
 const SOURCE = `import { Feed } from '@dwcp/core/program'
 export class Guest {
@@ -30,16 +34,25 @@ export default class Room {
 }
 `
 
-test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeout: 180_000 + FAULTS * 30_000 }, async () => {
+test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeout: 180_000 + FAULTS * 30_000 }, () => talkThrough(FAULTS))
+
+test.runIf(SLEEPER_FAULTS > 0)(
+  `${SLEEPERS} objects that sleep lose and double no answer, timer, effect or message in ${SLEEPER_FAULTS} faults`,
+  { timeout: 600_000 + SLEEPER_FAULTS * 30_000 + SLEEPERS * 200 },
+  () => talkThrough(SLEEPER_FAULTS, SLEEPERS),
+)
+
+async function talkThrough(faults: number, sleepers = 0): Promise<void> {
   const random = new SeededRandom(Number(process.env['DWCP_SEED'] ?? 1))
   const home = await openHome()
   const file = join(home, 'room.js')
-  await writeFile(file, SOURCE)
+  await writeFile(file, sleepers > 0 ? sleepingRoom(SOURCE) : SOURCE)
+  const crowd = sleepers > 0 ? await Crowd.open(sleepers, random.below(2 ** 30)) : undefined
   const places = await Promise.all(['a', 'b', 'c'].map(async (id) => ({ id, port: await reservePort(), http: await reservePort() })))
   const start = (at: number): ReturnType<typeof startIn> => {
     const { id, port, http } = places[at] as (typeof places)[number]
     const peers = places.flatMap((peer) => (peer.id === id ? [] : ['--peer', `${peer.id}=127.0.0.1:${peer.port}`]))
-    const serving = ['--http', String(http), '--serve', 'room', '--socket', 'join']
+    const serving = ['--http', String(http), '--serve', 'room', '--socket', 'join', ...(crowd ? ['--allow-fetch', crowd.host] : [])]
     return startIn(home, 'node', '--node-id', id, '--listen', `127.0.0.1:${port}`, '--group', 'a,b,c', ...peers, ...serving)
   }
   const nodes = await Promise.all([0, 1, 2].map(start))
@@ -59,6 +72,7 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
   await nodeAt(0).prints('leads the group')
   expect(await nodeAt(0).dwcp('start', file, '--durable')).toMatchObject({ status: 0 })
   await findOwner()
+  await crowd?.begin(places.map(({ port }) => `127.0.0.1:${port}`))
 
   let isTalking = true
   const errors: unknown[] = []
@@ -89,11 +103,12 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
     const wanted = clients.map(({ sent }) => sent + (isTalking ? 1 : 0))
     await expect.poll(() => errors.length > 0 || clients.every(({ results }, at) => results.length >= Number(wanted[at])), WAIT).toBe(true)
     expect(errors).toEqual([])
+    await crowd?.answers()
   }
 
   const counts: Record<string, number> = {}
-  for (let fault = 0; fault < FAULTS; fault++) {
-    const kind = KINDS[fault] ?? random.pick(DRAWN) ?? 'move'
+  for (let fault = 0; fault < faults; fault++) {
+    const kind = KINDS[fault] ?? random.pick(crowd ? KINDS : DRAWN) ?? 'move'
     const owner = await findOwner()
     const other = (owner + 1 + random.below(2)) % 3
     // The node of a gateway that has clients is killed, unless all of them are at the owner.
@@ -103,7 +118,7 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
     const sockets = spared.map((client) => client.sockets)
     await pause(random.below(SAY_MS))
     if (victim < 0) {
-      if (kind === 'upgrade') await appendFile(file, `export const version${fault} = ${fault}\n`)
+      if (kind === 'upgrade') await appendFile(file, `Room.version = ${fault}\n`)
       const command = kind === 'move' ? ['migrate', 'room', '--to', String(places[other]?.id)] : ['upgrade', 'room', file]
       // A node that has just started may not be known to all yet.
       await expect.poll(() => nodeAt(owner).dwcp(...command), { ...WAIT, interval: 500 }).toMatchObject({ status: 0 })
@@ -112,6 +127,7 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
       if (kind !== 'kill of the owner') await allAreAnswered()
       nodes[victim] = await start(victim)
     }
+    if (kind === 'upgrade' && crowd) crowd.version = fault
     await allAreAnswered()
     expect({ fault, kind, sockets: spared.map((client) => client.sockets) }).toEqual({ fault, kind, sockets })
     counts[kind] = (counts[kind] ?? 0) + 1
@@ -128,5 +144,6 @@ test(`no message is lost, doubled or out of order in ${FAULTS} faults`, { timeou
     expect(client.heard.filter((line) => line.startsWith(`${client.name} `))).toEqual(numbers.map((number) => `${client.name} ${number}`))
     expect(client.heard).toEqual(room[0]?.heard)
   }
+  Object.assign(counts, await crowd?.finish())
   process.stdout.write(`${clients.reduce((sum, { sent }) => sum + sent, 0)} messages through ${JSON.stringify(counts)}\n`)
-})
+}

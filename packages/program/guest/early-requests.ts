@@ -48,7 +48,7 @@ export function serveEnv(held: Held, change: EnvChange | undefined): void {
 }
 
 /** A constructor that throws may lack a setting. It does not stop the program, and is tried again at the next call or change. */
-function makeMainObject(): void {
+export function makeMainObject(): void {
   try {
     objectNamed('')
   } catch (thrown) {

@@ -64,7 +64,7 @@ function drop(client: Client): void {
 }
 
 /** Gives nothing where the read would fail or run a constructor. It is then sent alone, and cannot harm the others. */
-function feedFor([, name, field, from]: Read): Feed<never> | undefined {
+export function feedFor([, name, field, from]: Read): Feed<never> | undefined {
   const object = objects.get(name)
   if (object === undefined || isOnTrial(object)) return undefined
   try {

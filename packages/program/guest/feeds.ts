@@ -40,11 +40,12 @@ export function readFeed(held: Held, feed: Feed<never>, position: unknown): void
   readers.set(feed, waiting.add(serve))
 }
 
-/** Answers one reader without events, so that the node has room to hold a call. The reader asks again. */
-export function dismissReader(): void {
+/** Answers one reader without events, so that the node has room to hold a call. The reader asks again. False if none waits. */
+export function dismissReader(): boolean {
   const [waiting = []] = readers.values()
   const [serve] = waiting
   serve?.()
+  return serve !== undefined
 }
 
 /** Gives a feed room for more events. */

@@ -1,6 +1,7 @@
 // The instances of the user's class, by name: how they are made and deleted, and which of their members a client may reach.
 import { Feed } from '../src/feed.js'
 import { afterAnswer, answer, checkStarted, forgotten, type Held, type Owner, Refusal, runAs, turn, waiting } from './calls.js'
+import { home, tellShard } from './home.js'
 import { followPromises } from './promise-owners.js'
 import { construct } from './set-up.js'
 import { endTimersOf } from './timers.js'
@@ -45,7 +46,7 @@ export function tryObject(held: Held, name: unknown): Fields {
 }
 
 export function keepObject(object: object): void {
-  if (trials.size > 0) trials.delete(object)
+  if (trials.size > 0 && trials.delete(object) && home.isOwn) tellShard(['kept'])
 }
 
 export const isOnTrial = (object: object): boolean => trials.has(object)
@@ -96,7 +97,7 @@ export function forget(target?: unknown): void {
 }
 
 function checkName(name: unknown): string {
-  if (typeof name === 'string' && name.length <= MAX_NAME_LENGTH) return name
+  if (typeof name === 'string' && name.length <= MAX_NAME_LENGTH && (!home.isOwn || name === home.name)) return name
   throw new Refusal('ERR_PROGRAM_BAD_REQUEST', `the name of an object is a string of at most ${MAX_NAME_LENGTH} characters`)
 }
 
@@ -119,6 +120,7 @@ function make(name: string): Fields {
       owner.object = made
       objects.set(name, made)
       namesByObject?.set(made, name)
+      if (home.isOwn) tellShard(['kept'])
       return made
     })
   } catch (thrown) {
@@ -133,6 +135,7 @@ function onTrial(held: Held, name: string): Fields {
   if (isNew && !forgotten.has(object)) trials.set(object, { name, calls: 0 })
   const trial = trials.get(object)
   if (trial === undefined) return object
+  if (isNew && home.isOwn) tellShard(['trial'])
   trial.calls++
   afterAnswer(held, () => {
     if (--trial.calls === 0 && trials.has(object)) remove(name, object)
@@ -146,6 +149,7 @@ function remove(name: string, object: object): void {
   trials.delete(object)
   forgotten.add(object)
   endTimersOf(name)
+  if (home.isOwn) tellShard(['gone', Feed.start])
 }
 
 export function callMethod(object: Fields, name: unknown, args: unknown[]): unknown {

@@ -5,6 +5,7 @@ import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values
 import { joinBytes, textOf, utf8 } from './bytes.js'
 import { answer, blame, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
 import { logError } from './console.js'
+import { home, tellShard } from './home.js'
 import { beginStep, resumeStep, type Step } from './set-up.js'
 
 /** What came back, in the form of an answer. */
@@ -191,6 +192,7 @@ function lastIdToSend(): number {
 
 /** Gives the node the effects that it has asked for, if there are any. */
 export function servePoll(): void {
+  if (home.isOwn) return giveToShard()
   const lastId = poll === undefined ? 0 : lastIdToSend()
   if (poll === undefined || lastId <= poll.after) return
   const fresh: Effect[] = []
@@ -208,4 +210,14 @@ export function servePoll(): void {
   const heads = fresh.map(({ id, body, fields, lane }) => `[${id},${body.length},${lane ? `{"lane":${lane},${fields.slice(1)}` : fields}]`)
   answer(poll.held, `X["${numbering.incarnation}",[${heads.join()}]]`, joinBytes(fresh.map(({ body }) => body)))
   poll = undefined
+}
+
+/** The shard keeps an effect until its result has come, so that the object can sleep meanwhile. */
+function giveToShard(): void {
+  for (const effect of outbox.values()) {
+    if (effect.isSent) continue
+    effect.isSent = true
+    drain.unsentEffects--
+    tellShard(['effect', effect.id, effect.lane !== undefined, JSON.parse(effect.fields)], effect.body)
+  }
 }

@@ -11,6 +11,7 @@ import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
 import { callMethod, feedToRead, objectNamed } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
+import { serveShard } from './shard-requests.js'
 import { serveSockets } from './sockets/socket-requests.js'
 import { addTimer, dropTimer } from './timers.js'
 
@@ -42,7 +43,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
   runAs(undefined)
   try {
     const list = listOf(head)
-    if (kind === '!') return serveNode(held, list, body ?? new Uint8Array(0))
+    if (kind === '!') return serveShard(held, list) ? undefined : serveNode(held, list, body ?? new Uint8Array(0))
     if (kind === 'F') return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
     if (kind === 'W') return waitForFeeds(held, Object(list))
     if (kind === 'N') return listObjects(held, list)

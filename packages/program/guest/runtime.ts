@@ -18,6 +18,7 @@ import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
+import { split } from './upgrade/split.js'
 
 const REASONS = [
   'the program was stopped because it ran too long without waiting, as in an endless loop (maxSteps)',
@@ -82,6 +83,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   (promise: unknown) => rejected.delete(promise),
   logRejections,
   orTrap(rewind),
+  orTrap(split),
 ]
 
 Object.assign(shared, {
@@ -102,6 +104,7 @@ Object.assign(shared, {
   },
   /** For the builder. */
   errorText,
+  sleeps: () => String(Reflect.get(classes.get('default') ?? {}, 'sleeps') === true),
   /** The builder calls this when the top level asks for the time or for randomness. Libraries do that for harmless ends. */
   refusalOf(what: string): string {
     try {

@@ -66,7 +66,7 @@ export function link({ engine: engineBytes, extensions: extensionBytes, glue: gl
       const call = (target) => (calls.push(target), [0x10, ...leb(target)])
       if (code === 0x10) return call(functions[index])
       if (code === 0x11) return [code, ...leb(module.bases.type + index), 0]
-      if (code === 0x40) return module === glue ? undefined : call(exported(glue, 'grow'))
+      if (code >= 0x3f) return module === glue ? undefined : call(exported(glue, code === 0x3f ? 'size' : 'grow'))
       if (code < 0x10) return [code, ...leb(module.bases.type + index, true)]
       if (globals[index] === STACK_POINTER) return [code, 0]
       if (code === 0x24) throw new Error(`global ${index} is written`)

@@ -81,7 +81,7 @@ export function readParts(bytes) {
   return parts
 }
 
-/** Copies a function's body. `replace(code, index)` gives the bytes for a call, a global, `memory.grow` or a type, or nothing to keep them. */
+/** Copies a function's body. `replace(code, index)` gives the bytes for a call, a global, the memory's size or a type, or nothing to keep them. */
 export function rewrite(body, replace) {
   const from = new Reader(body)
   const pieces = []
@@ -92,7 +92,7 @@ export function rewrite(body, replace) {
     const code = from.byte()
     const isBlock = code >= 0x02 && code <= 0x04
     let bytes
-    if (code === 0x10 || code === 0x23 || code === 0x24 || code === 0x40) bytes = replace(code, from.number())
+    if (code === 0x10 || code === 0x23 || code === 0x24 || code === 0x3f || code === 0x40) bytes = replace(code, from.number())
     else if (code === 0x11) {
       bytes = replace(code, from.number())
       from.number()
@@ -109,7 +109,7 @@ export function rewrite(body, replace) {
 
 function skipImmediates(from, code) {
   if (code === 0x0e) from.list(() => from.number())
-  if ((code >= 0x0c && code <= 0x0e) || (code >= 0x20 && code <= 0x22) || code === 0x3f || code === 0x41 || code === 0x42) from.number()
+  if ((code >= 0x0c && code <= 0x0e) || (code >= 0x20 && code <= 0x22) || code === 0x41 || code === 0x42) from.number()
   else if (code >= 0x28 && code <= 0x3e) {
     from.number()
     from.number()

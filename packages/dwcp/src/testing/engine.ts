@@ -1,6 +1,7 @@
 // The host of docs/reference/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { messageOf } from '@dwcp/base'
+import { instantiateSleepers, moduleTraits } from '@dwcp/migration'
 
 /** A request with the ticket under which the class holds it. */
 export interface Ticketed {
@@ -23,9 +24,12 @@ interface Input {
   readonly nowMs: number
   /** What `receive` gives. The parts of a former state have the ticket -1. */
   readonly inbox: readonly Ticketed[]
+  /** The build that a class which sleeps takes in the place of a call. */
+  readonly upgrade?: Uint8Array
 }
 
-interface Exports extends Readonly<Record<Input['name'] | 'init' | 'busy', (budget?: number) => number>> {
+interface Exports extends Readonly<Record<Input['name'] | 'busy', (budget?: number) => number>> {
+  readonly init?: () => void
   readonly memory: { readonly buffer: ArrayBuffer }
 }
 
@@ -40,10 +44,11 @@ const compiled = new WeakMap<Uint8Array, object>()
 export class Engine {
   /** When the class wants its next slice. It is the time of the last one while there is more to do. */
   wakeMs: number = Number.NEGATIVE_INFINITY
-  readonly #module: object
+  readonly #module: Uint8Array
   readonly #key = randomBytes(32)
   readonly #inputs: Input[] = []
   #exports: Exports
+  #sleepers: ReturnType<typeof instantiateSleepers> | undefined
   #nowMs = 0
   #inbox: Ticketed[] = []
   #openTicket = -1
@@ -51,14 +56,22 @@ export class Engine {
   #outcome: Outcome = { answers: [], lines: [], replies: [] }
 
   constructor(module: Uint8Array) {
-    this.#module = compiled.get(module) ?? new WebAssembly.Module(module)
-    compiled.set(module, this.#module)
+    this.#module = module
     this.#exports = this.#instantiate()
   }
 
   /** Whether an upgrade would cut off calls or effects. */
   get isBusy(): boolean {
     return this.#exports.busy() > 0
+  }
+
+  get sleeps(): boolean {
+    return this.#sleepers !== undefined
+  }
+
+  /** Gives a class that sleeps another build. It replies as `enter` does. */
+  upgrade(nowMs: number, module: Uint8Array): Outcome {
+    return this.#attempt({ name: 'enter', nowMs, inbox: [], upgrade: module })
   }
 
   /** Runs one slice, which takes the request and fires at most one timer. */
@@ -94,13 +107,14 @@ export class Engine {
     }
   }
 
-  #run({ name, nowMs, inbox }: Input): void {
+  #run({ name, nowMs, inbox, upgrade }: Input): void {
     this.#nowMs = nowMs
     this.#inbox = inbox.toReversed()
     this.#openTicket = -1
     this.#note = undefined
     this.#outcome = { answers: [], lines: [], replies: [] }
-    if (this.#exports[name](0) !== 0) this.wakeMs = nowMs
+    if (upgrade !== undefined) this.#outcome.replies.push(Buffer.from(JSON.stringify({ report: this.#sleepers?.upgrade(upgrade) })))
+    if (upgrade !== undefined || this.#exports[name](0) !== 0) this.wakeMs = nowMs
   }
 
   #instantiate(): Exports {
@@ -144,8 +158,11 @@ export class Engine {
       clock_time_get: (_id: number, _precision: bigint, at: number) => void view(at, 8).writeBigUInt64LE(BigInt(this.#nowMs) * 1_000_000n),
       random_get: (at: number, length: number) => view(at, length).set(random(length)),
     }
-    const { exports }: { exports: Exports } = new WebAssembly.Instance(this.#module, { dwcp, wasi_snapshot_preview1: wasi })
-    exports.init()
+    const [module, imports] = [this.#module, { dwcp, wasi_snapshot_preview1: wasi }]
+    this.#sleepers = moduleTraits(module).sleeps ? instantiateSleepers(module, imports) : undefined
+    if (this.#sleepers === undefined && !compiled.has(module)) compiled.set(module, new WebAssembly.Module(module))
+    const exports: Exports = Object((this.#sleepers ?? new WebAssembly.Instance(Object(compiled.get(module)), imports)).exports)
+    exports.init?.()
     return exports
   }
 }

@@ -116,7 +116,7 @@ export class TestHost {
 
   async upgrade(module: Uint8Array): Promise<UpgradeReport> {
     while (this.#upgrade !== undefined) await this.#upgrade
-    const upgrade = this.#drain().then(() => this.#handOver(new Engine(module)))
+    const upgrade = this.#drain().then(() => (this.#engine.sleeps ? this.#upgradeInPlace(module) : this.#handOver(new Engine(module))))
     const end = (): void => void (this.#upgrade = undefined)
     this.#upgrade = upgrade.then(end, end)
     try {
@@ -128,12 +128,19 @@ export class TestHost {
 
   async #drain(): Promise<void> {
     await this.settle()
-    for (let waitedMs = 0; this.#engine.isBusy && waitedMs < STOP_TIMEOUT_MS; waitedMs += NOTICE_MS) {
+    for (let waitedMs = 0; !this.#engine.sleeps && this.#engine.isBusy && waitedMs < STOP_TIMEOUT_MS; waitedMs += NOTICE_MS) {
       this.#tell(Buffer.from(`!["drain",${waitedMs < STOP_TIMEOUT_MS / 2 ? 1 : 2}]`))
       this.#run()
       if (this.#open.size > 0) await sleep(STAND_IN_WAIT_MS)
       if (this.#engine.isBusy) await this.advance(NOTICE_MS)
     }
+  }
+
+  #upgradeInPlace(module: Uint8Array): UpgradeReport {
+    const { trap, replies } = this.#engine.upgrade(this.nowMs, module)
+    if (trap !== undefined) throw new DwcpError('ERR_WORKLOAD_TRAPPED', `the upgrade has failed: ${trap.message}`)
+    this.#run()
+    return JSON.parse(String(replies.at(-1))).report
   }
 
   #handOver(next: Engine): UpgradeReport {

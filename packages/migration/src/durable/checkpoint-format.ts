@@ -6,7 +6,7 @@ import { frameHeader, readFrames } from '../live/state-framing.js'
 import { Count, Name, Reason } from '../parser.js'
 import { maxHostStateBytes } from '../wasm/driver/wasm-target.js'
 import { invalidState } from '../wasm/errors.js'
-import { moduleTraits } from '../wasm/module/class-module.js'
+import { abiOf, moduleTraits } from '../wasm/module/class-module.js'
 import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import type { Failures } from '../wasm/worker/recorder.js'
@@ -40,10 +40,12 @@ export interface ImageLayout {
   readonly name: string
   readonly moduleBytes: number
   readonly memoryBytes: number
+  /** The file of the module that has replaced the image's own. Only a class that sleeps can have one. */
+  readonly moduleName?: string | undefined
 }
 
 /**
- * A checkpoint is a `module` if it is whole, or else the `base` that it changes; then `pages`, of which the last copy counts; then its
+ * A checkpoint is a `module` if it is whole, or else the `base` that it changes, and a `module` if that changes too; then `pages`, of which the last copy counts; then its
  * `state`. On disk it begins with `image`. docs/wire/durable.md describes each byte.
  */
 export type CheckpointPart =
@@ -72,12 +74,12 @@ const State = v.object({
 
 /**
  * The digest by which a durable workload knows its program: `sha-256:` and the hash of the module. That of a module with later imports
- * goes on with `;abi=2`, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
+ * goes on with `;abi=2` or `;abi=3`, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
  * `;source=` and the hash of the user's code.
  */
 export function programDigest(module: Uint8Array): string {
-  const { hasLaterImports, source } = moduleTraits(module)
-  return `sha-256:${createHash('sha256').update(module).digest('hex')}${hasLaterImports ? ';abi=2' : ''}${source ? `;source=${source}` : ''}`
+  const [abi, { source }] = [abiOf(module), moduleTraits(module)]
+  return `sha-256:${createHash('sha256').update(module).digest('hex')}${abi === '1' ? '' : `;abi=${abi}`}${source ? `;source=${source}` : ''}`
 }
 
 export function encodePart(part: CheckpointPart): Uint8Array {
@@ -96,7 +98,8 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
     case 'base':
       return void head.text16(part.digest)
     case 'image':
-      return void head.text16(part.image.name).varint(part.image.moduleBytes).varint(part.image.memoryBytes)
+      head.text16(part.image.name).varint(part.image.moduleBytes).varint(part.image.memoryBytes)
+      return void (part.image.moduleName && head.text16(part.image.moduleName))
     case 'pages':
       head.varint(part.pages.length)
       for (const page of part.pages) head.varint(page)
@@ -120,8 +123,10 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
       return { kind: 'module', module: reader.rest() }
     case KINDS.base:
       return { kind: 'base', digest: reader.text16() }
-    case KINDS.image:
-      return { kind: 'image', image: { name: reader.text16(), moduleBytes: reader.varint(), memoryBytes: reader.varint() } }
+    case KINDS.image: {
+      const image = { name: reader.text16(), moduleBytes: reader.varint(), memoryBytes: reader.varint() }
+      return { kind: 'image', image: reader.isAtEnd ? image : { ...image, moduleName: reader.text16() } }
+    }
     case KINDS.pages: {
       const pages = readPageNumbers(reader, maxMemoryBytes / PAGE_BYTES)
       return { kind: 'pages', pages, bytes: reader.take(pages.length * PAGE_BYTES) }

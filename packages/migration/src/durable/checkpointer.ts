@@ -65,6 +65,17 @@ export class Checkpointer {
     return this.#parts.schedule.take(() => disks.checkpoint(parts))
   }
 
+  /** Writes what has changed in an instance that has got another module, and that module. Its index is like that of a first one. */
+  takeWithModule(instance: Instance): Promise<void> {
+    const { disk, epoch, schedule } = this.#parts
+    instance.startIndex++
+    return schedule.take((cost) =>
+      this.#parts
+        .disks()
+        .checkpoint(instance.checkpoint(epoch, { base: disk.state.memoryDigest, isRepeated: false, cost, hasModule: true })),
+    )
+  }
+
   /** Takes a checkpoint, and gives it whole to `sink`. */
   readonly lend = (sink: CheckpointSink, signal: AbortSignal | undefined, check?: () => void): Promise<void> =>
     this.#parts.exclusive(async () => {

@@ -49,7 +49,7 @@ export async function openDurableStore(directory: string, given: DurableStoreOpt
     checkNumber('sleepAfterMs', sleepAfterMs, { min: 0 })
     const sleep = { sleepAfterMs, wakes: new LoadQueue<string>(availableParallelism()) }
     const runtime = { ...options, ...sleep, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
-    const store = new FileStore(directory, wal, runtime)
+    const store = new FileStore(directory, wal, { ...runtime, scratchDirectory: directory })
     await store.open()
     return store
   } catch (error) {
@@ -83,7 +83,7 @@ class FileStore implements DurableStore {
     for (const disk of disks) await disk.open()
     // A log that was never written counts as damaged if whole logs may be lost. An image may then be all that is left of a workload.
     const mayLackLogs = (await this.#log(randomUUID()).recover()).unknownFrom !== undefined
-    const used = new Set(disks.map(({ imageName }) => imageName))
+    const used = new Set(disks.flatMap(({ fileNames }): readonly (string | undefined)[] => fileNames ?? [undefined]))
     if (mayLackLogs || used.has(undefined)) return
     for (const name of await readdir(this.#directory)) if (name.endsWith('.image') && !used.has(name)) await rm(join(this.#directory, name))
   }

@@ -11,6 +11,8 @@ const SYNC_BYTES = 8 << 20
 const BATCH_BYTES = BATCH_PAGES * PAGE_BYTES
 const LENGTH_BYTES = 4
 
+export const memoryStartOf = (moduleBytes: number): number => Math.ceil(moduleBytes / PAGE_BYTES) * PAGE_BYTES
+
 /** A file with a module and, from the next multiple of the page size on, a memory. A new one ends with the state of its checkpoint. */
 export class Image implements AsyncDisposable {
   readonly #file: FileHandle
@@ -22,7 +24,7 @@ export class Image implements AsyncDisposable {
   private constructor(file: FileHandle, moduleBytes: number) {
     this.#file = file
     this.#moduleBytes = moduleBytes
-    this.#startBytes = Math.ceil(moduleBytes / PAGE_BYTES) * PAGE_BYTES
+    this.#startBytes = memoryStartOf(moduleBytes)
   }
 
   static async open(directory: string, { name, moduleBytes }: ImageLayout, flags: 'r' | 'r+' | 'wx'): Promise<Image> {
@@ -71,8 +73,8 @@ export class Image implements AsyncDisposable {
   }
 
   /** Reads the module and so much of the memory. The bytes of pages are valid until the next part is asked for. */
-  async *read(memoryBytes: number): AsyncGenerator<CheckpointPart> {
-    yield { kind: 'module', module: await this.#read(0, this.#moduleBytes) }
+  async *read(memoryBytes: number, laterModule?: Uint8Array): AsyncGenerator<CheckpointPart> {
+    yield { kind: 'module', module: laterModule ?? (await this.#read(0, this.#moduleBytes)) }
     const buffer = new ArrayBuffer(Math.min(BATCH_BYTES, memoryBytes))
     for (let at = 0; at < memoryBytes; at += BATCH_BYTES) {
       const bytes = await this.#read(this.#startBytes + at, Math.min(BATCH_BYTES, memoryBytes - at), buffer)

@@ -44,12 +44,11 @@ const WATCH_TICKS = 10
 export class Instance {
   readonly thread: WorkerThread
   readonly workload: WorkerWasmWorkload
-  readonly module: Uint8Array
-  readonly program: string
+  program: string
   /** Only a class has one, since only its failures can be laid to one request. */
   readonly suspect: Suspect | undefined
   readonly #runtime: Runtime
-  readonly #options: InstanceOptions
+  #options: InstanceOptions
   readonly #digest: MemoryDigest
   #watch: NodeJS.Timeout | undefined
   outline: Uint8Array
@@ -78,11 +77,22 @@ export class Instance {
     this.#options = options
     this.#digest = options.digest ?? new MemoryDigest(hash)
     this.thread = thread
-    this.module = module
     this.outline = outlineOf(module)
     this.program = programDigest(module)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })
+  }
+
+  get module(): Uint8Array {
+    return this.#options.module
+  }
+
+  /** Call this when the worker of a class that sleeps has taken another build. */
+  replaceModule(module: Uint8Array, maxMemoryBytes: number): void {
+    this.#options = { ...this.#options, module, maxMemoryBytes }
+    this.program = programDigest(module)
+    this.outline = outlineOf(module)
+    this.workload.replaceModule(module, maxMemoryBytes)
   }
 
   load(setup: ProgramSetup): Promise<void> {
@@ -111,9 +121,10 @@ export class Instance {
   /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. Pages are valid until the next part is asked for. */
   async *checkpoint(
     term: number,
-    changes?: { readonly base: string; readonly isRepeated: boolean; readonly cost: CheckpointCost },
+    changes?: { readonly base: string; readonly isRepeated: boolean; readonly cost: CheckpointCost; readonly hasModule?: boolean },
   ): AsyncGenerator<CheckpointPart> {
     yield changes === undefined ? { kind: 'module', module: this.module } : { kind: 'base', digest: changes.base }
+    if (changes?.hasModule) yield { kind: 'module', module: this.module }
     const which = changes?.isRepeated ? 'again' : 'changed'
     await this.thread.call('checkpoint', changes === undefined ? 'whole' : which)
     // Filling the buffer maps its pages, which would otherwise happen while the program waits.

@@ -238,7 +238,7 @@ export class KeptWorkload implements DurableWorkload {
 
   async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
     const runtime = { ...this.#options.runtime, logger: silentLogger, onLog: undefined }
-    const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records]))
+    const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records], { isCopy: true }))
     return tryUpgrade(copy, { runtime, profile: this.#profile, module })
   }
 
@@ -335,10 +335,11 @@ export class KeptWorkload implements DurableWorkload {
       let successor: Successor | undefined
       this.#isUpgrading = true
       try {
-        const [{ runtime, epoch }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
-        successor = await follow(former, { runtime, epoch, profile: this.#profile, signal, holdBack, log: this.#disks })
-        await this.#checkpointer.takeFirst(successor.next)
+        const lent = { ...this.#options, profile: this.#profile, log: this.#disks, signal: this.#ending.signal, revivals: this.#revivals }
+        successor = await follow(former, { ...lent, checkpointer: this.#checkpointer, holdBack: () => this.#requests.holdBack() })
+        if (successor.next !== former) await this.#checkpointer.takeFirst(successor.next)
         this.#lastTrap = undefined
+        if (successor.next === former) return successor.report
         this.#adopt(successor.next)
         await former.close()
         return successor.report

@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { closeSync, openSync, readSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { disposable, SerialQueue, syncDirectory } from '@dwcp/base'
 import { invalidState } from '../wasm/errors.js'
+import type { ImageFile } from '../wasm/sleepers/paged-memory.js'
 import {
   CheckpointBody,
   type CheckpointPart,
@@ -14,7 +15,7 @@ import {
   programDigest,
 } from './checkpoint-format.js'
 import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
-import { Image } from './image.js'
+import { Image, memoryStartOf } from './image.js'
 import { endsOf } from './log-records.js'
 import type { DiskContent, LogPosition, LogRecord, StoredSnapshot, WorkloadLog } from './state-disk.js'
 
@@ -44,6 +45,8 @@ interface Stored {
   readonly snapshot: StoredSnapshot
   /** The digest of the memory that the snapshot's pages change. Undefined if the image is the whole checkpoint. */
   readonly base: string | undefined
+  /** Whether this checkpoint has brought its module. After a restart that is not known, and a keeper refuses it without one. */
+  readonly hasModule?: boolean
 }
 
 /**
@@ -81,8 +84,15 @@ export class LocalDisk {
     return this.#stored?.base
   }
 
-  get imageName(): string | undefined {
-    return this.#stored?.image.name
+  /** The files of the last checkpoint in the directory, its image first. */
+  get fileNames(): readonly string[] | undefined {
+    return this.#stored && namesOf(this.#stored.image)
+  }
+
+  /** The pages with which a whole checkpoint begins. Later checkpoints write only their own pages into it. */
+  get imageFile(): ImageFile {
+    const { name, moduleBytes, memoryBytes } = this.#require().image
+    return { path: join(this.#options.directory, name), startBytes: memoryStartOf(moduleBytes), memoryBytes }
   }
 
   get content(): DiskContent | undefined {
@@ -183,11 +193,16 @@ export class LocalDisk {
 
   /** Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile. */
   async *read(isWhole: boolean): AsyncGenerator<CheckpointPart> {
-    const { state, image, snapshot, base } = this.#require()
+    const { state, image, snapshot, base, hasModule } = this.#require()
+    const { directory } = this.#options
+    const module = image.moduleName !== undefined && (isWhole || hasModule) ? await readFile(join(directory, image.moduleName)) : undefined
     if (isWhole || base === undefined) {
-      await using file = await Image.open(this.#options.directory, image, 'r')
-      yield* file.read(image.memoryBytes)
-    } else yield { kind: 'base', digest: base }
+      await using file = await Image.open(directory, image, 'r')
+      yield* file.read(image.memoryBytes, module)
+    } else {
+      yield { kind: 'base', digest: base }
+      if (module !== undefined) yield { kind: 'module', module }
+    }
     for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') yield part
     yield { kind: 'state', state }
   }
@@ -195,8 +210,9 @@ export class LocalDisk {
   /** Reads the module of the last checkpoint, and holds up the thread meanwhile. */
   readModule(): Uint8Array {
     const { image, state } = this.#require()
-    const [file, module] = [openSync(join(this.#options.directory, image.name), 'r'), new Uint8Array(image.moduleBytes)]
+    const file = openSync(join(this.#options.directory, image.moduleName ?? image.name), 'r')
     using _file = disposable(() => closeSync(file))
+    const module = new Uint8Array(image.moduleName === undefined ? image.moduleBytes : fstatSync(file).size)
     readSync(file, module)
     if (programDigest(module) !== state.program) throw damaged(this.id, 'its module has changed')
     return module
@@ -208,10 +224,11 @@ export class LocalDisk {
       try {
         await health.guard(() => log.remove())
       } catch (error) {
-        if (!isDiskFull(error) || this.imageName === undefined) throw error
+        const [imageName] = this.fileNames ?? []
+        if (!isDiskFull(error) || imageName === undefined) throw error
         // The image makes room for the record of the removal.
         this.damage = damaged(this.id, 'it is being deleted')
-        await rm(join(directory, this.imageName), { force: true })
+        await rm(join(directory, imageName), { force: true })
         await health.guard(() => log.remove())
       }
       this.#collectLater(this.#replace(undefined, 0, []))
@@ -257,13 +274,20 @@ export class LocalDisk {
     for (const record of fresh) this.#records.push(record)
   }
 
-  async #writeChanges(base: string, parts: AsyncIterable<CheckpointPart>, check: () => void): Promise<void> {
-    const { health, log } = this.#options
+  async #writeChanges(base: string, parts: AsyncGenerator<CheckpointPart>, check: () => void): Promise<void> {
+    const { directory, health, log } = this.#options
     const former = this.#require()
     if (former.state.memoryDigest !== base) throw invalidState('a checkpoint builds on one that is not here')
     await health.guard(() => this.#updateImage(former))
-    const image = { ...former.image, memoryBytes: former.state.memoryBytes }
-    const body = new CheckpointBody(parts)
+    const { value: second }: { value?: CheckpointPart } = await parts.next()
+    const module = second?.kind === 'module' ? second.module : undefined
+    const moduleName = module === undefined ? former.image.moduleName : `${randomUUID()}.image`
+    const image = { ...former.image, memoryBytes: former.state.memoryBytes, moduleName }
+    const rest = async function* (): AsyncGenerator<CheckpointPart> {
+      if (second !== undefined && module === undefined) yield second
+      yield* parts
+    }
+    const body = new CheckpointBody(rest())
     const stored = async function* (): AsyncGenerator<CheckpointPart> {
       yield { kind: 'image', image }
       yield { kind: 'base', digest: base }
@@ -272,9 +296,13 @@ export class LocalDisk {
     const snapshot = await health.guard(() => log.store(encodeParts(stored())))
     try {
       const { state } = body
-      const replaced = await this.#commit({ state, image, snapshot, base }, () => {
+      if (module !== undefined) await health.guard(() => writeModuleFile(directory, String(moduleName), module))
+      else if (state.program !== former.state.program) throw invalidState('a checkpoint names a module that is not here')
+      // As that of any upgrade, a checkpoint with a module has an index that no record has.
+      const follows = (): boolean => (module === undefined ? this.#has(state) : this.#sameLife(state) !== undefined)
+      const replaced = await this.#commit({ state, image, snapshot, base, hasModule: module !== undefined }, () => {
         check()
-        if (this.#stored !== former || !this.#has(state)) throw invalidState(`the checkpoint at ${state.index} is not part of this log`)
+        if (this.#stored !== former || !follows()) throw invalidState(`the checkpoint at ${state.index} is not part of this log`)
       })
       this.#collectLater(replaced)
     } finally {
@@ -332,7 +360,7 @@ export class LocalDisk {
   async #collect({ image, snapshot }: Pick<Stored, 'image' | 'snapshot'>): Promise<void> {
     const deleted = this.#options.health.guard(async () => {
       if (snapshot !== this.#stored?.snapshot) await snapshot.discard()
-      if (image.name !== this.imageName) await rm(join(this.#options.directory, image.name), { force: true })
+      for (const name of namesOf(image)) if (!this.fileNames?.includes(name)) await rm(join(this.#options.directory, name), { force: true })
     })
     await deleted.catch(() => undefined)
   }
@@ -351,4 +379,12 @@ export class LocalDisk {
     if (this.#stored === undefined || this.damage !== undefined) throw this.damage ?? damaged(this.id, 'it is not there')
     return this.#stored
   }
+}
+
+const namesOf = ({ name, moduleName }: ImageLayout): readonly string[] => (moduleName === undefined ? [name] : [name, moduleName])
+
+async function writeModuleFile(directory: string, name: string, module: Uint8Array): Promise<void> {
+  await using file = await Image.open(directory, { name, moduleBytes: module.length, memoryBytes: 0 }, 'wx')
+  await file.writeModule(module)
+  await Promise.all([file.sync(), syncDirectory(directory)])
 }

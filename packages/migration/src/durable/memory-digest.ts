@@ -34,15 +34,17 @@ export class MemoryDigest {
     return this.#tree.root()
   }
 
-  /** Passes a checkpoint on. If it is whole, its state follows only if the module and the memory have the digests that it names. */
+  /** Passes a checkpoint on. Its state follows only if a module and a whole memory in it have the digests that it names. */
   async *verify(parts: AsyncIterable<CheckpointPart>): AsyncGenerator<CheckpointPart> {
     let program: string | undefined
+    let isWhole = true
     for await (const part of parts) {
+      if (part.kind === 'base') isWhole = false
       if (part.kind === 'module') program = programDigest(part.module)
-      if (part.kind === 'pages' && program !== undefined) this.update(part.pages, part.bytes)
+      if (part.kind === 'pages' && isWhole && program !== undefined) this.update(part.pages, part.bytes)
       if (part.kind === 'state' && program !== undefined) {
         if (part.state.program !== program) throw invalidState('the module does not have the digest that its checkpoint names')
-        if (part.state.memoryDigest !== this.of(part.state.memoryBytes))
+        if (isWhole && part.state.memoryDigest !== this.of(part.state.memoryBytes))
           throw invalidState('the memory does not have the digest that its checkpoint names')
       }
       yield part

@@ -23,6 +23,8 @@ interface Attempt {
   readonly runsUnconfirmed?: boolean
   /** Whether the checkpoint is that of a backup, whose later states were lost. */
   readonly isFromBackup?: boolean
+  /** Whether another instance goes on writing checkpoints to the disk, so that this one cannot read its pages from there later. */
+  readonly isCopy?: boolean
 }
 
 /**
@@ -34,7 +36,7 @@ export async function recover(
   runtime: Runtime,
   disk: LocalDisk,
   records: readonly LogRecord[],
-  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false }: Attempt = {},
+  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false, isCopy = false }: Attempt = {},
 ): Promise<Instance> {
   const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
@@ -44,10 +46,10 @@ export async function recover(
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
       throw invalidState('its module has changed')
-    checkModule(first.value.module, maxMemoryBytes)
+    const image = checkModule(first.value.module, maxMemoryBytes).sleeps && !isCopy ? disk.imageFile : undefined
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
-    await instance.load({ seed: 0, restoring: true, memoryBytes })
-    await fillMemory(thread, parts)
+    await instance.load({ seed: 0, restoring: true, memoryBytes, image })
+    await fillMemory(thread, parts, (image?.memoryBytes ?? 0) / PAGE_BYTES)
     const state = decodeHostState(host, profile.limits)
     // Requests that no slice had seen come with the record of the slice that saw them.
     await thread.call('restore', { ...state, mailbox: { ...state.mailbox, arrivals: [] } })
@@ -72,10 +74,10 @@ export async function recover(
     await Promise.all([thread.terminate({ kind: 'closed' }), parts.return(undefined)])
     // Code that the engine has not optimized yet needs more stack than it did in the first run.
     if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB)
-      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed, isFromBackup })
+      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed, isFromBackup, isCopy })
     if (runsUnconfirmed && codeOf(error) === 'ERR_WORKLOAD_TRAPPED') {
       runtime.logger.warn({ workload: disk.id, error }, 'the last request in the log fails, so it was never answered and is left out')
-      return recover(runtime, disk, records, { runsUnconfirmed: false, isFromBackup })
+      return recover(runtime, disk, records, { runsUnconfirmed: false, isFromBackup, isCopy })
     }
     if (!isDamage(error)) throw error
     disk.damage = damaged(disk.id, error)
@@ -95,12 +97,13 @@ async function replayUnconfirmed(instance: Instance): Promise<void> {
   }
 }
 
-/** The worker copies one batch while the next one is read. */
-export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>): Promise<void> {
+/** The worker copies one batch while the next one is read. @param skippedPages - So many come first that it does not need. */
+export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>, skippedPages = 0): Promise<void> {
   const buffers = new BufferPool(BATCH_PAGES * PAGE_BYTES, 2)
   let writing: Promise<void> | undefined
+  let seenPages = 0
   for await (const part of parts) {
-    if (part.kind !== 'pages') continue
+    if (part.kind !== 'pages' || (seenPages += part.pages.length) <= skippedPages) continue
     const bytes = new Uint8Array(buffers.take(), 0, part.bytes.length)
     bytes.set(part.bytes)
     await writing

@@ -2,31 +2,29 @@ import { ByteWriter, codeOf, sleep } from '@dwcp/base'
 import { type DwcpError, systemClock, type UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../wasm/driver/wasm-driver.js'
 import { wasmError } from '../wasm/errors.js'
-import { drainNotice } from '../wasm/module/class-module.js'
+import { drainNotice, moduleTraits } from '../wasm/module/class-module.js'
 import { checkFunction } from '../wasm/module/module-check.js'
 import { readModule } from '../wasm/module/module-layout.js'
 import type { LeftState } from '../wasm/worker/worker-protocol.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import type { UpgradeOptions } from './durable-types.js'
-import { Instance, type Runtime } from './instance.js'
+import { Instance } from './instance.js'
+import { type InPlaceParts, tryInPlace, upgradeInPlace } from './upgrade-in-place.js'
 import { readEntered } from './upgrade-report.js'
 
 /** What a workload lends to whatever replaces its program. */
-export interface Change {
-  readonly runtime: Runtime
+export interface Change extends InPlaceParts {
   readonly profile: Profile
   readonly epoch: number
   readonly signal: AbortSignal
   /** Keeps new calls from the running program until the upgrade is over. */
   holdBack(): void
-  /** The workload's log, with the index of its end. */
-  readonly log: { readonly index: number }
 }
 
 type NewProgram = Pick<Change, 'profile' | 'runtime'> & { readonly module: Uint8Array }
 
-/** A new program that has taken over. */
+/** A new program that has taken over. A class that sleeps has done so in its former instance, and has its checkpoint. */
 export interface Successor {
   readonly next: Instance
   /** Only a class gives one, and not one that an older version has built. */
@@ -46,7 +44,8 @@ const UNDERSTOOD_BYTE = 0x4a
  *
  * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`
  */
-export function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
+export async function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
+  if (moduleTraits(former.module).sleeps) return { next: former, report: await upgradeInPlace(former, options) }
   return withNew(former, options, async (next, firstPart) => {
     const busy = await stopWhenIdle(former, options)
     former.isRetired = true
@@ -63,6 +62,7 @@ export function successorOf(former: Instance, options: Change & NewProgram & Upg
 /** Hands the state of a copy to a new program, and closes both. The copy has no node, so what it has under way cannot be waited for. */
 export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<UpgradeReport | undefined> {
   try {
+    if (moduleTraits(copy.module).sleeps) return await tryInPlace(copy, options)
     return await withNew(copy, options, async (next, firstPart) => {
       copy.watch()
       const busy = await copy.thread.call('stopUnlessBusy', true)

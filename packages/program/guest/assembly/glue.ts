@@ -56,7 +56,9 @@
 @inline const HAS_REJECTIONS: usize = 1072
 @inline const MUST_START: usize = 1076
 @inline const IS_ENTERING: usize = 1080
+@inline const PAGES: usize = 1084
 @inline const ARGUMENTS: usize = 1088
+@inline const IS_OWN_HEAP: usize = 1104
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
 
@@ -73,7 +75,7 @@
 @inline const FULFILLED = 1
 
 // guest/host.ts has the same numbers.
-const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind }
+const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split }
 const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf }
 const enum Reason { Steps, Memory }
 
@@ -115,7 +117,8 @@ function report(): void {
 
 /** One turn of the event loop: an event, and all jobs of promises that follow from it. */
 function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0): void {
-  store<f64>(STEPS, load<f64>(MAX_STEPS) * (event == Event.Leave || event == Event.Enter || event == Event.Rewind ? 20 : 1))
+  const isForAllObjects = !load<i32>(IS_OWN_HEAP) && (event == Event.Leave || event == Event.Enter || event >= Event.Rewind)
+  store<f64>(STEPS, load<f64>(MAX_STEPS) * (isForAllObjects ? 20 : 1))
   tell(event, first, second, third)
   runJobs()
   if (!load<i32>(HAS_REJECTIONS)) return
@@ -143,12 +146,22 @@ function stop(reason: i32, error: usize = 0): void {
   tell(Event.Stop, newNumber(reason), error)
 }
 
+/** Takes the place of `memory.size` in the engine. A memory cannot shrink, so an object may wake in one that is larger than its heap. */
+export function size(): i32 {
+  return load<i32>(PAGES) || memory.size()
+}
+
 /** Takes the place of `memory.grow` in the engine, where a lack of memory would be an exception that leaves changes half done. */
 export function grow(pages: i32): i32 {
   // There is no limit before `prepare`, and none while the program is being stopped.
-  const isAllowed = !load<usize>(RESERVE) || memory.size() + pages <= load<i32>(MAX_PAGES)
-  const former = isAllowed ? memory.grow(pages) : -1
-  if (former < 0) stop(Reason.Memory)
+  const former = size()
+  const isAllowed = !load<usize>(RESERVE) || former + pages <= load<i32>(MAX_PAGES)
+  const missing = former + pages - memory.size()
+  if (!isAllowed || (missing > 0 && memory.grow(missing) < 0)) {
+    stop(Reason.Memory)
+    return -1
+  }
+  store<i32>(PAGES, former + pages)
   return former
 }
 
@@ -234,7 +247,28 @@ export function enter(): void {
   collectAt(-1)
   turn(Event.Enter)
   store<i32>(IS_ENTERING, 0)
-  collectAt(memory.size() << 16)
+  collectAt(size() << 16)
+}
+
+/** The host of a class that sleeps calls this and the next two in the place of `init` and `step`, so that each call is one turn. */
+export function serve(): void {
+  store<i32>(IS_OWN_HEAP, 1)
+  serveRequest()
+}
+
+export function fire(): void {
+  if (load<f64>(WAKE) <= now()) turn(Event.Timer)
+}
+
+export function due(): f64 {
+  return load<f64>(WAKE)
+}
+
+/** Cuts the state that `enter` has taken into one for each object. This instance ends afterwards. */
+export function split(): void {
+  store<i32>(MAX_PAGES, 65536)
+  collectAt(-1)
+  turn(Event.Split)
 }
 
 /** host(operation, value, text, buffer) */

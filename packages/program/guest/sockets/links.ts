@@ -2,6 +2,7 @@
 import { Feed } from '../../src/feed.js'
 import type { SocketNotice } from '../../src/messages/socket-frames.js'
 import { answer, type Held } from '../calls.js'
+import { home, tellShard } from '../home.js'
 import type { Fields } from '../objects.js'
 
 /** One client. It and its link are plain data, so that an upgrade carries them. */
@@ -55,6 +56,7 @@ let isFlushDue = false
 export const isOverrun = (link: Link): boolean => link.noticesLength > MAX_NOTICES_LENGTH
 
 export function notify(link: Link, notice: SocketNotice): void {
+  if (home.isOwn) return tellShard(['notice', link.id, notice])
   if (link.noticesLength > MAX_NOTICES_LENGTH) return
   link.notices.push(notice)
   link.noticesLength += notice[2].length + NOTICE_LENGTH
@@ -119,6 +121,7 @@ export function unlink(session: Session): void {
   }
   link.sessions.delete(session.slot)
   session.link = undefined
+  if (home.isOwn && link.sessions.size === 0) links.delete(link.id)
 }
 
 /** Passes the newest event of a feed on. It is copied at once, so no burst can outrun a feed's `keep`. */

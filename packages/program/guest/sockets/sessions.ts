@@ -1,5 +1,6 @@
 // The lives of sessions: how they lose their link, how they end, and how an upgrade carries them.
 import { answer, type Held, Refusal, refuse, runAs, turn, whenDone } from '../calls.js'
+import { home, tellShard } from '../home.js'
 import { objects, onForget } from '../objects.js'
 import { addTimer } from '../timers.js'
 import { answerPoll, isOverrun, type Link, links, notify, type Session, unlink } from './links.js'
@@ -32,6 +33,7 @@ export function addSession(session: Session): void {
   byTarget.set(session.target, session)
   byName.set(session.name, (byName.get(session.name) ?? new Set<Session>()).add(session))
   if (session.link === undefined) loose.add(session)
+  if (home.isOwn) tellShard(['session', session.id, true])
   keepSweeping()
 }
 
@@ -41,11 +43,13 @@ export function attach(session: Session, link: Link, slot: number): void {
   loose.delete(session)
   Object.assign(session, { link, slot, silentSweeps: 0 })
   link.sessions.set(slot, session)
+  links.set(link.id, link)
 }
 
 export function detach(session: Session): void {
   unlink(session)
   loose.add(session)
+  keepSweeping()
 }
 
 export function dropLink(link: Link): void {
@@ -60,6 +64,7 @@ export function dropLink(link: Link): void {
 /** Ends a session. Its socket is closed after the result of the call that is under way. */
 export function endSession(session: Session, reason: string, isHeard = true): void {
   if (!sessions.delete(session.id)) return
+  if (home.isOwn) tellShard(['session', session.id, false])
   byTarget.delete(session.target)
   loose.delete(session)
   const others = byName.get(session.name)
@@ -76,6 +81,7 @@ export function endSession(session: Session, reason: string, isHeard = true): vo
 
 function finish(session: Session, reason: string): void {
   closing.delete(session)
+  loose.delete(session)
   if (session.link !== undefined) notify(session.link, ['end', session.slot, reason, true])
   unlink(session)
 }
@@ -106,8 +112,9 @@ export function disconnect(target: unknown, reason: unknown = 'the program has e
   if (session !== undefined) endSession(session, String(reason).slice(0, 1000))
 }
 
+/** The shard of an own heap watches the links, so an object whose sessions all have one needs no timer. */
 export function keepSweeping(): void {
-  if (isSweeping) return
+  if (isSweeping || (home.isOwn && loose.size === 0)) return
   isSweeping = true
   addTimer(sweep, { owner: 'runtime', dueMs: Date.now() + SWEEP_MS })
 }
@@ -115,7 +122,7 @@ export function keepSweeping(): void {
 function sweep(): void {
   isSweeping = false
   for (const session of loose) if (++session.silentSweeps > SESSION_SWEEPS) endSession(session, '')
-  for (const link of links.values()) {
+  for (const link of home.isOwn ? [] : links.values()) {
     // A gateway that lives asks again.
     if (++link.silentSweeps > LINK_SWEEPS || isOverrun(link)) dropLink(link)
     else answerPoll(link)

@@ -4,6 +4,7 @@ import type { SocketOrder, SocketRequest } from '../../src/messages/socket-frame
 import { readValue, writeValue } from '../../src/messages/values.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
 import { oldestOf } from '../feeds.js'
+import { home } from '../home.js'
 import { host, RUN_JOBS } from '../host.js'
 import { Response } from '../http.js'
 import { requestOf } from '../object-requests.js'
@@ -22,6 +23,7 @@ const STOPPED = 'this call has stopped the program, as in an endless loop, and w
 
 export function serveSockets(held: Held, name: string, request: SocketRequest): void {
   if (request[0] === 'join') return join(held, name, request)
+  if (home.isOwn) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this request is for the shard, and not for one object')
   turn.call = undefined
   if (request[0] === 'find') return answer(held, sessions.get(request[1])?.name === name ? `J"${numbering.incarnation}"` : 'Jnull')
   const link = links.get(request[1]) ?? (request[0] === 'send' && request[2] === 1 ? addLink(request[1]) : undefined)
@@ -36,9 +38,17 @@ export function serveSockets(held: Held, name: string, request: SocketRequest): 
   answer(held, 'Jtrue')
 }
 
+/** Carries out one order in an own heap. @param lastWatch - Where its watches begin if the link is new here. No other heap uses those. */
+export function serveOrder(id: string, lastWatch: number, order: SocketOrder): void {
+  carryOut(links.get(id) ?? newLink(id, lastWatch), order)
+}
+
+function newLink(id: string, lastWatch: number): Link {
+  return { id, sessions: new Map(), watches: new Map(), notices: [], first: 0, noticesLength: 0, lastBatch: 0, lastWatch, silentSweeps: 0 }
+}
+
 function addLink(id: string): Link {
-  const counts = { first: 0, noticesLength: 0, lastBatch: 0, lastWatch: 0, silentSweeps: 0 }
-  const link: Link = { id, sessions: new Map(), watches: new Map(), notices: [], ...counts }
+  const link = newLink(id, 0)
   links.set(id, link)
   keepSweeping()
   return link

@@ -3,6 +3,7 @@ import { runAs } from '../calls.js'
 import { logWarning } from '../console.js'
 import { areAlike, contentsOf } from '../contents.js'
 import { envStatus, takeEnv } from '../env.js'
+import { home } from '../home.js'
 import { ANSWER, host, NEXT_PART } from '../host.js'
 import { type Fields, objectNamed, objects } from '../objects.js'
 import { allSchedules, type Schedule } from '../schedules.js'
@@ -56,13 +57,10 @@ const NO_SHAPE: Shape = ['Object', '', []]
 
 /** Takes over what the former program's `leave` wrote, and replies with the report. */
 export function enter(): void {
-  const first = nextPart()
-  const { envChange }: FirstPart = Object(first[0])
-  const tokens = envChange === undefined ? first : nextPart()
-  const header: Header = Object(tokens[0])
+  const { envChange, header, tokens } = firstParts()
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
-  takeEnv(header.env, envChange)
-  if (envStatus.isUsed) objectNamed('')
+  if (!home.isOwn) takeEnv(header.env, envChange)
+  if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
   takeEffects(header)
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
   const { formers, schedules, sessions, timerFields, hasChanged } = readState(header, tokens)
@@ -94,6 +92,14 @@ export function enter(): void {
   }
   if (header.timers > 0) logWarning(`the upgrade has ended ${header.timers} timers; schedule() sets one that outlasts upgrades`)
   host(ANSWER, -1, JSON.stringify({ report, obstacles: obstaclesOf(header) }))
+}
+
+/** Reads up to the part that begins with the header. */
+export function firstParts(): { readonly envChange: FirstPart['envChange']; readonly header: Header; readonly tokens: unknown[] } {
+  const first = nextPart()
+  const { envChange }: FirstPart = Object(first[0])
+  const tokens = envChange === undefined ? first : nextPart()
+  return { envChange, header: Object(tokens[0]), tokens }
 }
 
 /** The engine is slow, so the loops here are plain. */
@@ -143,7 +149,7 @@ function readState(header: Header, tokens: any[]): State {
     return node
   }
 
-  const takesOver = typeof objectNamed('')['upgraded'] === 'function'
+  const takesOver = typeof objectNamed(home.name)['upgraded'] === 'function'
   const rootPlans: Plan[] = []
   const formers = new Map<string, Fields>()
   const initial = new Map<Fields, readonly unknown[]>()
@@ -157,7 +163,7 @@ function readState(header: Header, tokens: any[]): State {
     if (token < NODE) throw new Error(`the object ${JSON.stringify(name)} is ${tokens[at]}, which an upgrade cannot carry`)
     const { effects } = constructing
     const object = objectNamed(name)
-    if (constructing.effects > (name === '' ? 0 : effects)) initial.set(object, dataOf(object))
+    if (constructing.effects > (name === home.name ? 0 : effects)) initial.set(object, dataOf(object))
     const plan = (rootPlans[token - NODE] ??= rootPlanOf(shapes[token - NODE] ?? NO_SHAPE, object, takesOver))
     const former = takesOver ? plan.make() : object
     if (takesOver) formers.set(name, former)
@@ -206,7 +212,7 @@ function fill(node: Fields, key: Key, value: unknown, way: Way | undefined): voi
   else define(node, key, value, way !== 'hide')
 }
 
-function nextPart(): unknown[] {
+export function nextPart(): unknown[] {
   let text = ''
   for (let piece = host(NEXT_PART); piece !== undefined; piece = host(NEXT_PART)) {
     if (!/^[J+]/.test(piece)) break

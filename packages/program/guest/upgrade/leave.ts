@@ -1,5 +1,7 @@
 import { Feed } from '../../src/feed.js'
 import { env, envStatus } from '../env.js'
+import { dismissReader } from '../feeds.js'
+import { home } from '../home.js'
 import { ANSWER, CLASS_OF, host } from '../host.js'
 import { classes, endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
@@ -71,14 +73,8 @@ export function leave(): void {
   let tokens: unknown[] = []
 
   function flush(): void {
-    const text = JSON.stringify(tokens)
+    sendPart(tokens)
     tokens = []
-    for (let start = 0, end = 0; start < text.length; start = end) {
-      end = start + PIECE_LENGTH
-      // A piece must not end in half a character.
-      if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
-      host(ANSWER, -1, (end < text.length ? '+' : 'J') + text.slice(start, end))
-    }
   }
 
   // oxlint-disable-next-line typescript/no-explicit-any -- A type guard would be one more call for each object.
@@ -182,6 +178,8 @@ export function leave(): void {
   }
 
   endTrials()
+  // The shard cannot tell which of its held requests were this heap's.
+  while (home.isOwn && dismissReader());
   const { incarnation, lastId } = numbering
   const [work, schedules] = [describeWork(), allSchedules()]
   const sessions = sessionsToCarry()
@@ -198,7 +196,7 @@ export function leave(): void {
     hasSessions,
     work,
   }
-  tokens.push({ ...header, env: envStatus.stored } satisfies Header)
+  tokens.push({ ...header, env: home.isOwn ? undefined : envStatus.stored } satisfies Header)
   objects.forEach((object, name) => {
     tokens.push(name)
     write(object)
@@ -227,6 +225,16 @@ export function leave(): void {
     for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
   }
   flush()
+}
+
+export function sendPart(tokens: readonly unknown[]): void {
+  const text = JSON.stringify(tokens)
+  for (let start = 0, end = 0; start < text.length; start = end) {
+    end = start + PIECE_LENGTH
+    // A piece must not end in half a character.
+    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
+    host(ANSWER, -1, (end < text.length ? '+' : 'J') + text.slice(start, end))
+  }
 }
 
 function familyOf(value: Fields, prototype: object | null): Family {

@@ -12,7 +12,7 @@ import { writeModule } from './write-module.js'
 
 /** The options of {@link buildProgram}. The limits become part of the module. @public */
 export interface BuildOptions {
-  /** The most memory that the program may have, from 16 MiB to 2 GiB. A call that needs more fails. @defaultValue 256 MiB */
+  /** The most memory that the program, or each object of a class that sleeps, may have, from 16 MiB to 2 GiB. A call that needs more fails. @defaultValue 256 MiB */
   readonly maxHeapBytes?: number | undefined
   /**
    * How many calls and rounds of loops the program may run without waiting. Beyond that it counts as an endless loop.
@@ -68,11 +68,8 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
-  return writeModule(
-    engine,
-    await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps }),
-    { source, importsEnv },
-  )
+  const { memory, sleeps } = await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps })
+  return writeModule(engine, memory, { source, importsEnv, sleeps })
 }
 
 function emitWarning(warning: string): void {

@@ -31,7 +31,10 @@ const WITH_STACK_TRACES = 8
 const WITHOUT_SOURCE_TEXT = 16
 
 /** @throws `ERR_PROGRAM_BUILD` if the top level of the user's code throws. */
-export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Promise<Buffer> {
+export async function snapshot(
+  engine: Uint8Array,
+  options: SnapshotOptions,
+): Promise<{ readonly memory: Buffer; readonly sleeps: boolean }> {
   const random = seededRandom(1)
   const refused = (text: string): ProgramError => refusedIn(options.name, text)
   let shared = 0
@@ -130,9 +133,10 @@ export async function snapshot(engine: Uint8Array, options: SnapshotOptions): Pr
   call('qjs_set_promise_rejection_handler', 1)
   isWatching = true
   evaluate(options.code, 'program.js')
+  const sleeps = ask('sleeps', shared) === 'true'
   call('qjs_run_gc')
   eraseFreeBlocks()
-  return memory().fill(0, SCRATCH_START, SCRATCH_END)
+  return { memory: memory().fill(0, SCRATCH_START, SCRATCH_END), sleeps }
 }
 
 /** Puts the place first, as a compiler does. */

@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
 
-const [CUSTOM, MEMORY, EXPORTS, DATA] = [0, 5, 7, 11]
-const PROGRAM_EXPORTS = new Set(['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind'])
+const [CUSTOM, IMPORTS, MEMORY, EXPORTS, DATA] = [0, 2, 5, 7, 11]
+const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind']
+const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'size', 'split']
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16
 
@@ -9,10 +10,12 @@ interface Description {
   /** The hash of the user's files. */
   readonly source: string
   readonly importsEnv: boolean
+  /** Whether each object gets a heap of its own. */
+  readonly sleeps: boolean
 }
 
 /** The engine with this memory as its data, with only the exports of a program, and with the sections that describe a class. */
-export function writeModule(engine: Uint8Array, memory: Buffer, { source, importsEnv }: Description): Uint8Array {
+export function writeModule(engine: Uint8Array, memory: Buffer, { source, importsEnv, sleeps }: Description): Uint8Array {
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
   const pages = memory.length / 65_536
@@ -21,7 +24,9 @@ export function writeModule(engine: Uint8Array, memory: Buffer, { source, import
     const id = sections.varint()
     const content = sections.take(sections.varint())
     if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
-    else section(id, id === EXPORTS ? programExports(content) : id === DATA ? segments(memory) : content)
+    else if (id === IMPORTS && sleeps) section(id, sleeperImports(content))
+    else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content))
+    else section(id, id === DATA ? segments(memory) : content)
   }
   for (const [name, content] of Object.entries({ 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source } }))
     section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
@@ -32,12 +37,17 @@ function readerOf(bytes: Uint8Array): ByteReader {
   return new ByteReader(bytes, (reason) => new Error(`the engine is damaged (${reason}); install @dwcp/program again`))
 }
 
-function programExports(content: Uint8Array): Uint8Array {
+/** Renames `wake` to `sleep`. That marks the class, and older nodes refuse it, where they would give its objects one heap. */
+function sleeperImports(content: Uint8Array): Uint8Array {
+  return Buffer.from(Buffer.from(content).toString('latin1').replace('\u0004wake', '\u0005sleep'), 'latin1')
+}
+
+function onlyExports(names: readonly string[], content: Uint8Array): Uint8Array {
   const all = readerOf(content)
-  const kept = new ByteWriter().varint(PROGRAM_EXPORTS.size)
+  const kept = new ByteWriter().varint(names.length)
   for (let left = all.varint(); left > 0; left--) {
     const [name, kind, index] = [all.take(all.varint()), all.varint(), all.varint()]
-    if (PROGRAM_EXPORTS.has(Buffer.from(name).toString())) kept.varint(name.length).raw(name).varint(kind).varint(index)
+    if (names.includes(Buffer.from(name).toString())) kept.varint(name.length).raw(name).varint(kind).varint(index)
   }
   return kept.finish()
 }

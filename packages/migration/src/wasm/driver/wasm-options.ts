@@ -78,6 +78,8 @@ export interface WasmRuntime {
   readonly firstPartOf?: WasmDriverOptions['firstPartOf']
   readonly workerFile?: WasmDriverOptions['workerFile']
   readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
+  /** Where classes that sleep keep what has changed and is not in use. @defaultValue the system's folder for temporary files */
+  readonly scratchDirectory?: string
   /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
   readonly maxSilentMs?: number
 }

@@ -3,7 +3,7 @@ import { checkInteger } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { type WasmErrorCode, wasmError } from '../errors.js'
-import { moduleTraits } from '../module/class-module.js'
+import { abiOf } from '../module/class-module.js'
 import { PAGE_BYTES } from '../page-lists.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
@@ -15,8 +15,8 @@ import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thr
 
 /** The version of the state format: module, pages of 4 KiB, host state. */
 export const STATE_VERSION = 1
-/** A module requires the second one only if it has later imports. */
-export const ABI_VERSIONS: readonly string[] = ['1', '2']
+/** A module requires the second one only if it has later imports, and the third if it is a class that sleeps. */
+export const ABI_VERSIONS: readonly string[] = ['1', '2', '3']
 
 /**
  * A WebAssembly program on this node.
@@ -67,7 +67,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
   readonly id: string
   readonly finished: Promise<WorkloadEnd>
   readonly #runtime: WasmRuntime
-  readonly #options: WasmWorkloadOptions
+  #options: WasmWorkloadOptions
   readonly #thread: WorkerThread
   #phase: Phase = 'new'
   #started = false
@@ -97,6 +97,10 @@ export class WorkerWasmWorkload implements WasmWorkload {
     return this.#options.module
   }
 
+  replaceModule(module: Uint8Array, maxMemoryBytes: number): void {
+    this.#options = { ...this.#options, module, maxMemoryBytes }
+  }
+
   get arrivedAs(): Digest | undefined {
     return this.#options.arrived?.digest
   }
@@ -109,7 +113,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
       kind: 'wasm',
       version: STATE_VERSION,
       regions: [{ pageBytes: PAGE_BYTES, lengthBytes: memoryBytes, maxLengthBytes: this.#options.maxMemoryBytes }],
-      requires: { abi: moduleTraits(this.module).hasLaterImports ? '2' : '1' },
+      requires: { abi: abiOf(this.module) },
     }
   }
 

@@ -3,6 +3,7 @@ import { Worker } from 'node:worker_threads'
 import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
+import type { PagingOptions } from '../sleepers/paged-memory.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { Hatch } from '../worker/hatch.js'
 import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
@@ -43,7 +44,7 @@ export interface WasmRequestOptions {
   readonly onHeld?: () => void
 }
 
-export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'suspect'>
+export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'suspect'> & Pick<PagingOptions, 'image'>
 
 interface CallOptions {
   readonly signal?: AbortSignal | undefined
@@ -108,9 +109,10 @@ export class WorkerThread {
   }
 
   /** Loads a copy of the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
-  load(module: Uint8Array, limits: WasmLimits, setup: ProgramSetup): Promise<void> {
-    const { dirtyTracking, record } = this.#runtime
-    return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking })
+  load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
+    const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
+    const paging = { directory, image }
+    return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking, paging })
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */

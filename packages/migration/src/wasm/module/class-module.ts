@@ -14,6 +14,8 @@ export interface ModuleTraits {
   readonly hasLaterImports: boolean
   /** The hash of the user's code, if the module was built from a class. */
   readonly source: string | undefined
+  /** Is set for a class whose objects have heaps of their own. */
+  readonly sleeps?: boolean
 }
 
 const HEAD_BYTES = 8
@@ -36,7 +38,12 @@ export function moduleTraits(module: Uint8Array): ModuleTraits {
   checkBytes('module', module)
   try {
     const section = new TextDecoder().decode(customSection(module, CLASS_SECTION))
-    return { hasLaterImports: hasLaterImports(module), source: /"source":\s*"([\da-f]{64})"/.exec(section)?.[1] }
+    const [imports, source] = [importsOf(module), /"source":\s*"([\da-f]{64})"/.exec(section)?.[1]]
+    return {
+      hasLaterImports: imports.some((name) => !FIRST_FUNCTIONS.has(name)),
+      source,
+      ...(imports.includes('sleep') && { sleeps: true }),
+    }
   } catch {
     // Loading the module says what is wrong with it.
     return { hasLaterImports: false, source: undefined }
@@ -73,13 +80,19 @@ export const trapNotice = (note: string): Uint8Array => Buffer.from(`!["trapped"
 /** The request that tells a class how far to make way for an upgrade. It holds for a second. */
 export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(`!["drain",${stage}]`)
 
-function hasLaterImports(module: Uint8Array): boolean {
-  const [imports] = sectionsOf(module, SECTION.import)
+/** The version of the ABI that a module needs. */
+export function abiOf(module: Uint8Array): '1' | '2' | '3' {
+  const { hasLaterImports, sleeps } = moduleTraits(module)
+  return sleeps ? '3' : hasLaterImports ? '2' : '1'
+}
+
+function importsOf(module: Uint8Array): string[] {
+  const [[imports], names] = [sectionsOf(module, SECTION.import), new Array<string>()]
   for (let left = imports?.count() ?? 0; imports && left > 0; left--) {
     const [, name] = [imports.name(), imports.name(), imports.u8(), imports.index()]
-    if (!FIRST_FUNCTIONS.has(name)) return true
+    names.push(name)
   }
-  return false
+  return names
 }
 
 function* sectionsOf(module: Uint8Array, wanted: number): Generator<ModuleReader> {

@@ -11,11 +11,12 @@ export interface EngineInstance {
   readonly exports: Readonly<Record<string, unknown>>
 }
 
-type Imports = Readonly<Record<string, Readonly<Record<string, unknown>>>>
+export type Imports = Readonly<Record<string, Readonly<Record<string, unknown>>>>
 
 interface Engine {
   readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object
   readonly Instance: new (module: object, imports: Imports) => EngineInstance
+  readonly RuntimeError: new () => Error
   readonly Memory: new (descriptor: { readonly initial: number }) => EngineMemory
 }
 
@@ -24,16 +25,16 @@ declare const WebAssembly: Engine
 export const engine: Engine = WebAssembly
 
 /**
- * Compiles and instantiates a module. Every function is compiled at once, since the first slice after a migration must not wait for the
- * compiler. With V8's lazy compilation, Node 20 also loses about 30 KB for good with each thread that instantiates a module. The flag
+ * Compiles a module. Every function is compiled at once, since the first slice after a migration must not wait for the
+ * compiler. With V8's lazy compilation, Node 20 also loses about 30 KB for good with each thread that compiles a module. The flag
  * belongs to the whole process, so it is set back.
  *
- * @throws CompileError, LinkError or RangeError of the engine.
+ * @throws CompileError of the engine.
  */
-export function instantiate(bytes: Uint8Array<ArrayBuffer>, imports: Imports): EngineInstance {
+export function compile(bytes: Uint8Array<ArrayBuffer>): object {
   setFlagsFromString('--no-wasm-lazy-compilation')
   try {
-    return new engine.Instance(new engine.Module(bytes), imports)
+    return new engine.Module(bytes)
   } finally {
     setFlagsFromString('--wasm-lazy-compilation')
   }

@@ -18,6 +18,7 @@ export const DWCP_FUNCTIONS: ReadonlyMap<string, string> = new Map([
   ['answer', 'i32,i32,i32->'],
   ['fail', 'i32,i32->'],
   ['note', 'i32,i32->'],
+  ['sleep', 'f64->'],
 ])
 
 /** These return `NOSYS` whatever they are given, so only their result is checked. */

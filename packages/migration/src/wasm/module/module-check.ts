@@ -18,6 +18,7 @@ const CARRIED: ReadonlySet<string> = new Set(['i32', 'i64', 'f32', 'f64'])
 
 /** A module that follows the ABI, and whose whole state can be moved. */
 export interface CheckedModule extends ModuleTraits {
+  readonly bytes: Uint8Array
   readonly layout: ModuleLayout
   readonly initialPages: number
   /** The module's own maximum or the host's limit, whichever is less. */
@@ -54,7 +55,9 @@ export function checkModule(bytes: Uint8Array, maxMemoryBytes: number, options?:
     checkFunction(layout, '_initialize', '->', false)
     checkFunction(layout, 'busy', '->i32', false)
   }
-  return { layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, ...traits }
+  // The only global of a class is its stack pointer, which is the same between any two turns.
+  if (traits.sleeps) mutableGlobals.length = 0
+  return { bytes, layout, initialPages: memory.initialPages, maximumPages, mutableGlobals, ...traits }
 }
 
 function checkImports(layout: ModuleLayout): void {

@@ -1,7 +1,8 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { type DirtyTracker, trackDirtyPages } from '@dwcp/native-rdma/memory'
+import type { DirtyTracker } from '@dwcp/native-rdma/memory'
 import type { EngineMemory } from '../module/engine-types.js'
 import { PAGE_BYTES, pageRange, union } from '../page-lists.js'
+import type { PageTracker, ProgramMemory } from './program-memory.js'
 
 type Reader = 'export' | 'checkpoint'
 
@@ -10,12 +11,12 @@ const NO_PAGES = new Uint32Array(0)
 
 /** A memory can have only one tracker. This shares it between an export and checkpoints, so that each learns of every written page. */
 export class DirtyPages {
-  readonly #memory: EngineMemory
+  readonly #memory: ProgramMemory
   readonly #wanted: DirtyTracker['backend'] | undefined
   readonly #unread = new Map<Reader, Uint32Array>()
-  #tracker: DirtyTracker | undefined
+  #tracker: PageTracker | undefined
 
-  constructor(memory: EngineMemory, backend: DirtyTracker['backend'] | undefined) {
+  constructor(memory: ProgramMemory, backend: DirtyTracker['backend'] | undefined) {
     this.#memory = memory
     this.#wanted = backend
   }
@@ -26,7 +27,7 @@ export class DirtyPages {
 
   open(reader: Reader): void {
     this.#distribute()
-    this.#tracker ??= trackDirtyPages(() => this.#memory.buffer, this.#wanted === undefined ? {} : { backend: this.#wanted })
+    this.#tracker ??= this.#memory.track(this.#wanted)
     this.#unread.set(reader, NO_PAGES)
   }
 
@@ -59,12 +60,4 @@ export function differingPages(memory: EngineMemory, hash: Hash, known: Uint8Arr
     const at = page * HASH_BYTES
     return present.compare(known, at, at + HASH_BYTES, at, at + HASH_BYTES) !== 0
   })
-}
-
-/** Copies pages into the front of `into`, and returns that part. */
-export function copyOut(memory: EngineMemory, pages: Uint32Array, into: ArrayBuffer): Uint8Array {
-  const source = new Uint8Array(memory.buffer)
-  const bytes = new Uint8Array(into, 0, pages.length * PAGE_BYTES)
-  for (const [index, page] of pages.entries()) bytes.set(source.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), index * PAGE_BYTES)
-  return bytes
 }

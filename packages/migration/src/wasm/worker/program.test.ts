@@ -28,7 +28,7 @@ function load(module: Uint8Array, options: { readonly restoring?: boolean; reado
 function reborn(module: Uint8Array, program: Program, answers: Answer[]): Program {
   const state = decodeHostState(encodeHostState(program.state(0, 1)), LIMITS)
   const next = load(module, { restoring: true, answers })
-  next.growTo(state.memoryPages)
+  next.pages.growTo(65_536 * state.memoryPages)
   new Uint8Array(next.memory.buffer).set(new Uint8Array(program.memory.buffer))
   next.restore(state)
   return next

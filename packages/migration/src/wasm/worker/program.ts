@@ -3,12 +3,15 @@ import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState, unsupported, wasmError } from '../errors.js'
-import { type EngineInstance, type EngineMemory, engine, instantiate } from '../module/engine-types.js'
+import { compile, type EngineInstance, type EngineMemory, engine } from '../module/engine-types.js'
 import { WASI_MODULE } from '../module/host-functions.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter, patchModule } from '../module/module-patch.js'
+import type { PagingOptions } from '../sleepers/paged-memory.js'
+import { instantiateShard, type ShardInstance } from '../sleepers/shard-instance.js'
 import { type Answer, ClientRequests, type MailboxLimits, type WorkloadRequest } from './client-requests.js'
 import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
+import { flatMemory, type ProgramMemory } from './program-memory.js'
 import { SECRET_KEY_BYTES, SecretRandom } from './secret-random.js'
 import { SeededRandom } from './seeded-random.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
@@ -48,6 +51,7 @@ export interface ProgramOptions {
   readonly restoring: boolean
   /** Is told what the program works on. */
   readonly suspect?: Suspect | undefined
+  readonly paging?: PagingOptions | undefined
 }
 
 /**
@@ -55,7 +59,12 @@ export interface ProgramOptions {
  * slices alone, so it has no clock and no thread.
  */
 export class Program {
+  /** What its pointers refer to. That is its state too, unless it is a class that sleeps. */
   readonly memory: EngineMemory
+  readonly pages: ProgramMemory
+  readonly sleepers: ShardInstance | undefined
+  /** Whether its state is not all in its pages. A slice with the budget 0 puts it there, and does nothing else. */
+  isUnsaved = false
   readonly hasTimeOfDay: boolean
   readonly isClass: boolean
   finished = false
@@ -110,13 +119,16 @@ export class Program {
       log: (text) => options.events.onLog(text),
     })
     try {
-      this.#instance = instantiate(patchModule(module, { restore: options.restoring }), { dwcp: this.#imports(), [WASI_MODULE]: wasi })
+      const given = { dwcp: this.#imports(), [WASI_MODULE]: wasi }
+      this.sleepers = module.sleeps ? instantiateShard(module, given, options.paging) : undefined
+      this.#instance = this.sleepers ?? new engine.Instance(compile(patchModule(module, { restore: options.restoring })), given)
     } catch (cause) {
       throw unsupported(`the engine refuses the module (${messageOf(cause)})`)
     }
     const memory = this.#instance.exports[PATCHED_MEMORY]
     if (!(memory instanceof engine.Memory)) throw unsupported('its memory is not to be had')
     this.memory = memory
+    this.pages = this.sleepers?.pages ?? flatMemory(memory)
   }
 
   get inputDigest(): Uint8Array {
@@ -135,12 +147,16 @@ export class Program {
    */
   slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = []): SliceInput {
     for (const request of replayed) this.#clientRequests.acceptRecorded(request)
-    const requests = this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
+    const isSave = budget === 0 && this.sleepers !== undefined
+    const requests = isSave ? [] : this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
     const seeds = this.#begun ? undefined : { seed: this.#seed, ...(this.#secret && { key: this.#secret.state().key }) }
     const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...seeds }
     this.#inputDigest = extendInputDigest(this.#options.hash, this.#inputDigest, input)
     this.slices++
     this.nowMs = nowMs
+    this.isUnsaved = false
+    if (isSave) this.#guarded(() => this.#call('save'))
+    if (isSave) return input
     this.wakeMs = undefined
     this.hasReceived = false
     this.#hasDeclined = false
@@ -157,6 +173,7 @@ export class Program {
     }
     this.opened.length = 0
     this.#workOn(undefined)
+    this.isUnsaved = this.sleepers !== undefined
     this.more = status === 1
     this.finished = status === 2
     if (this.#blocked !== undefined && this.#hasDeclined && status === 0) this.#blocked.slices++
@@ -239,18 +256,12 @@ export class Program {
     this.#entering = undefined
   }
 
-  /** Grows the memory to at least `pages` pages of 64 KiB. Throws RangeError past the maximum. */
-  growTo(pages: number): void {
-    const missing = pages - this.memory.buffer.byteLength / WASM_PAGE_BYTES
-    if (missing > 0) this.memory.grow(missing)
-  }
-
   /** @param sinceMs - How much time has passed on the program's clock since the last slice. */
   state(sinceMs: number, budget: number): HostState {
     return {
       begun: this.#begun,
       finished: this.finished,
-      memoryPages: this.memory.buffer.byteLength / WASM_PAGE_BYTES,
+      memoryPages: this.pages.lengthBytes / WASM_PAGE_BYTES,
       globals: this.#module.mutableGlobals.map((_, position) => this.#global(position)),
       nowMs: this.nowMs,
       sinceMs,
@@ -277,7 +288,7 @@ export class Program {
       if (wide !== (typeof bits === 'bigint')) throw unsupported(`global ${index} arrived with the wrong width`)
       this.#call(patchedSetter(position), bits)
     }
-    this.growTo(state.memoryPages)
+    this.pages.growTo(state.memoryPages * WASM_PAGE_BYTES)
     this.#begun = state.begun
     this.finished = state.finished
     this.more = state.more
@@ -320,7 +331,7 @@ export class Program {
       },
       note: (pointer: number, lengthBytes: number) => {
         const { buffer, byteOffset, length } = this.#view(pointer >>> 0, Math.min(lengthBytes >>> 0, MAX_SUSPECT_BYTES))
-        this.#workOn(Buffer.from(buffer, byteOffset, length).toString())
+        this.#workOn(Buffer.from(buffer, byteOffset, length).toString() || this.opened.at(-1))
       },
       fail: (pointer: number, lengthBytes: number) => {
         const bytes = this.#view(pointer >>> 0, lengthBytes >>> 0)

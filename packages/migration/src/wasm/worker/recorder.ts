@@ -65,6 +65,8 @@ interface RecorderOptions {
   sinceMs(): number
   isRunning(): boolean
   hostState(): HostState
+  /** Brings all of the program's state into its pages. */
+  save(): void
   send(data: Uint8Array, replies: readonly Reply[]): void
 }
 
@@ -230,14 +232,15 @@ export class Recorder {
    */
   *checkpoint(which: 'whole' | 'changed' | 'again'): Generator<Pick<CheckpointBatch, 'pages' | 'end'>, undefined> {
     const { dirty } = this.#options
-    const { memory } = this.#program
-    if (which !== 'again') this.#checkpointPages = pageRange(0, which === 'whole' ? memory.buffer.byteLength / PAGE_BYTES : 0)
+    this.#options.save()
+    if (which !== 'again') this.#checkpointPages = pageRange(0, which === 'whole' ? this.#program.pages.lengthBytes / PAGE_BYTES : 0)
     let left = union(this.#checkpointPages, dirty.collect('checkpoint'))
     this.#checkpointPages = left
     // Comparing does not notice a page that changes, is copied and changes back. With that method, all pages are copied at once.
-    let rounds = dirty.backend === 'userfaultfd' ? MAX_ROUNDS : 0
+    let rounds = dirty.backend === 'compare' ? 0 : MAX_ROUNDS
     while (rounds > 0 && left.length > BATCH_PAGES) {
       for (let first = 0; first < left.length; first += BATCH_PAGES) yield { pages: left.slice(first, first + BATCH_PAGES) }
+      this.#options.save()
       const written = dirty.collect('checkpoint')
       rounds = 2 * written.length > left.length ? 0 : rounds - 1
       left = written
@@ -248,7 +251,7 @@ export class Recorder {
   }
 
   checkpointEnd(): CheckpointEnd {
-    return { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: this.#program.memory.buffer.byteLength }
+    return { ...this.state(), host: encodeHostState(this.#options.hostState()), memoryBytes: this.#program.pages.lengthBytes }
   }
 
   #replaySlices(inputs: readonly RecordedInput[], check: Uint8Array): void {
@@ -286,7 +289,7 @@ export class Recorder {
   #noteSlice(): void {
     this.sleptMs = 0
     this.#inputDigest = this.#program.inputDigest
-    this.#memoryBytes = this.#program.memory.buffer.byteLength
+    this.#memoryBytes = this.#program.pages.lengthBytes
   }
 
   #takeCheck(): Uint8Array {

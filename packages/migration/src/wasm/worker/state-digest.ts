@@ -1,6 +1,6 @@
 import type { Digest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { batchesOf, PAGE_BYTES, pageRange } from '../page-lists.js'
+import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../page-lists.js'
 import { createPageTree } from '../page-tree.js'
 import { encodeHostState } from './host-state.js'
 import type { Program } from './program.js'
@@ -11,10 +11,13 @@ import type { Program } from './program.js'
  * hashes the whole memory.
  */
 export function stateDigest(program: Program, hash: Hash): Digest {
-  const { buffer } = program.memory
-  const tree = createPageTree(hash, [{ pageBytes: PAGE_BYTES, lengthBytes: buffer.byteLength, maxLengthBytes: buffer.byteLength }])
-  const everyPage = pageRange(0, buffer.byteLength / PAGE_BYTES)
-  for (const { pages, bytes } of batchesOf(everyPage, new Uint8Array(buffer))) tree.update(0, pages, bytes)
+  const { lengthBytes } = program.pages
+  const tree = createPageTree(hash, [{ pageBytes: PAGE_BYTES, lengthBytes, maxLengthBytes: lengthBytes }])
+  const [count, spare] = [lengthBytes / PAGE_BYTES, new ArrayBuffer(BATCH_PAGES * PAGE_BYTES)]
+  for (let first = 0; first < count; first += BATCH_PAGES) {
+    const pages = pageRange(first, Math.min(BATCH_PAGES, count - first))
+    tree.update(0, pages, program.pages.read(pages, spare))
+  }
   const state = program.state(0, 1)
   tree.opaque(encodeHostState({ ...state, mailbox: { ...state.mailbox, arrivals: [] } }))
   return tree.root()

@@ -1,12 +1,15 @@
-import type { Digest, LentMemory } from '@dwcp/interface'
+import type { Digest, LentMemory, UpgradeReport } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { wasmError } from '../errors.js'
+import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PAGE_BYTES, union } from '../page-lists.js'
+import { NO_ENV } from '../sleepers/shard.js'
+import { ShardUpgrade } from '../sleepers/shard-upgrade.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
 import { CpuShare } from './cpu-share.js'
-import { copyOut, DirtyPages, differingPages } from './dirty-pages.js'
+import { DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { PendingLines } from './pending-lines.js'
 import { Program } from './program.js'
@@ -59,6 +62,7 @@ export class WorkerWorkload {
   readonly #newlyHeld = new Set<string>()
   readonly #share = new CpuShare()
   readonly #lines = new PendingLines()
+  readonly #upgrade = new ShardUpgrade()
   #isReplaying = false
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
@@ -82,6 +86,7 @@ export class WorkerWorkload {
         seed: setup.seed,
         restoring: setup.restoring,
         suspect: setup.suspect && new Suspect(setup.suspect),
+        paging: setup.paging,
         events: {
           onAnswer: (answer) => {
             if (this.#recorder !== undefined) this.#recorder.answer(answer, this.#takeCalls(answer))
@@ -99,23 +104,20 @@ export class WorkerWorkload {
           },
         },
       })
-      this.#program.growTo(setup.memoryBytes / WASM_PAGE_BYTES)
-      this.#dirty = new DirtyPages(this.#program.memory, setup.dirtyTracking)
+      this.#program.pages.growTo(setup.memoryBytes)
+      this.#dirty = new DirtyPages(this.#program.pages, setup.dirtyTracking)
       this.#loop = this.#newLoop(this.#program, 1, 0)
     },
     /** Writes pages to the memory. The result is the same buffer, which the main thread uses again. */
     write: ({ pages, bytes }: Pages): Uint8Array => {
-      const program = this.#require(this.#program)
-      const last = pages[pages.length - 1] ?? 0
-      program.growTo(Math.ceil(((last + 1) * PAGE_BYTES) / WASM_PAGE_BYTES))
-      const memory = new Uint8Array(program.memory.buffer)
-      for (const [index, page] of pages.entries())
-        memory.set(bytes.subarray(index * PAGE_BYTES, (index + 1) * PAGE_BYTES), page * PAGE_BYTES)
+      const { pages: memory } = this.#require(this.#program)
+      memory.growTo(((pages.at(-1) ?? 0) + 1) * PAGE_BYTES)
+      memory.write(pages, bytes)
       return bytes
     },
     restore: (state: HostState): void => {
       const program = this.#require(this.#program)
-      if (program.memory.buffer.byteLength > state.memoryPages * WASM_PAGE_BYTES) {
+      if (program.pages.lengthBytes > state.memoryPages * WASM_PAGE_BYTES) {
         throw wasmError(
           'ERR_MIGRATION_STATE_INVALID',
           `the manifest or the pages reach beyond the memory's ${state.memoryPages} pages of 64 KiB; export it again`,
@@ -131,25 +133,26 @@ export class WorkerWorkload {
     stop: (): Uint32Array => {
       this.#require(this.#loop).stop()
       this.#openCalls.clear()
+      this.#save()
       this.#recorder?.flush()
       return this.#collect()
     },
     track: (): { readonly pages: number; readonly needsRecheck: boolean } => {
-      const { memory } = this.#require(this.#program)
+      const { pages: memory } = this.#require(this.#program)
       this.#require(this.#dirty).open('export')
-      return { pages: memory.buffer.byteLength / PAGE_BYTES, needsRecheck: this.#dirty?.backend === 'compare' }
+      return { pages: memory.lengthBytes / PAGE_BYTES, needsRecheck: this.#dirty?.backend === 'compare' }
     },
     /** Finds the pages that do not have these hashes. */
     recheck: (hashes: Uint8Array): Uint32Array => differingPages(this.#require(this.#program).memory, this.#hash, hashes),
     collect: (): Uint32Array => this.#collect(),
     /** Copies pages into the front of `into`, which must be long enough, and returns that part. */
-    copy: ({ pages, into }: { pages: Uint32Array; into: ArrayBuffer }): Uint8Array =>
-      copyOut(this.#require(this.#program).memory, pages, into),
+    copy: ({ pages, into }: { pages: Uint32Array; into: ArrayBuffer }): Uint8Array => this.#require(this.#program).pages.read(pages, into),
     /** Grows the memory to at least so many bytes, and lends it to native jobs. The result is undefined if that is not possible. */
     lend: (lengthBytes: number): LentMemory | undefined => {
-      const program = this.#require(this.#program)
-      program.growTo(Math.ceil(lengthBytes / WASM_PAGE_BYTES))
-      this.#loan ??= lendMemory(() => program.memory.buffer, this.#require(this.#setup).limits.maxMemoryBytes)
+      const { pages } = this.#require(this.#program)
+      const { flat } = pages
+      pages.growTo(lengthBytes)
+      this.#loan ??= flat && lendMemory(() => flat.buffer, this.#require(this.#setup).limits.maxMemoryBytes)
       return this.#loan?.renew()
     },
     untrack: (): void => this.#dirty?.close('export'),
@@ -157,7 +160,7 @@ export class WorkerWorkload {
     /** Sets the share of a core that the program may use. */
     share: (ratio: number): void => this.#share.set(ratio),
     state: (): Uint8Array => encodeHostState(this.#hostState()),
-    digest: (): Digest => stateDigest(this.#require(this.#program), this.#hash),
+    digest: (): Digest => stateDigest(this.#save(), this.#hash),
     stats: (): WasmStats => {
       const program = this.#require(this.#program)
       const loop = this.#require(this.#loop)
@@ -165,7 +168,7 @@ export class WorkerWorkload {
         running: loop.running,
         finished: program.finished,
         slices: program.slices,
-        memoryBytes: program.memory.buffer.byteLength,
+        memoryBytes: program.pages.lengthBytes,
         budget: loop.budget,
         busyMs: loop.busyMs,
         longestSliceMs: loop.longestSliceMs,
@@ -176,8 +179,10 @@ export class WorkerWorkload {
     },
     /** Its call settles when the program gives the answer. */
     request: (request: WorkloadRequest, id: number): Uint8Array | typeof LATER => {
-      const { clientRequests, finished } = this.#require(this.#program)
+      const { clientRequests, finished, sleepers } = this.#require(this.#program)
       this.#recorder?.check(request)
+      if (sleepers?.shard().lacksEnv && (request.payload[0] ?? NODE_REQUEST_BYTE) !== NODE_REQUEST_BYTE)
+        throw wasmError('ERR_WORKLOAD_BUSY', NO_ENV)
       const known = finished ? clientRequests.known(request) : clientRequests.accept(request)
       if (known !== undefined) return known
       if (finished) throw wasmError('ERR_WORKLOAD_FINISHED', 'the program has finished and answers nothing new')
@@ -197,6 +202,7 @@ export class WorkerWorkload {
         sinceMs: () => this.#require(this.#loop).sinceMs,
         isRunning: () => this.#require(this.#loop).running,
         hostState: () => this.#hostState(),
+        save: () => void this.#save(),
         send: (data, replies) => {
           this.#events.sliced({ data, replies, busyMs: this.#require(this.#loop).busyMs })
           const lines = this.#lines.take()
@@ -222,7 +228,7 @@ export class WorkerWorkload {
       const batch = this.#require(this.#checkpoint?.next().value)
       const lengthBytes = batch.pages.length * PAGE_BYTES
       const into = lengthBytes <= spare.byteLength ? spare : new ArrayBuffer(lengthBytes)
-      const bytes = copyOut(this.#require(this.#program).memory, batch.pages, into)
+      const bytes = this.#require(this.#program).pages.read(batch.pages, into)
       return { ...batch, bytes, pauseMs: performance.now() - startedMs }
     },
     /**
@@ -230,11 +236,11 @@ export class WorkerWorkload {
      * not have these hashes.
      */
     copyRest: ({ pages: unsent, hashes }: { pages: Uint32Array; hashes: Uint8Array | undefined }): Pages & { end: CheckpointEnd } => {
-      const { memory } = this.#require(this.#program)
+      const { memory, pages: source } = this.#save()
       const end = this.#require(this.#recorder).checkpointEnd()
       const written = union(unsent, this.#collect())
       const pages = hashes === undefined ? written : union(written, differingPages(memory, this.#hash, hashes))
-      return { pages, bytes: copyOut(memory, pages, new ArrayBuffer(pages.length * PAGE_BYTES)), end }
+      return { pages, bytes: source.read(pages, new ArrayBuffer(pages.length * PAGE_BYTES)), end }
     },
     hold: (isHeld: boolean): void => this.#require(this.#loop).hold(isHeld),
     revive: (): void => this.#require(this.#recorder).revive(),
@@ -277,6 +283,29 @@ export class WorkerWorkload {
       this.#loop = this.#newLoop(program, 1, program.hasTimeOfDay ? 0 : host.sinceMs)
       return reply
     },
+    /** Tries a build on some objects of a class that sleeps, which runs on unchanged. */
+    prepareUpgrade: (trial: Parameters<ShardUpgrade['prepare']>[1]): UpgradeReport => this.#upgrade.prepare(this.#save(), trial),
+    /** Stops the program, and gives it that build. It must not run before its next checkpoint. @returns whether it was running. */
+    commitUpgrade: (): boolean => {
+      const wasRunning = this.#require(this.#loop).running
+      this.#require(this.#loop).stop()
+      const program = this.#save()
+      this.#require(this.#recorder).flush()
+      this.#upgrade.commit(program)
+      return wasRunning
+    },
+  }
+
+  /** Lets a class that sleeps save its objects. That is a slice, so that a replay does it at the same place. */
+  #save(): Program {
+    const program = this.#require(this.#program)
+    if (program.isUnsaved) this.#slice(program, program.nowMs, 0)
+    return program
+  }
+
+  #slice(program: Program, nowMs: number, budget: number): void {
+    if (this.#recorder) this.#recorder.slice(nowMs, budget, this.#onInput)
+    else this.#onInput(program.slice(nowMs, budget))
   }
 
   #replay<Result>(replay: (recorder: Recorder) => Result): Result {
@@ -336,7 +365,6 @@ export class WorkerWorkload {
 
   #newLoop(program: Program, budget: number, sinceMs: number): RunLoop {
     const { limits } = this.#require(this.#setup)
-    const onInput = this.#onInput
     return new RunLoop(program, {
       sliceMs: limits.sliceMs,
       tickMs: limits.tickMs,
@@ -348,8 +376,7 @@ export class WorkerWorkload {
         // Only a durable program can be revived without that request. Any other would lose its state by a failure.
         if (blockage && this.#recorder) throw blockage
         if (blockage) this.#events.post({ kind: 'log', lines: [{ text: blockage.message, timeMs: Date.now() }] })
-        if (this.#recorder) this.#recorder.slice(nowMs, units, onInput)
-        else onInput(program.slice(nowMs, units))
+        this.#slice(program, nowMs, units)
       },
       onFinished: () => this.#events.post({ kind: 'finished' }),
       onTrapped: (error) => {

@@ -1,6 +1,7 @@
 import { messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { WORKLOAD_ERROR_CODES, type WorkloadErrorCode } from '../errors.js'
+import type { PagingOptions } from '../sleepers/paged-memory.js'
 import type { HostState } from './host-state.js'
 import type { Failures } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
@@ -19,6 +20,8 @@ export interface WorkerSetup {
   /** The memory of a `Suspect`. */
   readonly suspect?: SharedArrayBuffer | undefined
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
+  /** The files of a class that sleeps. */
+  readonly paging?: PagingOptions | undefined
 }
 
 /** The numbers of a workload between two slices. */

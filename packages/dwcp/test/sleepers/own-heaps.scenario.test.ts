@@ -1,0 +1,146 @@
+import { Deferred } from '@dwcp/base'
+import { expect, test } from 'vitest'
+import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/testing.ts'
+import { buildRoom, buildVersion, CROWD, SHARED_HEAP } from './builds.ts'
+import type Room from './room.ts'
+import type { Guest } from './room.ts'
+
+const [first, second, shared] = await Promise.all([buildRoom(), buildVersion(2), buildRoom(SHARED_HEAP)])
+const open = (options?: TestProgramOptions, module = first): Promise<TestProgram<Room>> => testProgram<Room>(module, options)
+const putToSleep = (rooms: TestProgram<Room>): Promise<unknown> => Promise.all(CROWD.map((name) => rooms.object(name).list()))
+const named = async (rooms: TestProgram<Room>): Promise<string[]> => (await rooms.objects()).filter((name) => !CROWD.includes(name))
+const join = (rooms: TestProgram<Room>, object: string, name: string) => rooms.connect<Guest>('join', { object, headers: { name } })
+
+test('closures, module variables, timers, waiting calls and effects go on after sleep', async () => {
+  const paid = new Deferred<string>()
+  const rooms = await open({ effects: { charge: () => paid.promise }, env: { CURRENCY: 'EUR' } })
+  const [ann, odd] = [rooms.object('ann'), rooms.object('ä "\\ \ud800 😀')]
+  expect([await ann.counts(), await ann.counts(), await odd.counts()]).toEqual([
+    [1, 1],
+    [2, 2],
+    [1, 1],
+  ])
+  await ann.addAfter(5000, 'late')
+  const waiting = [ann.waitForDoor(), odd.pay(1)]
+  await putToSleep(rooms)
+  await rooms.setEnv({ CURRENCY: 'USD' })
+  await rooms.advance(5000)
+  await putToSleep(rooms)
+  paid.resolve('paid')
+  await ann.knock('open')
+  expect(await Promise.all(waiting)).toEqual(['open', 'paid'])
+  expect([await ann.counts(), await ann.list(), await ann.currency()]).toEqual([[3, 3], ['late'], 'USD'])
+  // A Date makes the request one of the typed encoding.
+  expect(await odd.add(new Date(0) as never).catch(String)).toBe(1)
+  expect(await named(rooms)).toEqual(['ann', 'ä "\\ \ud800 😀'])
+})
+
+test('an endless loop or a lack of memory undoes one turn of one object, which pauses after three in a minute', async () => {
+  const rooms = await open()
+  const [ann, bob] = [rooms.object('ann'), rooms.object('bob')]
+  await Promise.all([ann.add('tea'), bob.add('jam')])
+  const stopped = (why: string) => ({ code: 'ERR_PROGRAM_STOPPED', message: expect.stringContaining(why) })
+  await expect(ann.spin()).rejects.toMatchObject({ ...stopped('endless loop'), stack: expect.stringContaining('room.ts:') })
+  await expect(ann.hoard()).rejects.toMatchObject(stopped('out of memory'))
+  await ann.addAfter(30, 'put off')
+  const late = ann.spin(10).catch((error: unknown) => error)
+  await rooms.advance(50)
+  expect(await late).toMatchObject(stopped('endless loop'))
+  await expect(ann.list()).rejects.toMatchObject(stopped('keeps failing'))
+  expect(await bob.list()).toEqual(['jam'])
+  await rooms.advance(60_000)
+  expect(await ann.list()).toEqual(['tea', 'put off'])
+  expect(rooms.logs.filter(({ level }) => level === 'error').map(({ object }) => object)).toEqual(['ann', 'ann', 'ann'])
+})
+
+test('forget() frees the name at once, and no key or position is used again; a refused name leaves nothing', async () => {
+  const keys: string[] = []
+  const rooms = await open({
+    effects: {
+      charge() {
+        return String(keys.push(this.idempotencyKey))
+      },
+    },
+  })
+  const ann = rooms.object('ann')
+  await Promise.all([ann.add('tea'), ann.counts(), ann.pay(1), ann.addAfter(50, 'never')])
+  const closing = ann.close(100)
+  await rooms.advance(1)
+  expect([await named(rooms), await ann.counts(), await ann.pay(1)]).toEqual([[], [1, 1], '2'])
+  await rooms.advance(100)
+  expect([await closing, await ann.list(), new Set(keys).size]).toEqual([1, [], 2])
+  expect((await (await join(rooms, 'ann', 'eva')).call.say('hi')) > 1).toBe(true)
+  await expect(rooms.object('refused').list()).rejects.toThrow('no such room')
+  await expect(rooms.connect('join', { object: 'cellar' })).rejects.toThrow('who are you?')
+  expect(await named(rooms)).toEqual(['ann'])
+})
+
+test('readers and sockets wait while their objects sleep, and go on through an upgrade', async () => {
+  const rooms = await open()
+  const [eva, max] = [await join(rooms, 'one', 'eva'), await join(rooms, 'two', 'max')]
+  const reader = rooms.object('one').said[Symbol.asyncIterator]()
+  const next = reader.next()
+  await rooms.advance(100_000)
+  await putToSleep(rooms)
+  await expect(max.call.spin()).rejects.toMatchObject({ code: 'ERR_PROGRAM_STOPPED' })
+  expect([await eva.call.say('hi'), await max.call.say('ho'), (await next).value]).toEqual([1, 1, 'eva: hi'])
+  const later = reader.next()
+  await rooms.upgrade(second)
+  expect([await eva.call.say('again'), (await later).value]).toEqual([2, 'eva: again'])
+  await reader.return?.()
+  await max.close()
+  expect([await eva.events('said'), await rooms.events('said', { object: 'two' })]).toEqual([
+    ['eva: hi', 'eva: again'],
+    ['max: ho', 'max has left'],
+  ])
+})
+
+test('an upgrade reaches each object when it is quiet, version by version, and one that cannot be carried keeps its code', async () => {
+  const third = await buildVersion(3, ['/* more */', 'delete former.peer'])
+  const rooms = await open()
+  const [ann, bob, cem] = [rooms.object('ann'), rooms.object('bob'), rooms.object('cem')]
+  await Promise.all([ann.remind(10_000, 'reminded'), bob.keepFunction(true)])
+  const waiting = cem.waitForDoor()
+  await cem.list()
+  expect(await rooms.upgrade(second)).toMatchObject({
+    objects: 3,
+    changed: ['items'],
+    keptSchedules: [{ method: 'add', count: 1 }],
+    warnings: [expect.stringMatching(/"bob" cannot be carried.*a function/), expect.stringContaining('3 of 4 objects were tried')],
+  })
+  expect([await bob.version(), await cem.version()]).toEqual([1, 1])
+  await rooms.upgrade(third)
+  await cem.knock('open')
+  await rooms.advance(10_000)
+  await rooms.crash()
+  expect([await waiting, await ann.list(), await bob.list(), await cem.list()]).toEqual([
+    'open',
+    ['v2', 'v3', 'reminded'],
+    ['v3'],
+    ['v2', 'v3'],
+  ])
+  await expect(rooms.upgrade(shared)).rejects.toThrow('cannot share one again')
+  await expect(rooms.upgrade(await buildVersion(4, ['/* more */', 'throw new Error("no")']))).rejects.toThrow('the upgrade has failed: no')
+  expect(await ann.version()).toBe(3)
+})
+
+test('a class with a shared heap is upgraded to one that sleeps, with its objects, schedules, sockets and env', async () => {
+  const rooms = await open({ env: { CURRENCY: 'EUR' } }, shared)
+  const [ann, bob] = [rooms.object('ann'), rooms.object('bob')]
+  await Promise.all([ann.add('tea'), bob.remind(5000, 'reminded'), bob.fill(10)])
+  const [eva, max] = [await join(rooms, 'ann', 'eva'), await join(rooms, 'bob', 'max')]
+  await eva.call.say('hi')
+  expect(await rooms.upgrade(second)).toMatchObject({ objects: 3, changed: ['items'], warnings: [] })
+  await rooms.advance(5000)
+  expect([await ann.list(), await bob.list(), await ann.currency()]).toEqual([['tea', 'v2'], ['v2', 'reminded'], 'EUR'])
+  expect([await eva.call.say('ho'), await max.call.say('hey'), await ann.counts(), await bob.counts()]).toEqual([3, 2, [1, 1], [1, 1]])
+  expect(await eva.events('said')).toEqual(['tea', 'eva: hi', 'eva: ho'])
+
+  const linked = await open(
+    {},
+    await buildRoom(SHARED_HEAP, ["if (name === 'refused')", 'this.peer = globalThis.first ??= this; if (false)']),
+  )
+  await linked.object('ann').list()
+  await expect(linked.upgrade(first)).rejects.toThrow('the object "ann" refers to the object ""')
+  expect(await linked.object('ann').add('still here')).toBe(1)
+})

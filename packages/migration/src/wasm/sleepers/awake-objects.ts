@@ -1,0 +1,200 @@
+import { randomBytes } from 'node:crypto'
+import { Heap, type Outcome, type Surroundings, type Turn } from './heap.js'
+import { SCRATCH } from './heap-diff.js'
+import type { Records, Sleeper } from './records.js'
+import type { ShardStore } from './shard-store.js'
+import type { Ground, Versions } from './versions.js'
+
+interface Awake {
+  readonly sleeper: Sleeper
+  heap: Heap
+  heapBytes: number
+  /** The turns since it was saved. They are run again if a later one has to be undone. */
+  readonly turns: Turn[]
+  /** What those turns count for. */
+  weight: number
+}
+
+const MAX_AWAKE = 32
+const MAX_AWAKE_BYTES = 192 << 20
+/** An object is saved when its turns weigh as much as its heap, each with its requests and with this. */
+const TURN_WEIGHT_BYTES = 4096
+/** A larger instance is kept only for the object that it had last, and only one such. */
+const LARGE_BYTES = 16 << 20
+/** A difference has at most five bytes for four, and a node of the tree is at least half full. */
+const STORED_PER_BYTE = 2.5
+/** Only so large a difference is learnt from. */
+const MAX_SAMPLE_BYTES = 1 << 20
+
+/** For a turn that leaves no trace, or that has its randomness already. */
+export const SILENCE: Surroundings = { random: Math.random, secretBytes: randomBytes, log: () => {}, note: () => {} }
+
+/**
+ * The objects that have run since they were saved, each in an instance. Which these are follows from the shard's inputs alone. Which
+ * instance each gets does not, and changes nothing.
+ */
+export class AwakeObjects {
+  readonly #store: ShardStore
+  readonly #records: Records
+  readonly #versions: Versions
+  /** The object that has run last comes last. */
+  readonly #byId = new Map<number, Awake>()
+  #spare: Heap[] = []
+  #last: Awake | undefined
+  #heapBytes = 0
+
+  constructor(store: ShardStore, records: Records, versions: Versions) {
+    this.#store = store
+    this.#records = records
+    this.#versions = versions
+  }
+
+  /** The room that saving them all could take. */
+  get #worstBytes(): number {
+    return STORED_PER_BYTE * (this.#heapBytes - this.#byId.size * SCRATCH[1])
+  }
+
+  get(id: number): Sleeper | undefined {
+    return this.#byId.get(id)?.sleeper
+  }
+
+  /** The instance of an object, which is woken if it sleeps. */
+  heapOf(sleeper: Sleeper): Heap {
+    return this.#wake(sleeper).heap
+  }
+
+  /**
+   * Runs a turn. One that traps is undone, and so is one for whose changes the store has no room.
+   *
+   * @param mayUseReserve - Says whether this outcome must be kept even if the store is full.
+   * @returns undefined if there was no room.
+   */
+  run(sleeper: Sleeper, turn: Turn, around: Surroundings, mayUseReserve: (outcome: Outcome) => boolean): Outcome | undefined {
+    const awake = this.#wake(sleeper)
+    const outcome = awake.heap.run(turn, around)
+    if (outcome.trap === undefined && (this.#fits(awake, outcome) || mayUseReserve(outcome))) {
+      awake.turns.push(turn)
+      awake.weight += TURN_WEIGHT_BYTES + (turn.inbox[0]?.length ?? 0)
+      return outcome
+    }
+    awake.heap = this.load(sleeper)
+    for (const earlier of awake.turns)
+      if (awake.heap.run(earlier, SILENCE).trap !== undefined) throw new Error('a turn differs when it is run again')
+    this.#measure(awake)
+    return outcome.trap === undefined ? undefined : outcome
+  }
+
+  /** Makes an instance that has run the object's one, and saves it. */
+  replace(sleeper: Sleeper, heap: Heap): void {
+    this.#save({ sleeper, heap, heapBytes: 0, turns: [], weight: 1 })
+  }
+
+  /** Saves the objects that have waited longest, until the others are few and small enough to be saved whatever they hold. */
+  trim(): void {
+    if (this.#last !== undefined && this.#last.weight >= this.#last.heapBytes) this.save(this.#last.sleeper)
+    if (!this.#isOverLimit()) return
+    for (const { sleeper } of this.#byId.values()) if (this.#isOverLimit()) this.save(sleeper)
+  }
+
+  /** Lets an object sleep, if it is awake. */
+  save({ id }: Sleeper): void {
+    const awake = this.#take(id)
+    if (awake !== undefined) this.#save(awake)
+  }
+
+  saveAll(but?: Sleeper): void {
+    for (const { sleeper } of this.#byId.values()) if (sleeper !== but) this.save(sleeper)
+  }
+
+  /** Takes the instance of an object that is deleted. */
+  discard(sleeper: Sleeper): void {
+    const awake = this.#take(sleeper.id)
+    if (awake !== undefined) this.release(awake.heap, this.groundOf(sleeper))
+  }
+
+  /** An instance with the saved heap of an object. */
+  load(sleeper: Sleeper): Heap {
+    const ground = this.groundOf(sleeper)
+    return this.borrow(ground, sleeper.ground === 'new' ? ground.layers : [...ground.layers, sleeper.diff], sleeper.id)
+  }
+
+  /** An instance with these layers. It is given back by {@link AwakeObjects.release}, unless it has trapped. */
+  borrow({ engine }: Pick<Ground, 'engine'>, layers: readonly Uint8Array[], owner = 0): Heap {
+    const fit = (heap: Heap): number => {
+      if (heap.engine !== engine || (heap.memoryBytes > LARGE_BYTES && heap.owner !== owner)) return 0
+      return heap.layers[0] === layers[0] ? 2 + Number(heap.owner === owner) : 1
+    }
+    const best = this.#spare.reduce<Heap | undefined>(
+      (one, other) => (fit(other) > (one === undefined ? 0 : fit(one)) ? other : one),
+      undefined,
+    )
+    // An upgrade goes to and fro between two snapshots, and changing that of an instance is slow.
+    const heap = best !== undefined && (fit(best) > 1 || this.#spare.length > 1) ? best : new Heap(engine)
+    this.#spare = this.#spare.filter((other) => other !== heap)
+    heap.load(layers)
+    heap.owner = owner
+    return heap
+  }
+
+  /** @returns how the instance differs from `ground`. */
+  release(heap: Heap, { layers, image }: Ground): Uint8Array {
+    const diff = heap.save(layers, image)
+    const others = heap.memoryBytes > LARGE_BYTES ? this.#spare.filter(({ memoryBytes }) => memoryBytes <= LARGE_BYTES) : this.#spare
+    this.#spare = [...others.slice(this.#byId.size - MAX_AWAKE - 1), heap]
+    return diff
+  }
+
+  groundOf({ base, ground }: Sleeper): Ground {
+    return this.#versions.ground(this.#versions.versionOf(base), ground === 'base' ? base : undefined)
+  }
+
+  #wake(sleeper: Sleeper): Awake {
+    if (this.#last?.sleeper === sleeper) return this.#last
+    const awake = this.#byId.get(sleeper.id) ?? { sleeper, heap: this.load(sleeper), heapBytes: 0, turns: [], weight: 0 }
+    this.#byId.delete(sleeper.id)
+    this.#byId.set(sleeper.id, awake)
+    this.#measure(awake)
+    this.#last = awake
+    return awake
+  }
+
+  #take(id: number): Awake | undefined {
+    const awake = this.#byId.get(id)
+    this.#byId.delete(id)
+    this.#heapBytes -= awake?.heapBytes ?? 0
+    if (awake === this.#last) this.#last = undefined
+    return awake
+  }
+
+  #measure(awake: Awake): void {
+    const { heapBytes } = awake.heap
+    this.#heapBytes += heapBytes - awake.heapBytes
+    awake.heapBytes = heapBytes
+  }
+
+  #isOverLimit(): boolean {
+    const { size } = this.#byId
+    return size > MAX_AWAKE || (size > 1 && this.#heapBytes > MAX_AWAKE_BYTES) || this.#worstBytes > this.#store.roomBytes
+  }
+
+  #fits(awake: Awake, { sentBytes }: Outcome): boolean {
+    this.#measure(awake)
+    if (this.#worstBytes + 2 * sentBytes <= this.#store.roomBytes) return true
+    const { sleeper, heap } = awake
+    this.saveAll(sleeper)
+    const { layers, image } = this.#versions.isLearnt(sleeper.base) ? this.groundOf({ ...sleeper, ground: 'base' }) : this.groundOf(sleeper)
+    const grownBytes = heap.save(layers, image).length - sleeper.diff.length
+    // A call that only reads changes a few bytes too, and should work in a full store.
+    const spareBytes = grownBytes < 512 ? this.#store.reserveBytes / 2 : 0
+    return 2 * (grownBytes + sentBytes) <= this.#store.roomBytes + spareBytes
+  }
+
+  #save({ sleeper, heap }: Awake): void {
+    const [isFirst, isLearnt] = [sleeper.ground === 'new', this.#versions.isLearnt(sleeper.base)]
+    sleeper.ground = isLearnt ? 'base' : 'snapshot'
+    heap.owner = sleeper.id
+    sleeper.diff = this.release(heap, this.groundOf(sleeper))
+    this.#records.write(sleeper)
+    if (isFirst && !isLearnt && sleeper.diff.length <= MAX_SAMPLE_BYTES) this.#versions.learn(sleeper.base, sleeper.diff)
+  }
+}

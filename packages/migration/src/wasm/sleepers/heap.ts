@@ -1,0 +1,194 @@
+import { unsupported } from '../errors.js'
+import { type EngineMemory, engine, type Imports } from '../module/engine-types.js'
+import { WASI_MODULE } from '../module/host-functions.js'
+import { WASM_PAGE_BYTES } from '../module/module-check.js'
+import { PATCHED_MEMORY } from '../module/module-patch.js'
+import { SECRET_KEY_BYTES, SecretRandom } from '../worker/secret-random.js'
+import { SeededRandom } from '../worker/seeded-random.js'
+import { MAX_LOG_BYTES } from '../worker/wasi.js'
+import { applyDiff, diffOf, pagesOf, SCRATCH, ZEROS } from './heap-diff.js'
+import type { ShardHost } from './shard-host.js'
+
+/** All that one turn gets from outside, so that it can be run again. */
+export interface Turn {
+  readonly call: 'serve' | 'fire' | 'leave' | 'enter' | 'split' | 'init'
+  readonly inbox: readonly Uint8Array[]
+  /** What `hold` gives. */
+  readonly ticket: number
+  readonly nowMs: number
+  /** These are drawn when the turn first needs them. */
+  seed?: number
+  key?: Uint8Array
+}
+
+/** What a turn has done. Nothing of it has left the heap yet. */
+export interface Outcome {
+  /** Its answers in their order. Replies have the ticket -1, and those that begin with `!` are messages to the shard. */
+  readonly sent: (readonly [ticket: number, bytes: Buffer])[]
+  sentBytes: number
+  /** What it has last said of its work. */
+  note?: string
+  /** Why it was stopped. The heap is then of no more use. */
+  trap?: string
+}
+
+/** Where a turn's randomness comes from, and where its lines and notes go. */
+export type Surroundings = Pick<ShardHost, 'random' | 'secretBytes' | 'log' | 'note'>
+
+class Stop extends Error {}
+
+/** What one turn of an object may send. Upgrades are bounded by the size of the heap. */
+const MAX_SENT_BYTES = 64 << 20
+const ANSWER_OVERHEAD_BYTES = 64
+const MAX_REASON_BYTES = 32 << 10
+
+/** One instance of a class's engine. It takes the heap of one object after another. */
+export class Heap {
+  readonly engine: object
+  /** The differences that have made the memory of zeros. They describe it until it runs a turn. */
+  layers: readonly Uint8Array[] = []
+  /** The object that it had last. */
+  owner = 0
+  readonly #exports: Readonly<Record<string, (() => number) | undefined>>
+  readonly #memory: EngineMemory
+  #bytes: Buffer = ZEROS
+  #running:
+    | { turn: Turn; around: Surroundings; outcome: Outcome; received: number; random?: SeededRandom; secret?: SecretRandom }
+    | undefined
+
+  constructor(compiled: object) {
+    const { exports } = new engine.Instance(compiled, this.#imports())
+    const memory = exports[PATCHED_MEMORY]
+    if (!(memory instanceof engine.Memory)) throw unsupported('its memory is not to be had')
+    this.engine = compiled
+    this.#exports = Object(exports)
+    this.#memory = memory
+  }
+
+  /** The size of the instance's memory, which never shrinks. */
+  get memoryBytes(): number {
+    return this.#view().length
+  }
+
+  /** The size of the object's heap. */
+  get heapBytes(): number {
+    return Math.min((this.#exports['size']?.() ?? 0) * WASM_PAGE_BYTES, this.memoryBytes)
+  }
+
+  get isBusy(): boolean {
+    return (this.#exports['busy']?.() ?? 0) > 0
+  }
+
+  /** When its next timer is due. */
+  get wakeMs(): number {
+    const dueMs = this.#exports['due']?.() ?? Number.NaN
+    return Number.isNaN(dueMs) ? Number.POSITIVE_INFINITY : Math.max(0, dueMs)
+  }
+
+  /** Takes back the layers that the next object does not share, and applies its own. Nothing of the former object stays. */
+  load(layers: readonly Uint8Array[]): void {
+    const missing = Math.max(...layers.map(pagesOf)) - this.memoryBytes / WASM_PAGE_BYTES
+    if (missing > 0) this.#memory.grow(missing)
+    const differs = (layer: Uint8Array, at: number): boolean => layer !== layers[at] && Buffer.compare(layer, layers[at] ?? ZEROS) !== 0
+    const first = this.layers.findIndex(differs)
+    const shared = first < 0 ? this.layers.length : first
+    for (const layer of [...this.layers.slice(shared), ...layers.slice(shared)]) applyDiff(this.#memory.buffer, layer)
+    this.layers = layers
+    const bytes = this.#view()
+    // Writing to the parts that were never used would make them take memory.
+    for (let to = SCRATCH[1]; to > SCRATCH[0]; to -= WASM_PAGE_BYTES) {
+      const from = Math.max(SCRATCH[0], to - WASM_PAGE_BYTES)
+      if (bytes.compare(ZEROS, 0, to - from, from, to) !== 0) bytes.fill(0, from, to)
+    }
+  }
+
+  /** Gives its difference from `image`, which is what the layers `below` make. It can then load another object. */
+  save(below: readonly Uint8Array[], image: ArrayBuffer): Uint8Array {
+    const pages = Math.max(this.heapBytes, image.byteLength) / WASM_PAGE_BYTES
+    if (pages * WASM_PAGE_BYTES > this.memoryBytes) this.#memory.grow(pages - this.memoryBytes / WASM_PAGE_BYTES)
+    const diff = diffOf(this.#memory.buffer, pages, image)
+    this.layers = [...below, diff]
+    return diff
+  }
+
+  /** @throws what is no fault of the object, and may not happen again in a replay. */
+  run(turn: Turn, around: Surroundings): Outcome {
+    const outcome: Outcome = { sent: [], sentBytes: 0 }
+    this.#running = { turn, around, outcome, received: 0 }
+    try {
+      this.#exports[turn.call]?.()
+    } catch (error) {
+      if (error instanceof Stop) outcome.trap = error.message
+      else if (error instanceof engine.RuntimeError) outcome.trap = 'the program was stopped because its engine has crashed'
+      else throw error
+    } finally {
+      this.#running = undefined
+    }
+    return outcome
+  }
+
+  #view(): Buffer {
+    // A memory that grows empties its former buffer.
+    if (this.#bytes === ZEROS || this.#bytes.length === 0) this.#bytes = Buffer.from(this.#memory.buffer)
+    return this.#bytes
+  }
+
+  #imports(): Imports {
+    const part = (at: number, lengthBytes: number): Buffer => this.#view().subarray(at >>> 0, (at >>> 0) + (lengthBytes >>> 0))
+    const running = () => {
+      if (this.#running === undefined) throw new Error('the class has called its host between two turns')
+      return this.#running
+    }
+    const answer = (ticket: number, at: number, lengthBytes: number): void => {
+      const { outcome, turn } = running()
+      outcome.sentBytes += lengthBytes + ANSWER_OVERHEAD_BYTES
+      if (outcome.sentBytes > MAX_SENT_BYTES + (turn.call === 'leave' || turn.call === 'split' ? 2 * this.memoryBytes : 0))
+        throw new Stop(`the program was stopped because it has sent more than ${MAX_SENT_BYTES} bytes without waiting`)
+      outcome.sent.push([ticket, Buffer.from(part(at, lengthBytes))])
+    }
+    const dwcp = {
+      answer,
+      reply: (at: number, lengthBytes: number) => answer(-1, at, lengthBytes),
+      hold: () => running().turn.ticket,
+      now: () => running().turn.nowMs,
+      // The shard asks `due` instead.
+      sleep: () => {},
+      random() {
+        const now = running()
+        now.random ??= SeededRandom.seeded((now.turn.seed ??= Math.floor(now.around.random() * 2 ** 53)))
+        return now.random.unit()
+      },
+      receive(at: number, capacityBytes: number) {
+        const now = running()
+        const next = now.turn.inbox[now.received]
+        if (next === undefined || next.length > capacityBytes) return -1 - (next?.length ?? 0)
+        part(at, next.length).set(next)
+        now.received++
+        return next.length
+      },
+      log: (at: number, lengthBytes: number) => running().around.log(part(at, Math.min(lengthBytes, MAX_LOG_BYTES))),
+      note(at: number, lengthBytes: number) {
+        const { outcome, around } = running()
+        around.note((outcome.note = part(at, Math.min(lengthBytes, MAX_LOG_BYTES)).toString()))
+      },
+      fail(at: number, lengthBytes: number) {
+        const [message, note] = part(at, Math.min(lengthBytes, MAX_REASON_BYTES)).toString().split('\0')
+        if (note !== undefined) running().outcome.note = note
+        throw new Stop(message)
+      },
+    }
+    const wasi = {
+      clock_time_get(_clock: number, _precision: bigint, at: number) {
+        part(at, 8).writeBigUInt64LE(BigInt(Math.floor(running().turn.nowMs * 1000)) * 1000n)
+        return 0
+      },
+      random_get(at: number, lengthBytes: number) {
+        const now = running()
+        now.secret ??= new SecretRandom({ key: (now.turn.key ??= now.around.secretBytes(SECRET_KEY_BYTES)), position: 0 })
+        now.secret.fill(part(at, lengthBytes))
+        return 0
+      },
+    }
+    return { dwcp, [WASI_MODULE]: wasi }
+  }
+}

@@ -1,0 +1,182 @@
+import { isRefusal, nodeRequest, type Objects } from './objects.js'
+import { isCount } from './readers.js'
+import { badRequest, type ShardHost, tooMany } from './shard-host.js'
+import { keyOf, type Link, type ShardStore, TABLE } from './shard-store.js'
+
+type Order = readonly [kind: string, slot: number, ...values: unknown[]]
+
+const MAX_LINKS = 1024
+const MAX_ID_LENGTH = 64
+const MAX_ANSWER_BYTES = 300_000
+/** A link that is further behind is dropped. Its clients resume from the feeds. */
+const MAX_NOTICE_BYTES = 16 << 20
+const SILENT_TICKS = 3
+/** Each heap numbers the watches of a link from another multiple of this, so that no two are equal. */
+const [WATCH_BLOCK, WATCH_BLOCKS] = [2 ** 24, 2 ** 28]
+
+/**
+ * The links of gateways to a shard. The sessions lie in the heaps of their objects. This knows which object has which socket, and keeps
+ * the notices of all until the gateway confirms them. So an open socket keeps nobody awake.
+ */
+export class Links {
+  readonly #host: ShardHost
+  readonly #store: ShardStore
+  readonly #objects: Objects
+  /** The links that have got notices in this piece of work. */
+  readonly #noticed = new Set<string>()
+
+  constructor(host: ShardHost, store: ShardStore, objects: Objects) {
+    this.#host = host
+    this.#store = store
+    this.#objects = objects
+  }
+
+  /** Takes `find`, `send` or `poll`. */
+  serve(name: string, [kind, id, number, orders]: readonly unknown[]): void {
+    const [host, { state }] = [this.#host, this.#store]
+    if (kind === 'find') {
+      const object = this.#objectOf(id)
+      return host.answer(-1, object !== undefined && object === this.#objects.records.idOf(name) ? `J"${state.incarnation}"` : 'Jnull')
+    }
+    const isSend = kind === 'send' && Array.isArray(orders) && orders.every(isOrder)
+    if (!isId(id) || !isCount(number) || !(isSend || kind === 'poll')) return host.answer(-1, badRequest('this is no request of a gateway'))
+    if (isSend && number === 1 && !state.links.has(id)) {
+      if (state.links.size >= MAX_LINKS) return host.answer(-1, tooMany(`${MAX_LINKS} gateways have sockets at this shard`))
+      this.add([id, 0, 0])
+    }
+    const link = state.links.get(id)
+    if (link === undefined) return host.answer(-1, 'Jnull')
+    link.silentTicks = 0
+    if (!isSend) return this.#poll(link, number)
+    // A gateway repeats a batch whose answer it has not got.
+    if (number > link.lastBatch) for (const order of orders) this.#carryOut(id, link, order)
+    link.lastBatch = Math.max(link.lastBatch, number)
+    host.answer(-1, 'Jtrue')
+  }
+
+  add([id, first, lastBatch]: readonly [string, number, number]): void {
+    const { state } = this.#store
+    state.links.set(id, { number: ++state.lastNumber, ticket: undefined, first, next: first, noticeBytes: 0, lastBatch, silentTicks: 0 })
+  }
+
+  setSession(object: number, [session, isOpen]: readonly [string, boolean]): void {
+    if (!isId(session)) return
+    if (isOpen) this.#store.tree.set(keyOf(TABLE.session, [], session), Buffer.from(String(object)))
+    else this.#store.tree.delete(keyOf(TABLE.session, [], session))
+  }
+
+  setSlot(object: number, id: unknown, slot: number): void {
+    const link = this.#store.state.links.get(String(id))
+    if (link !== undefined) this.#store.tree.set(keyOf(TABLE.slot, [link.number, slot]), Buffer.from(String(object)))
+  }
+
+  notify([id, notice]: readonly [string, unknown]): void {
+    const link = this.#store.state.links.get(id)
+    if (link === undefined || link.noticeBytes > MAX_NOTICE_BYTES) return
+    const bytes = Buffer.from(JSON.stringify(notice))
+    this.#store.setBlob(keyOf(TABLE.notice, [link.number, link.next++]), bytes)
+    link.noticeBytes += bytes.length
+    this.#noticed.add(id)
+  }
+
+  /** Answers the polls of the links that have got notices. */
+  flush(): void {
+    if (this.#noticed.size === 0) return
+    for (const id of this.#noticed) {
+      const link = this.#store.state.links.get(id)
+      if (link !== undefined && link.noticeBytes > MAX_NOTICE_BYTES) this.#drop(id, link)
+      else if (link !== undefined) this.#answerPoll(link)
+    }
+    this.#noticed.clear()
+  }
+
+  tick(): void {
+    for (const [id, link] of this.#store.state.links) {
+      // A gateway that lives asks again.
+      if (++link.silentTicks > SILENT_TICKS) this.#drop(id, link)
+      else this.#answerPoll(link)
+    }
+  }
+
+  /** After a revert, their numbers no longer fit those of the gateways. */
+  dropAll(): void {
+    for (const [id, link] of this.#store.state.links) this.#drop(id, link)
+  }
+
+  /** Tells one object that a link is gone. @returns false if there was nothing to do. */
+  work(): boolean {
+    const { state, tree } = this.#store
+    const [dropped] = state.droppedLinks
+    if (dropped === undefined) return false
+    const [key] = this.#store.keys(keyOf(TABLE.slot, [dropped.number]), 1)
+    if (key === undefined) return state.droppedLinks.shift() !== undefined
+    const sleeper = this.#objects.byId(Number(String(tree.get(key))))
+    tree.delete(key)
+    this.#objects.blame(sleeper)
+    if (sleeper !== undefined)
+      this.#objects.run(sleeper, { request: nodeRequest('unlink', dropped.id, dropped.silentTicks), isForced: true })
+    return true
+  }
+
+  #objectOf(session: unknown): number | undefined {
+    const found = isId(session) ? this.#store.tree.get(keyOf(TABLE.session, [], session)) : undefined
+    return found && Number(String(found))
+  }
+
+  #carryOut(id: string, link: Link, order: Order): void {
+    const { state, tree } = this.#store
+    const [kind, slot, first] = order
+    const key = keyOf(TABLE.slot, [link.number, slot])
+    const sleeper = this.#objects.byId(kind === 'attach' ? this.#objectOf(first) : Number(String(tree.get(key) ?? 0)))
+    if (kind === 'detach') tree.delete(key)
+    if (sleeper === undefined) return kind === 'attach' ? this.notify([id, ['end', slot, 'the session has ended', false]]) : undefined
+    if (kind === 'attach') {
+      this.setSlot(sleeper.id, id, slot)
+      state.watchBlocks = (state.watchBlocks % WATCH_BLOCKS) + 1
+    }
+    const send = (sent: Order, isForced: boolean): boolean =>
+      !isRefusal(this.#objects.run(sleeper, { request: nodeRequest('order', id, state.watchBlocks * WATCH_BLOCK, sent), isForced }))
+    if (send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow') || send(['fail', slot, kind === 'call' ? first : 0], true))
+      return
+    this.notify([id, ['end', slot, 'its object cannot run', false]])
+  }
+
+  #poll(link: Link, from: number): void {
+    this.#confirm(link, from)
+    this.#answerPoll(link)
+    link.ticket = this.#host.hold()
+    if (link.next > link.first || link.ticket < 0) this.#answerPoll(link)
+  }
+
+  #confirm(link: Link, from: number): void {
+    for (; link.first < Math.min(from, link.next); link.first++) {
+      const key = keyOf(TABLE.notice, [link.number, link.first])
+      link.noticeBytes -= this.#store.getBlob(key)?.length ?? 0
+      this.#store.setBlob(key)
+    }
+  }
+
+  #answerPoll(link: Link): void {
+    if (link.ticket === undefined) return
+    const texts: string[] = []
+    for (let position = link.first, lengthBytes = 0; position < link.next; position++) {
+      const bytes = this.#store.getBlob(keyOf(TABLE.notice, [link.number, position])) ?? Buffer.from('null')
+      lengthBytes += bytes.length + 1
+      if (lengthBytes > MAX_ANSWER_BYTES && texts.length > 0) break
+      texts.push(bytes.toString())
+    }
+    this.#host.answer(link.ticket, `J[${link.first},[${texts.join()}]]`)
+    link.ticket = undefined
+  }
+
+  #drop(id: string, link: Link): void {
+    const { state } = this.#store
+    state.links.delete(id)
+    if (link.ticket !== undefined) this.#host.answer(link.ticket, 'Jnull')
+    this.#confirm(link, link.next)
+    state.droppedLinks.push({ id, number: link.number, silentTicks: link.silentTicks })
+  }
+}
+
+const isId = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_ID_LENGTH
+const isOrder = (order: unknown): order is Order => Array.isArray(order) && typeof order[0] === 'string' && isCount(order[1])

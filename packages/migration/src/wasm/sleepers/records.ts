@@ -1,0 +1,140 @@
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE, textIn } from './shard-store.js'
+
+/** Whether the name leads to a heap, and whether it is listed. A heap that is `gone` stays until its last call and timer have ended. */
+export const PRESENCE = { gone: 0, trial: 1, kept: 2 } as const
+
+/** The record of one object. */
+export interface Sleeper {
+  readonly id: number
+  readonly name: string
+  presence: number
+  /** Whether it has calls or effects under way. */
+  isBusy: boolean
+  wakeMs: number
+  /** The base of its lineage, which names its version. With 0, `diff` is the state that a shared heap has left for it. */
+  base: number
+  /** What `diff` is relative to. It is `new` until the heap has first been saved. */
+  ground: (typeof GROUNDS)[number]
+  /** The last version that it has taken, or has failed to take. */
+  offered: number
+  /** The counts of the shard's state of which the heap has been told. */
+  envChanges: number
+  rewinds: number
+  diff: Uint8Array
+}
+
+export const MAX_NAME_LENGTH = 1024
+const GROUNDS = ['new', 'snapshot', 'base'] as const
+/** With escapes and UTF-8, a character takes at most three bytes. */
+const MAX_LIST_LENGTH = 300_000
+/** It fits into one entry beside the longest name. */
+const MAX_REASON_LENGTH = 330
+
+/** The records of a shard's objects, and the indexes of their names and timers. The indexes are always up to date. */
+export class Records {
+  readonly #store: ShardStore
+  #firstTimer: { readonly atMs: number; readonly id: number } | undefined
+
+  constructor(store: ShardStore) {
+    this.#store = store
+  }
+
+  /** The time is infinite if no object has a timer. */
+  get firstTimer(): { readonly atMs: number; readonly id: number } {
+    if (this.#firstTimer !== undefined) return this.#firstTimer
+    const [key] = this.#store.keys(keyOf(TABLE.timer, []), 1)
+    this.#firstTimer = key === undefined ? { atMs: Number.POSITIVE_INFINITY, id: 0 } : { atMs: numberIn(key), id: numberIn(key, 1) }
+    return this.#firstTimer
+  }
+
+  idOf(name: string): number | undefined {
+    return this.#store.tree.get(keyOf(TABLE.name, [], name))?.readUIntBE(1, 6)
+  }
+
+  /** The id of the next stored object. */
+  idAfter(id: number): number | undefined {
+    const [key] = this.#store.keys(keyOf(TABLE.object, []), 1, keyOf(TABLE.object, [id + 1]))
+    return key && numberIn(key)
+  }
+
+  read(id: number): Sleeper | undefined {
+    const bytes = this.#store.getBlob(keyOf(TABLE.object, [id]))
+    if (bytes === undefined) return undefined
+    const reader = new ByteReader(bytes, (reason) => new Error(`the record of an object is damaged (${reason})`))
+    const flags = reader.u8()
+    return {
+      id,
+      presence: flags & 3,
+      ground: GROUNDS[(flags >> 2) & 3] ?? 'new',
+      isBusy: (flags & 16) > 0,
+      wakeMs: flags & 32 ? reader.float64() : Number.POSITIVE_INFINITY,
+      base: reader.varint(),
+      offered: reader.varint(),
+      envChanges: reader.varint(),
+      rewinds: reader.varint(),
+      name: textIn(reader.take(reader.varint())),
+      diff: reader.rest(),
+    }
+  }
+
+  write({ id, name, presence, ground, isBusy, wakeMs, base, offered, envChanges, rewinds, diff }: Sleeper): void {
+    const [hasTimer, key] = [Number.isFinite(wakeMs), keyOf(TABLE.name, [], name)]
+    const writer = new ByteWriter().u8(presence | (GROUNDS.indexOf(ground) << 2) | (isBusy ? 16 : 0) | (hasTimer ? 32 : 0))
+    if (hasTimer) writer.float64(wakeMs)
+    writer.varint(base).varint(offered).varint(envChanges).varint(rewinds).varint(key.length).raw(key).raw(diff)
+    this.#store.setBlob(keyOf(TABLE.object, [id]), writer.view())
+  }
+
+  /** The indexes must no longer have it. */
+  remove({ id }: Sleeper): void {
+    this.#store.setBlob(keyOf(TABLE.object, [id]))
+  }
+
+  setPresence(sleeper: Sleeper, presence: number): void {
+    if (presence === sleeper.presence) return
+    const { tree, state } = this.#store
+    const [key, value] = [keyOf(TABLE.name, [], sleeper.name), Buffer.alloc(7, presence)]
+    state.objects += Number(presence === PRESENCE.kept) - Number(sleeper.presence === PRESENCE.kept)
+    sleeper.presence = presence
+    value.writeUIntBE(sleeper.id, 1, 6)
+    if (presence !== PRESENCE.gone) return tree.set(key, value)
+    tree.delete(key)
+    this.setNotUpgraded(sleeper, undefined)
+  }
+
+  setWake(sleeper: Sleeper, wakeMs: number): void {
+    if (wakeMs === sleeper.wakeMs) return
+    if (Number.isFinite(sleeper.wakeMs)) this.#store.tree.delete(keyOf(TABLE.timer, [sleeper.wakeMs, sleeper.id]))
+    if (Number.isFinite(wakeMs)) this.#store.mark(keyOf(TABLE.timer, [wakeMs, sleeper.id]))
+    sleeper.wakeMs = wakeMs
+    this.#firstTimer = undefined
+  }
+
+  /** Notes why an upgrade could not carry an object, or that this is over. */
+  setNotUpgraded({ name }: Sleeper, reason: string | undefined): void {
+    const key = keyOf(TABLE.notUpgraded, [], name)
+    if (reason === undefined) this.#store.tree.delete(key)
+    else this.#store.tree.set(key, Buffer.from(reason.slice(0, MAX_REASON_LENGTH)))
+  }
+
+  /** Answers the request `N` with the first names, how many there are from there on, and why some of them were not upgraded. */
+  list([prefix, after, limit, isNotUpgradedOnly]: readonly unknown[]): string {
+    const { tree } = this.#store
+    const table = isNotUpgradedOnly === true ? TABLE.notUpgraded : TABLE.name
+    const [start, behind] = [keyOf(table, [], String(prefix)), keyOf(table, [], `${String(after)}\0`)]
+    const [names, notUpgraded] = [new Array<string>(), new Array<[string, string]>()]
+    let [count, length] = [0, 0]
+    tree.scan(Buffer.compare(start, behind) > 0 ? start : behind, (key, value) => {
+      if (!hasPrefix(key, start)) return false
+      if (table === TABLE.name && value[0] !== PRESENCE.kept) return true
+      if (++count > Number(limit) || length > MAX_LIST_LENGTH) return true
+      const name = textIn(key)
+      const reason = tree.get(keyOf(TABLE.notUpgraded, [], name))?.toString()
+      length += JSON.stringify(reason === undefined ? name : [name, name, reason]).length + 1
+      if (length <= MAX_LIST_LENGTH && names.push(name) > 0 && reason !== undefined) notUpgraded.push([name, reason])
+      return true
+    })
+    return `J${JSON.stringify({ names, count, notUpgraded })}`
+  }
+}

@@ -1,0 +1,261 @@
+import type { UpgradeReport } from '@dwcp/interface'
+import { Effects } from './effects.js'
+import { Links } from './links.js'
+import { isRefusal, type Listener, nodeRequest, Objects, readMessage, refusalAnswer } from './objects.js'
+import type { PagedMemory } from './paged-memory.js'
+import { Readers } from './readers.js'
+import { MAX_NAME_LENGTH, PRESENCE } from './records.js'
+import { badRequest, type ShardHost, tooMany } from './shard-host.js'
+import { ShardStore } from './shard-store.js'
+import { enterSharedState } from './shared-state.js'
+import { Upgrades } from './upgrades.js'
+import { type Code, Versions } from './versions.js'
+
+/** A build that is to replace the present one. */
+export interface NextBuild {
+  readonly module: Uint8Array
+  readonly maxMemoryBytes: number
+  /** What the node would give the build before the state of a former one. */
+  readonly firstPart: Uint8Array | undefined
+}
+
+/** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
+export const NO_ENV = 'the class has not been given its env, so the call was not carried out: see dwcp logs'
+const NO_CALL = 'this workload is a class, and the request is no call; use client.program or `dwcp call`'
+const SOCKETS_METHOD = '_dwcp.sockets'
+const TICK_MS = 10_000
+const STUCK = 'it did not return in time (stopTimeoutMs), as in an endless loop'
+const [QUOTE, BACKSLASH] = [0x22, 0x5c]
+const SOCKETS_TAIL = Buffer.from(`","${SOCKETS_METHOD}"`)
+
+/**
+ * A class whose objects sleep, as one program. It takes the requests that a class takes, and gives each to the heap of its object. All
+ * that it does follows from its inputs, and after {@link Shard.save} its whole state is in its memory.
+ */
+export class Shard {
+  readonly #host: ShardHost
+  readonly #memory: PagedMemory
+  readonly #store: ShardStore
+  readonly #versions: Versions
+  readonly #objects: Objects
+  readonly #effects: Effects
+  readonly #readers: Readers
+  readonly #links: Links
+  readonly #upgrades: Upgrades
+
+  /** @param memory - Is empty, or has what a shard has saved. */
+  constructor(host: ShardHost, memory: PagedMemory, code: Code) {
+    const store = new ShardStore(memory)
+    const versions = new Versions(store, code, () => memory.maxBytes)
+    const listeners: Record<string, Listener> = {
+      kept: (sleeper) => objects.records.setPresence(sleeper, PRESENCE.kept),
+      trial: (sleeper) => objects.records.setPresence(sleeper, PRESENCE.trial),
+      gone: (sleeper, [feedStart]: [number]) => {
+        objects.records.setPresence(sleeper, PRESENCE.gone)
+        store.state.feedStart = Math.max(store.state.feedStart, feedStart)
+        this.#readers.wake(sleeper.id)
+      },
+      pushed: ({ id }) => this.#readers.wake(id),
+      effect: ({ id }, values, body) => this.#effects.add(id, values, body),
+      session: ({ id }, values) => this.#links.setSession(id, values),
+      notice: (_, values) => this.#links.notify(values),
+    }
+    const objects: Objects = new Objects(host, { store, versions, hooks: { listeners, upgrade: (one) => this.#upgrades.catchUp(one) } })
+    this.#host = host
+    this.#memory = memory
+    this.#store = store
+    this.#versions = versions
+    this.#objects = objects
+    this.#effects = new Effects(host, store, objects)
+    this.#readers = new Readers(host, store, objects)
+    this.#links = new Links(host, store, objects)
+    this.#upgrades = new Upgrades(host, { store, versions, objects, onCarried: (id) => this.#readers.wake(id) })
+  }
+
+  get lacksEnv(): boolean {
+    return this.#versions.current.importsEnv && this.#store.state.env === undefined
+  }
+
+  get openEffects(): number {
+    return this.#store.state.openEffects
+  }
+
+  /** Requests and other work take turns. @returns 1 if more may be left. */
+  step(budget: number): 0 | 1 {
+    const { state } = this.#store
+    if (state.incarnation === '') {
+      state.incarnation = this.#host.secretBytes(16).toString('hex')
+      if (!this.lacksEnv) this.#makeMainObject()
+    }
+    for (let left = budget; left >= 0; left--) {
+      const request = this.#host.receive()
+      // Another notice may follow, and name the timer that is due.
+      const isNotice = request !== undefined && this.#serve(request)
+      const hasWorked = !isNotice && this.#work()
+      this.#effects.flush()
+      this.#links.flush()
+      if (state.readers.size + state.links.size > 0) state.tickMs ??= this.#host.now() + TICK_MS
+      if (request !== undefined || hasWorked) continue
+      const never = Number.POSITIVE_INFINITY
+      this.#host.wake(Math.min(this.#objects.records.firstTimer.atMs, state.tickMs ?? never, state.sweep?.atMs ?? never))
+      return 0
+    }
+    return 1
+  }
+
+  save(): void {
+    this.#objects.awake.saveAll()
+    this.#store.saveState()
+  }
+
+  /** Takes the state that a shared heap has left. */
+  enter(): void {
+    const parts = { store: this.#store, objects: this.#objects, effects: this.#effects, links: this.#links }
+    enterSharedState(this.#host, this.#versions.current, parts)
+    this.#upgrades.beginSweep()
+    this.save()
+  }
+
+  /** Goes on in the place of a later state, whose numbers of effects and events must not be used again. Each heap hears of it when it wakes. */
+  rewind(): void {
+    const { state } = this.#store
+    const firstNumber = Math.floor(this.#host.now()) * 1000
+    const counts = { rewinds: state.rewinds + 1, firstPosition: firstNumber, lastEffect: Math.max(state.lastEffect, firstNumber) }
+    if (state.poll !== undefined) this.#host.answer(state.poll.ticket, `X["${state.incarnation}",[]]`)
+    Object.assign(state, counts, { poll: undefined, isPollRewound: true })
+    this.#readers.dropAll()
+    this.#links.dropAll()
+    this.save()
+  }
+
+  /**
+   * Tries a new build on some objects, and changes nothing. It must have been saved.
+   *
+   * @returns the report, and a function that makes the build the present one. That needs a saved shard too.
+   * @throws Error
+   */
+  prepareUpgrade(
+    next: NextBuild,
+    limits: Parameters<Upgrades['rehearse']>[2],
+  ): { readonly report: UpgradeReport; readonly commit: () => void } {
+    const [{ state }, memory] = [this.#store, this.#memory]
+    const neededBytes = 2 * this.#versions.current.module.length
+    if (next.maxMemoryBytes < memory.lengthBytes || this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes)
+      throw new Error('the shard has no room for one more version of the class; delete objects, or give the workload more memory')
+    const code = this.#versions.load(next.module, next.maxMemoryBytes)
+    const [{ envChange = {} } = {}]: { envChange?: object }[] = next.firstPart
+      ? JSON.parse(Buffer.from(next.firstPart).toString('utf8', 1))
+      : []
+    const { answer, env } = this.#upgrades.changeEnv(code, envChange)
+    if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
+    const commit = (): void => {
+      memory.maxBytes = next.maxMemoryBytes
+      // The env may have changed since the trial.
+      this.#setEnv(this.#upgrades.changeEnv(code, envChange).env)
+      this.#versions.upgrade(code)
+      this.#upgrades.beginSweep()
+      state.traps.clear()
+      this.save()
+    }
+    return { report: this.#upgrades.rehearse(code, env, limits), commit }
+  }
+
+  /** @returns whether it was the notice of a trap. */
+  #serve(request: Buffer): boolean {
+    const [host, kind] = [this.#host, String.fromCharCode(request[0] ?? 0)]
+    this.#objects.blame()
+    let name = 'PJHOF'.includes(kind) ? plainNameIn(request) : undefined
+    if (name === undefined) {
+      const [list, body] = listIn(request)
+      if (list === undefined || !'PJDHOFWN!'.includes(kind)) host.answer(-1, badRequest(NO_CALL))
+      else if (kind === '!') this.#serveNode(list, body)
+      else if (kind === 'W') this.#readers.wait(list, request.length)
+      else if (kind === 'N') host.answer(-1, this.#objects.records.list(list))
+      else if (kind === 'J' && list[1] === SOCKETS_METHOD && list[2] !== 'join') this.#links.serve(String(list[0]), list.slice(2))
+      // The typed encoding begins with the places of the list's items.
+      else name = (kind === 'D' ? list[Number(Object(list[0])[0])] : list[0]) ?? null
+      if (name === undefined) return kind === '!' && list?.[0] === 'trapped'
+    }
+    if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH)
+      host.answer(-1, badRequest(`the name of an object is a string of at most ${MAX_NAME_LENGTH} characters`))
+    else if (this.lacksEnv) host.answer(-1, tooMany(NO_ENV))
+    else {
+      const ticket = host.hold()
+      const result = this.#objects.call(name, { request, ticket })
+      if (isRefusal(result)) host.answer(ticket, refusalAnswer(result))
+      else if (ticket < 0) host.answer(ticket, result)
+    }
+    return false
+  }
+
+  #serveNode([what, value]: readonly unknown[], body: Buffer): void {
+    if (what === 'effects') return this.#effects.poll(Number(value))
+    if (what === 'env') {
+      const { answer, env } = this.#upgrades.changeEnv(this.#versions.current, value)
+      this.#setEnv(env)
+      this.#host.answer(-1, answer)
+      return value !== undefined && this.#versions.current.importsEnv && !this.lacksEnv ? this.#makeMainObject() : undefined
+    }
+    if (what === 'result') this.#effects.settle(Number(value), body)
+    else if (what === 'trapped') this.#takeNotice(JSON.parse(body.toString()))
+    else return this.#host.answer(-1, badRequest(`the program is older than the request ${JSON.stringify(what)}`))
+    this.#host.answer(-1, 'J')
+  }
+
+  /** Hears that the thread was ended in the work of an object, as a slow built-in function can make it. */
+  #takeNotice({ object, upgrade, ...note }: { object?: number; upgrade?: boolean }): void {
+    const sleeper = this.#objects.byId(object)
+    if (sleeper === undefined) return
+    this.#objects.countTrap(sleeper)
+    if (upgrade && sleeper.offered < this.#store.state.version) this.#upgrades.giveUp(sleeper, STUCK)
+    else if (Object.keys(note).length > 0) this.#objects.giveUp(sleeper, JSON.stringify(note))
+  }
+
+  #setEnv(env: string | undefined): void {
+    const { state } = this.#store
+    if (env !== state.env) Object.assign(state, { env, envChanges: state.envChanges + 1 })
+  }
+
+  #makeMainObject(): void {
+    this.#objects.call('', { request: nodeRequest('make') })
+  }
+
+  /** Does one piece of each kind of work that no request has asked for. @returns false if there was none. */
+  #work(): boolean {
+    const [{ state }, nowMs] = [this.#store, this.#host.now()]
+    const { atMs, id } = this.#objects.records.firstTimer
+    if (atMs <= nowMs) {
+      const sleeper = this.#objects.byId(id)
+      if (sleeper === undefined) throw new Error('a timer has no object')
+      this.#objects.blame(sleeper)
+      this.#objects.fire(sleeper)
+    }
+    if (state.tickMs !== undefined && state.tickMs <= nowMs) {
+      state.tickMs = undefined
+      this.#readers.tick()
+      this.#links.tick()
+    }
+    const isSweepDue = state.sweep !== undefined && state.sweep.atMs <= nowMs
+    if (isSweepDue) this.#upgrades.sweep()
+    const [hasRead, hasUnlinked] = [this.#readers.work(), this.#links.work()]
+    return atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
+  }
+}
+
+/** The name with which a request begins, if that is quick to tell and the request is for that object. */
+function plainNameIn(request: Buffer): unknown {
+  if (request[2] !== QUOTE) return undefined
+  let end = 3
+  while (end < request.length && request[end] !== QUOTE) if (request[end++] === BACKSLASH) return undefined
+  const mayBeForSockets = request[end + 3] === SOCKETS_TAIL[3] && request.indexOf(SOCKETS_TAIL, end) === end
+  return mayBeForSockets ? undefined : request.toString('utf8', 3, end)
+}
+
+function listIn(request: Buffer): readonly [list: readonly unknown[] | undefined, body: Buffer] {
+  try {
+    const [list, body] = readMessage(request)
+    return [Array.isArray(list) ? list : undefined, body]
+  } catch {
+    return [undefined, request]
+  }
+}

@@ -1,0 +1,170 @@
+import { unsupported } from '../errors.js'
+import { customSection } from '../module/class-module.js'
+import { compile } from '../module/engine-types.js'
+import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { SECTION } from '../module/module-layout.js'
+import { patchModule } from '../module/module-patch.js'
+import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
+import { keyOf, type ShardStore, TABLE } from './shard-store.js'
+
+/** One build of the class, ready to run. */
+export interface Code {
+  readonly module: Uint8Array
+  /** The compiled module without its data. The builds of one version of DWCP share it, and so their instances. */
+  readonly engine: object
+  readonly engineBytes: Uint8Array
+  /** The heap before any object was made, as its difference from zeros. */
+  readonly snapshot: Uint8Array
+  readonly importsEnv: boolean
+}
+
+/** What the heap of an object is stored against: the snapshot, and its base if it has one yet. */
+export interface Ground {
+  readonly engine: object
+  readonly layers: readonly Uint8Array[]
+  readonly image: ArrayBuffer
+}
+
+/** How many heaps a base is learnt from. */
+const SAMPLES = 3
+const KEPT_CODES = 4
+const KEPT_GROUNDS = 8
+const I32_CONST = 0x41
+
+/** @param known - Builds whose engine is used again if it is the same. @throws `ERR_MIGRATION_UNSUPPORTED` */
+export function loadCode(module: Uint8Array, maxMemoryBytes: number, known: Iterable<Code> = []): Code {
+  const checked = checkModule(module, maxMemoryBytes, { skipsCode: true })
+  const { layout, initialPages } = checked
+  if (initialPages * WASM_PAGE_BYTES <= SCRATCH[1]) throw unsupported('it imports dwcp.sleep, and was not built from a class')
+  const sections = layout.sections.filter(({ id }) => id !== SECTION.custom && id !== SECTION.data)
+  const engineBytes = patchModule({ ...checked, initialPages: 1, layout: { ...layout, sections } }, { restore: false })
+  const same = [...known].find((code) => Buffer.compare(code.engineBytes, engineBytes) === 0)
+  const image = new Uint8Array(initialPages * WASM_PAGE_BYTES)
+  for (const { offset, bytes } of layout.data) {
+    if (offset[0] !== I32_CONST) throw unsupported('its data has no fixed place')
+    image.set(
+      bytes,
+      offset.subarray(1, -1).reduceRight((at, byte) => 128 * at + (byte & 127), 0),
+    )
+  }
+  return {
+    module,
+    engine: same?.engine ?? compile(engineBytes),
+    engineBytes: same?.engineBytes ?? engineBytes,
+    snapshot: diffOf(image.buffer, initialPages, new ArrayBuffer(0)),
+    importsEnv: /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env'))),
+  }
+}
+
+/** The builds that the objects of a shard run, and the bases of their heaps. Each is stored for as long as an object needs it. */
+export class Versions {
+  current: Code
+  readonly #store: ShardStore
+  readonly #maxMemoryBytes: () => number
+  /** These two have what was used last at their ends. */
+  readonly #codes = new Map<number, Code>()
+  readonly #grounds = new Map<string, Ground>()
+
+  constructor(store: ShardStore, current: Code, maxMemoryBytes: () => number) {
+    this.#store = store
+    this.current = current
+    this.#maxMemoryBytes = maxMemoryBytes
+  }
+
+  code(version: number): Code {
+    if (version === this.#store.state.version) return this.current
+    return cached(this.#codes, version, KEPT_CODES, () => this.load(this.#store.getBlob(keyOf(TABLE.module, [version])) ?? Buffer.alloc(0)))
+  }
+
+  load(module: Uint8Array, maxMemoryBytes: number = this.#maxMemoryBytes()): Code {
+    return loadCode(module, maxMemoryBytes, [this.current, ...this.#codes.values()])
+  }
+
+  /** Makes `next` the current build. No object is touched. */
+  upgrade(next: Code): void {
+    const { state } = this.#store
+    this.#store.setBlob(keyOf(TABLE.module, [state.version]), this.current.module)
+    // They were compiled for the former limit of the memory.
+    this.#codes.clear()
+    this.#grounds.clear()
+    state.modules.push(state.version++)
+    this.current = next
+    this.#collect()
+  }
+
+  /** Is 0 for an object that has no heap yet. */
+  versionOf(base: number): number {
+    return this.#store.state.bases.get(base)?.version ?? 0
+  }
+
+  /** The snapshot of a version, with a base on it if one is given. */
+  ground(version: number, base?: number): Ground {
+    return cached(this.#grounds, `${version} ${base}`, KEPT_GROUNDS, () => {
+      const learnt = base === undefined ? undefined : this.#store.getBlob(keyOf(TABLE.base, [base]))
+      return groundOf(this.code(version), learnt)
+    })
+  }
+
+  /** Counts one more user of the base of a lineage, and gives its number. */
+  joinBase(version: number, lineage: string): number {
+    const { state } = this.#store
+    for (const [number, base] of state.bases) {
+      if (base.version !== version || base.lineage !== lineage) continue
+      base.users++
+      return number
+    }
+    state.bases.set(++state.lastNumber, { version, lineage, samples: 0, users: 1 })
+    return state.lastNumber
+  }
+
+  leaveBase(number: number): void {
+    const base = this.#store.state.bases.get(number)
+    if (base === undefined || --base.users > 0) return
+    this.#store.state.bases.delete(number)
+    this.#store.setBlob(keyOf(TABLE.base, [number]))
+    this.#collect()
+  }
+
+  isLearnt(number: number): boolean {
+    return this.#store.state.bases.get(number)?.samples === SAMPLES
+  }
+
+  /** Lets a base that is not learnt yet keep only what it shares with this difference from the snapshot. */
+  learn(number: number, diff: Uint8Array): void {
+    const [base, key] = [this.#store.state.bases.get(number), keyOf(TABLE.base, [number])]
+    if (base === undefined) return
+    const former = this.#store.getBlob(key)
+    this.#store.setBlob(key, former === undefined ? diff : commonDiff(former, diff))
+    base.samples++
+  }
+
+  /** Counts the objects whose last offer was this version. All later versions are kept for them. */
+  countOffered(version: number, change: 1 | -1): void {
+    const { offered } = this.#store.state
+    const count = (offered.get(version) ?? 0) + change
+    if (count > 0) return void offered.set(version, count)
+    offered.delete(version)
+    this.#collect()
+  }
+
+  #collect(): void {
+    const { state } = this.#store
+    const [used, oldest] = [new Set([...state.bases.values()].map(({ version }) => version)), Math.min(...state.offered.keys())]
+    const isNeeded = (version: number): boolean => used.has(version) || version > oldest
+    for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))
+    state.modules = state.modules.filter(isNeeded)
+  }
+}
+
+export function groundOf({ engine, snapshot }: Code, base?: Uint8Array): Ground {
+  const layers = base === undefined ? [snapshot] : [snapshot, base]
+  return { engine, layers, image: imageOf(layers) }
+}
+
+function cached<Key, Value>(cache: Map<Key, Value>, key: Key, limit: number, make: () => Value): Value {
+  const value = cache.get(key) ?? make()
+  cache.delete(key)
+  cache.set(key, value)
+  for (const oldest of cache.keys()) if (cache.size > limit) cache.delete(oldest)
+  return value
+}

@@ -39,6 +39,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   images: () => import('../suites/images.js'),
   dev: () => import('../suites/dev.js'),
   durable: () => import('../suites/durable.js'),
+  idle: () => import('../suites/idle.js'),
   keepers: () => import('../suites/keepers.js'),
   telemetry: () => import('../suites/telemetry.js'),
   flags: () => import('../suites/flags.js'),

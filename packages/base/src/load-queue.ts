@@ -31,6 +31,7 @@ export class LoadQueue<Key> {
       const begin = (): void => {
         const given = this.#hurried.has(key) ? 'hurried' : 'other'
         this.#running[given]++
+        this.#waiting.delete(begin)
         listener[Symbol.dispose]()
         resolve(given)
       }
@@ -64,10 +65,7 @@ export class LoadQueue<Key> {
 
   #advance(): void {
     const running = this.#running
-    for (const [begin, key] of this.#waiting) {
-      if (running.hurried + (this.#hurried.has(key) ? 0 : running.other) >= this.#width) continue
-      this.#waiting.delete(begin)
-      begin()
-    }
+    for (const [begin, key] of this.#waiting) if (running.hurried < this.#width && this.#hurried.has(key)) begin()
+    for (const begin of this.#waiting.keys()) if (running.hurried + running.other < this.#width) begin()
   }
 }

@@ -2,7 +2,7 @@
 // and each signal that it sends to a file at once, so that a SIGKILL does not lose them.
 
 import { openSync, readFileSync, writeSync } from 'node:fs'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises'
 import { answerParent } from '@dwcp/sim/process'
 import { loadWorkload, startNode } from '../dist/index.js'
 
@@ -42,8 +42,11 @@ const calls = {
       // Where writes are counted, only the journal is to make any.
       ...(globalThis.dwcpWrites === undefined ? {} : { baselineStoreBytes: 0 }),
       allowFetch: ['127.0.0.1'],
-      effects: { echo: (text) => text },
-      wasm: { record: (workload, { slice }) => writeSync(slices, `${workload} ${slice}\n`) },
+      effects: { echo: (text) => text, later: (text, waitMs) => wait(waitMs, text) },
+      wasm: {
+        record: (workload, { slice }) => writeSync(slices, `${workload} ${slice}\n`),
+        ...(process.env.DWCP_TEST_SLEEP_MS === undefined ? {} : { sleepAfterMs: Number(process.env.DWCP_TEST_SLEEP_MS) }),
+      },
     })
     void watch()
     if (closeOnTerm) process.once('SIGTERM', () => void leave())

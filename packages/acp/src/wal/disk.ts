@@ -61,7 +61,9 @@ parentPort.on('message', (list) => {
   try {
     let result
     for (const [name, ...values] of list) result = steps[name](...values)
-    parentPort.postMessage({ result: result ?? 0 })
+    // This thread seldom collects garbage, and would keep up to 64 MiB of written bytes.
+    const spent = list.flatMap(([name, , bytes]) => (name === 'write' && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []))
+    parentPort.postMessage({ result: result ?? 0, spent }, spent)
   } catch (error) {
     parentPort.postMessage({ error, code: error.code })
   }

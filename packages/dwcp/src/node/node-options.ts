@@ -196,7 +196,7 @@ export interface StartedWorkload extends WorkloadStatus {
 }
 
 /** A program that is on a node. */
-export interface NodeWorkload extends Program, Movable {}
+export interface NodeWorkload extends Program, Movable, Pick<HostedWorkload, 'sleep'> {}
 
 /** What a node adds to each of its workloads. */
 export interface Movable {

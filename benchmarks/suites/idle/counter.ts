@@ -1,0 +1,10 @@
+/** The program of each workload. */
+// oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
+export default class Counter {
+  count = 0
+
+  raise(by: number): number {
+    this.count += by
+    return this.count
+  }
+}

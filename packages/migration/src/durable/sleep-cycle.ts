@@ -44,6 +44,7 @@ export class SleepCycle {
   #uses = 0
   /** When a client has last sent a request. Undefined until the program has started on this node. */
   #calledMs: number | undefined
+  #wokenMs = Number.NEGATIVE_INFINITY
 
   constructor(first: Instance | Sleeper, parts: SleepCycleParts) {
     this.current = first
@@ -170,8 +171,9 @@ export class SleepCycle {
     const isStill = (): boolean => isUnused() && disks().index === index
     await checkpointer.take((state) => (state.index === index ? { ...state, asleep: mark } : state))
     try {
-      // The memory is the only good copy on this node if the files were damaged while the program ran.
-      for await (const _ of new MemoryDigest(runtime.hash).verify(disk.read(true))) if (!isStill()) return
+      // The memory is the only good copy on this node if the files were damaged while the program ran. A short run has just read them.
+      if (askedMs - this.#wokenMs >= runtime.sleepAfterMs)
+        for await (const _ of new MemoryDigest(runtime.hash).verify(disk.read(true))) if (!isStill()) return
     } catch (error) {
       if (isDamage(error)) instance.hasBase = false
       throw error
@@ -201,6 +203,7 @@ export class SleepCycle {
         throw error
       }
       this.#waking = undefined
+      this.#wokenMs = performance.now()
       this.#parts.adopt(instance)
       void sleeper.close()
       return instance

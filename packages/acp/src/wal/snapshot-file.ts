@@ -82,13 +82,23 @@ export class SnapshotFiles {
   }
 }
 
+/**
+ * Pieces in shared memory need no copy. But a thread keeps each such buffer that it has seen for a long time, so a disk has only one, and
+ * states that are written at the same time go in copies.
+ */
+const sharedPieces = new WeakMap<Disk, { readonly bytes: Uint8Array; isFree: boolean }>()
+
 /** Writes a state into a file. It takes effect once the caller has renamed the file. @returns the state's length. */
 export async function writeSnapshot(disk: Disk, path: string, file: number, pieces: AsyncIterable<Uint8Array>): Promise<number> {
   const target = await disk.run([['create', path]])
+  const own = sharedPieces.get(disk) ?? { bytes: new Uint8Array(new SharedArrayBuffer(PIECE_BYTES)), isFree: true }
+  sharedPieces.set(disk, own)
+  const isShared = own.isFree
+  own.isFree = false
   try {
     let [lengthBytes, check, count] = [0, 0, 0]
-    // The pieces are in shared memory. If they were transferred, the thread would not free their memory for a long time.
-    for await (const piece of inPieces(pieces, new Uint8Array(new SharedArrayBuffer(PIECE_BYTES)))) {
+    for await (const filled of inPieces(pieces, isShared ? own.bytes : new Uint8Array(PIECE_BYTES))) {
+      const piece = isShared ? filled : filled.slice()
       const at = HEADER_BYTES + lengthBytes
       lengthBytes += piece.length
       check = crc32(piece, check)
@@ -107,6 +117,7 @@ export async function writeSnapshot(disk: Disk, path: string, file: number, piec
     ])
     return lengthBytes
   } finally {
+    if (isShared) own.isFree = true
     await disk.run([['close', target]])
   }
 }

@@ -2,7 +2,7 @@ import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
-import { type Declared, declaredBy, rolloutOf } from './declared.js'
+import { type Declared, declaredBy } from './declared.js'
 import { type PeerChoice, rankPeers, whyMakeRoom } from './overflow.js'
 import type {
   Action,
@@ -16,6 +16,7 @@ import type {
   WorkloadReport,
   WorkloadState,
 } from './plan-types.js'
+import { Rollouts } from './rollouts.js'
 import { bestRoom, type Claim, greater, NOTHING, ONLY_ON_SPOT, Room } from './rooms.js'
 import { IN_DOUBT, STATE_DURING, stoppedReport, whyWait } from './states.js'
 
@@ -65,6 +66,7 @@ class Planner {
   readonly #nowMs: number
   readonly #declared: ReadonlyMap<string, Declared>
   readonly #rooms: ReadonlyMap<string, Room>
+  readonly #rollouts: Rollouts
   readonly #actions: Action[] = []
   readonly #reports = new Map<string, WorkloadReport>()
   readonly #since = new Map<string, number>()
@@ -83,6 +85,17 @@ class Planner {
     this.#nowMs = nowMs
     this.#declared = declaredBy(specs)
     this.#rooms = new Map(observed.nodes.map((node) => [node.id, new Room(node, nodes.get(node.id))]))
+    this.#rollouts = new Rollouts({
+      declared: this.#declared,
+      history,
+      nowMs,
+      live: (name) => this.#live(name),
+      memo: (workload) => this.#memo(workload),
+      isIdle: (name) => this.#idle.has(name),
+      hasFailed: (name) => this.#failed.has(name),
+      order: (workload, action, why, changes) => this.#order(workload, action, why, changes),
+      tell: (name, state, why) => this.#tell(name, state, why),
+    })
   }
 
   run(): Plan {
@@ -90,7 +103,7 @@ class Planner {
     for (const workload of this.#declared.values()) this.#keepRunning(workload)
     this.#evacuate()
     // An upgrade revives too, and the new program may be the cure.
-    const halted = this.#upgrade()
+    const halted = this.#rollouts.run()
     for (const placed of this.#failed.values()) this.#revive(placed)
     for (const [name, why] of halted) this.#tell(name, 'halted', why)
     this.#relieve()
@@ -142,17 +155,7 @@ class Planner {
       return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
     if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
-    const { halt, upgradedMs } = this.#memo(workload)
-    if (
-      report.trap !== undefined &&
-      upgradedMs !== undefined &&
-      halt === undefined &&
-      this.#isCurrent(workload) &&
-      this.#isRollingOut(workload)
-    ) {
-      const why = `${name} has failed after its upgrade: ${report.trap}`
-      return void this.#order(workload, 'halt', why, { halt: why })
-    }
+    if (this.#rollouts.haltOnTrap(workload)) return
     if (report.condition === 'failed') return void this.#failed.set(name, { workload, seen })
     this.#idle.set(name, { workload, seen })
     if (workload.isDurable && seen.keepers === undefined)
@@ -228,36 +231,6 @@ class Planner {
       else if (!this.#move(placed, claim, leave))
         this.#tell(workload.name, 'degraded', `${leave}, but no node can take it (${this.#refusals(claim)})`)
     }
-  }
-
-  /** All workloads of a tenant that are to get the same program take turns, whichever specs declare them. @returns those that a halt concerns. */
-  #upgrade(): ReadonlyMap<string, string> {
-    const halted = new Map<string, string>()
-    const halts = new Map<unknown, string>()
-    const turns = new Map<unknown, string>()
-    for (const workload of this.#declared.values()) {
-      const { isDeleted, name } = workload
-      const { halt = this.#actions.find((one) => one.action === 'halt' && one.subject === name)?.why, upgradedMs } = this.#memo(workload)
-      if (isDeleted) continue
-      if (halt !== undefined) halts.set(rolloutOf(workload), halt)
-      const isWatched = this.#isWatched(workload)
-      const isUnproven = upgradedMs !== undefined && this.#live(name)?.report === undefined && this.#live(name) !== undefined
-      if (isWatched || isUnproven || this.#history.busy.get(name)?.action === 'upgrade') turns.set(rolloutOf(workload), name)
-      if (isWatched && this.#idle.has(name)) this.#tell(name, 'upgrading', 'it is watched for a moment after its upgrade')
-    }
-    for (const workload of this.#declared.values()) {
-      const { isDeleted, name, spec } = workload
-      const isBehind = !isDeleted && !this.#isCurrent(workload)
-      const [halt, turn] = [halts.get(rolloutOf(workload)), turns.get(rolloutOf(workload))]
-      if (halt !== undefined && !isDeleted && (isBehind || this.#memo(workload).halt !== undefined)) halted.set(name, halt)
-      else if (!isBehind || !(this.#idle.has(name) || this.#failed.has(name)) || turn === name) continue
-      else if (turn !== undefined) this.#tell(name, 'upgrading', `it waits for the upgrade of ${turn}`)
-      else if (
-        this.#order(workload, 'upgrade', `its spec names another program, ${spec.program?.slice(0, 19)}`, { upgradedMs: this.#nowMs })
-      )
-        turns.set(rolloutOf(workload), name)
-    }
-    return halted
   }
 
   #relieve(): void {
@@ -365,22 +338,6 @@ class Planner {
   #memo({ name, revision }: Declared): Memo {
     const memo = this.#history.memos.get(name)
     return memo?.revision === revision ? memo : { revision, movedMs: memo?.movedMs, use: memo?.use }
-  }
-
-  /** A workload whose owner does not name its program counts as current. */
-  #isCurrent({ name, spec }: Declared): boolean {
-    return spec.program === undefined || (this.#live(name)?.report?.program ?? spec.program) === spec.program
-  }
-
-  #isWatched(workload: Declared): boolean {
-    const { upgradedMs } = this.#memo(workload)
-    return upgradedMs !== undefined && this.#nowMs < upgradedMs + millisecondsIn(workload.spec.upgradePause ?? '2s')
-  }
-
-  #isRollingOut(workload: Declared): boolean {
-    return [...this.#declared.values()].some(
-      (one) => rolloutOf(one) === rolloutOf(workload) && (this.#isWatched(one) || !this.#isCurrent(one)),
-    )
   }
 
   /** The greatest of what the spec asks for, what the node has reserved, and what the workload uses. */

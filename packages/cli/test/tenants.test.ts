@@ -145,6 +145,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
+  whoami: () => [{}],
   ...Object.fromEntries(
     ['stop', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [order, ({ name }: Aim) => [{ workload: name }]]),
   ),

@@ -16,6 +16,7 @@ import { type LoopState, loopState, peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
 import { Problems, type StoreUse } from './loop/problems.js'
 import { controlOperations } from './operations/operations.js'
+import { overviewOperation } from './operations/overview.js'
 import { Status } from './operations/read-status.js'
 import { whoIs } from './operations/write-specs.js'
 import type { Peer } from './plan/plan-types.js'
@@ -103,6 +104,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#added = [
       node.operations.add({ ...backups.operations(), 'audit.report': reportOperation(this.#parts) }),
       node.operations.add({ ...controlOperations(this.#parts, this.#election), ...rolloutOperations(this.#parts) }),
+      node.operations.add({ 'control.overview': overviewOperation(this.#parts, this.#election, this.#problems) }),
       node.operations.onChange((change) => this.#onChange(change)),
       this.#refusals,
     ]

@@ -2,7 +2,8 @@ import { X509Certificate } from 'node:crypto'
 import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
-import { INSPECT, type Operation, type OperationContext, type Operations, operation } from './operation.js'
+import { ROLES } from '../node/operation-types.js'
+import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { Count, Described, NoArguments, Text } from './schemas.js'
 
 const NAMED_LINKS = 20
@@ -23,8 +24,17 @@ export const PEER_SECURITY: Operation = operation({
   handle: async (_args, context) => securityOf(context),
 })
 
-/** The operations for an audit. */
+/** The operations that say who a caller is, and how the nodes are secured. */
 export const SECURITY_OPERATIONS: Operations = {
+  whoami: operation({
+    summary: "Says as whom the caller is known. The node's own user has no role, and may do everything.",
+    ...VIEW,
+    tenants: 'confined',
+    args: NoArguments,
+    result: v.object({ user: v.optional(Text), role: v.optional(v.picklist(ROLES)), tenant: v.optional(Text) }),
+    handle: async (_args, { user, role, tenant }) => withoutUndefined({ user, role, tenant }),
+  }),
+
   'fleet-security': operation({
     summary: "Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`.",
     ...INSPECT,

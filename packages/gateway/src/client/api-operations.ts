@@ -66,6 +66,8 @@ export interface ApiOperations {
   'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; off: ReadonlyArray<core.OffWorkload>; unrelatedDisks: ReadonlyArray<{ id: string; node: string; sizeBytes: number }>; links: ReadonlyArray<core.FleetLinkStatus>; relayed?: ReadonlyArray<core.RelayedLink>; unreachable?: ReadonlyArray<core.UnreachablePair>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
   'fleet-watch': { args: Record<string, unknown>; result: null }
+  /** Says as whom the caller is known. The node's own user has no role, and may do everything. */
+  'whoami': { args: Record<string, unknown>; result: { user?: string; role?: "viewer" | "caller" | "deployer" | "admin"; tenant?: string } }
   /** Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`. */
   'fleet-security': { args: Record<string, unknown>; result: { nodes: ReadonlyArray<{ id: string; security?: { links: number; withoutTls: ReadonlyArray<string>; hasTrustStore: boolean; certificate?: { fingerprint: string; endsMs: number }; warnings: ReadonlyArray<string> }; whyUnknown?: string }>; admitted?: core.TrustList } }
   /** Gives the flags of the fleet, and what each node does. With `withCounts`, it asks each node for its requests and migrations. */
@@ -142,6 +144,8 @@ export interface ApiOperations {
   'flags.rollout-stop': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
   /** Gives the present or the last rollout. */
   'flags.rollout-status': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
+  /** Gives the state of each declared workload, how the last backups and drills have ended, and the size of the store. */
+  'control.overview': { args: Record<string, unknown>; result: { workloads: ReadonlyArray<{ name: string; spec: string; state: string; why: string; node?: string }>; backups: ReadonlyArray<{ kind: "backup" | "drill"; schedule?: string; tenant?: string; place: string; time?: string; succeeded?: string; error?: string; isOverdue?: boolean }>; store?: { bytes: number; bytesMax: number } } }
   /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
   'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; createdAt: string; createdBy?: string; expiresAt?: string } }
   /** Lists the tokens, without their secrets. */

@@ -1,0 +1,58 @@
+import { type AddedOperation, defineOperation } from '@dwcp/core'
+import * as v from 'valibot'
+import type { Election } from '../loop/election.js'
+import type { Parts } from '../loop/parts.js'
+import type { Problems } from '../loop/problems.js'
+import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
+import { Status } from './read-status.js'
+
+const Maybe = v.optional(v.string())
+const Workload = v.object({ name: v.string(), spec: v.string(), state: v.string(), why: v.string(), node: Maybe })
+const Backup = v.object({
+  kind: v.picklist(['backup', 'drill']),
+  schedule: Maybe,
+  tenant: Maybe,
+  place: v.string(),
+  time: Maybe,
+  succeeded: Maybe,
+  error: Maybe,
+  isOverdue: v.optional(v.boolean()),
+})
+
+/** The operation `control.overview`, which gives a dashboard what `spec.list` leaves out. */
+export function overviewOperation(parts: Parts, election: Election, problems: Problems): AddedOperation {
+  return defineOperation({
+    summary: 'Gives the state of each declared workload, how the last backups and drills have ended, and the size of the store.',
+    right: 'view',
+    role: 'viewer',
+    args: v.object({}),
+    result: v.object({
+      workloads: v.array(Workload),
+      backups: v.array(Backup),
+      store: v.optional(v.object({ bytes: v.number(), bytesMax: v.number() })),
+    }),
+    async handle(_args, { signal }) {
+      await parts.store.reach(0, signal)
+      const status = new Status(parts, election.leader?.history)
+      const workloads = Array.from(parts.contents.declared.values(), ({ name, spec }) => {
+        const { state, why, node } = status.ofWorkload(name)
+        return { name, spec: spec.name, state, why, node }
+      })
+      return { workloads, backups: backupsOf(parts), store: problems.storeUse }
+    },
+  })
+}
+
+/** Lists each schedule, and then the last drills and the last backups that were taken by hand. */
+function backupsOf({ contents, store }: Parts): readonly v.InferOutput<typeof Backup>[] {
+  const scheduled = schedulesOf(store, contents.specs()).map(({ spec: { name, tenant, to }, last, isOverdue }) => {
+    const { time, succeeded, error, place = to } = last ?? {}
+    return { kind: 'backup' as const, schedule: name, tenant, place, time, succeeded, error, isOverdue }
+  })
+  const manual = (['backup', 'drill'] as const).flatMap((kind) =>
+    outcomesOf(store, kind).flatMap(([tenant, { spec, place, time, succeeded, error }]) =>
+      spec === undefined ? [{ kind, tenant, place, time, succeeded, error }] : [],
+    ),
+  )
+  return [...scheduled, ...manual]
+}

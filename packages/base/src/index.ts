@@ -68,7 +68,7 @@ export {
 export { isFileBusy, linkCommand, linkDirectory, renameOver, syncDirectory } from './system/files.js'
 export { connectPrivately, controlPath } from './system/private-socket.js'
 export { endProcessTree } from './system/process-tree.js'
-export { isMarkAlive, markProcess } from './system/processes.js'
+export { isMarkAlive, markProcess, processorMsOf } from './system/processes.js'
 export { type System, shellCommands, system, systemOf, whyNotHere } from './system/system.js'
 export { untilAborted } from './until-aborted.js'
 export { writeWholeFile } from './whole-file.js'

@@ -141,6 +141,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
     { workload: name, names: ['A'] },
     { workload: name, names: ['A'], dryRun: true },
   ],
+  figures: ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
   'logs.read': ({ name }) => [{ workload: name }, { workload: `${name}~1` }, { workload: name, follow: true }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],

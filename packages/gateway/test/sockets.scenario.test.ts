@@ -72,6 +72,19 @@ test('carries calls, errors, and events to all or to one, and tells who has left
   await vi.waitFor(() => expect(said.at(-1)).toBe('ERR_GATEWAY_SOCKET_CLOSED'), WAIT)
 })
 
+test('counts the calls over a socket among the figures of the workload, and not the waits for events', async () => {
+  const { url } = await serve()
+  const ann = await enter(`${url}/sockets/counted?name=ann`)
+  const said = read(ann.said)
+  const counts = () => pair.a.figures().flatMap(({ calls, failures }) => [calls, failures])
+  const [calls = 0, failures = 0] = counts()
+  for (const line of ['one', '["result",1,"E', 'three']) await ann.say(line)
+  await expect(ann.fail()).rejects.toMatchObject({ code: 'ERR_PROGRAM_THREW' })
+  await expect(Reflect.get(ann, 'nothing')()).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
+  await vi.waitFor(() => expect(said).toHaveLength(3), WAIT)
+  expect(counts()).toEqual([calls + 5, failures + 1])
+})
+
 test('fails only the call that runs without end', async () => {
   const ann = await enter(`${(await serve()).url}/sockets/spin?name=ann`)
   const results = await Promise.all([ann.say('a'), ann.spin().catch(({ code }) => code), ann.say('b')])

@@ -204,7 +204,8 @@ export type HostedEnd =
 export interface HostedWorkload extends Workload {
   /** Lets a workload that `run` made begin. One that has arrived is started by its target. */
   start(grant: Grant): Promise<void>
-  stats(): Promise<{ readonly memoryBytes: number }>
+  /** `busyMs` is the processor time that it has used so far, if the driver can tell. */
+  stats(): Promise<{ readonly memoryBytes: number; readonly busyMs?: number | undefined }>
   /** How the run on this node ended. Never rejects. */
   readonly finished: Promise<HostedEnd>
   /** Ends the workload and frees all of it. It does nothing after `release`, `detach` or an earlier `close`. */

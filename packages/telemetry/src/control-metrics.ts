@@ -90,6 +90,16 @@ export const CONTROL_METRICS: readonly Metric[] = [
     help: 'The keys, values and history in the group’s store.',
     read: ({ control }) => control?.store?.bytes,
     panel: graph('Store in use', 'dwcp_store_used_bytes{$nodes} / dwcp_store_limit_bytes{$nodes}', 'instance', 'percentunit'),
+    alerts: [
+      {
+        name: 'DwcpStoreFillsUp',
+        query: 'max by (job) (dwcp_store_used_bytes / dwcp_store_limit_bytes) > 0.75',
+        for: '15m',
+        severity: 'warning',
+        summary: 'The store is {{ $value | humanizePercentage }} full.',
+        section: 'The loop does not work',
+      },
+    ],
   },
   {
     name: 'dwcp_store_limit_bytes',

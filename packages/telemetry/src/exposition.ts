@@ -1,6 +1,6 @@
 // The text format of Prometheus: https://prometheus.io/docs/instrumenting/exposition_formats/
 import { Histogram } from './histogram.js'
-import type { Metric } from './metric.js'
+import type { Metric, Series } from './metric.js'
 import { METRICS } from './metrics.js'
 import type { Sample } from './sample.js'
 
@@ -13,14 +13,18 @@ function linesOf(metric: Metric, sample: Sample): readonly string[] {
   const found = metric.read(sample)
   if (found === undefined) return []
   const head = [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`]
-  if (found instanceof Histogram) {
-    const buckets = found.buckets().map(([bound, count]) => `${name}_bucket{le="${bound}"} ${count}`)
-    return [...head, ...buckets, `${name}_sum ${numberText(found.sum)}`, `${name}_count ${found.count}`]
-  }
-  if (typeof found !== 'object') return [...head, `${name} ${numberText(found)}`]
-  const pairsOf = (values: readonly string[]): string => values.map((value, at) => `${labels[at]}="${escaped(value)}"`).join(',')
-  return [...head, ...found.map(([value, ...values]) => `${name}{${pairsOf(values)}} ${numberText(value)}`)]
+  const all: readonly Series[] = found instanceof Histogram || typeof found !== 'object' ? [[found]] : found
+  const lines = all.flatMap(([value, ...values]) => {
+    const pairs = values.map((text, at) => `${labels[at]}="${escaped(text)}"`)
+    if (!(value instanceof Histogram)) return line(name, pairs, value)
+    const buckets = value.buckets().map(([bound, count]) => line(`${name}_bucket`, [...pairs, `le="${bound}"`], count))
+    return [...buckets, line(`${name}_sum`, pairs, value.sum), line(`${name}_count`, pairs, value.count)]
+  })
+  return [...head, ...lines]
 }
+
+const line = (name: string, pairs: readonly string[], value: number | boolean): string =>
+  `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}`
 
 const escaped = (text: string): string => text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
 

@@ -2,12 +2,15 @@
 export class Histogram {
   readonly #bounds: readonly number[]
   readonly #counts: Float64Array
-  sum = 0
-  count = 0
+  sum: number
+  count: number
 
-  constructor(bounds: readonly number[]) {
+  /** @param counts - What each bucket has at first. */
+  constructor(bounds: readonly number[], counts: readonly number[] = [], sum = 0) {
     this.#bounds = bounds
-    this.#counts = new Float64Array(bounds.length + 1)
+    this.#counts = Float64Array.from({ length: bounds.length + 1 }, (_, at) => counts[at] ?? 0)
+    this.sum = sum
+    this.count = counts.reduce((all, count) => all + count, 0)
   }
 
   observe(value: number): void {

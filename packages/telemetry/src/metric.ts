@@ -2,7 +2,7 @@ import type { Histogram } from './histogram.js'
 import type { Sample } from './sample.js'
 
 /** A value, followed by the values of the metric's labels. */
-export type Series = readonly [value: number | boolean, ...labels: string[]]
+export type Series = readonly [value: number | boolean | Histogram, ...labels: string[]]
 
 /** A rule for Prometheus. */
 export interface Alert {

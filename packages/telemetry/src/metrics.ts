@@ -2,6 +2,7 @@ import { type FlaggedComponent, usesV3 } from '@dwcp/core'
 import { CONTROL_METRICS } from './control-metrics.js'
 import type { Metric, Series } from './metric.js'
 import { countOf, graph, NODE, p99, rate, seriesOf } from './metric-parts.js'
+import { WORKLOAD_METRICS } from './workload-metrics.js'
 
 const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 const CONDITIONS = ['running', 'recovering', 'short of copies', 'held up', 'failed']
@@ -27,7 +28,7 @@ const PROBLEMS = [
   'peer',
 ]
 
-/** All metrics of a node. No label names a workload or a client, since there may be any number of these. */
+/** All metrics of a node. No label names a client, and only a bounded number of workloads are named, since there may be any number of both. */
 export const METRICS: readonly Metric[] = [
   {
     name: 'dwcp_node_info',
@@ -350,6 +351,7 @@ export const METRICS: readonly Metric[] = [
     read: ({ tally }) =>
       [...tally.operations].flatMap(([name, counts]) => seriesOf(counts).map(([count, outcome = '']): Series => [count, name, outcome])),
   },
+  ...WORKLOAD_METRICS,
   ...CONTROL_METRICS,
   {
     name: 'process_cpu_seconds_total',

@@ -1,7 +1,8 @@
-import { checkObject, isRecord } from '@dwcp/base'
+import { checkInteger, checkObject, isRecord } from '@dwcp/base'
 import type { DwcpNode, Health } from '@dwcp/core'
 import { EXPOSITION_TYPE, expose } from './exposition.js'
 import { type ControlFigures, Tally } from './sample.js'
+import { busiest, WORKLOADS_LISTED } from './workload-metrics.js'
 
 /** The answer to an HTTP request. `type` is its `Content-Type`. */
 export interface MonitorPage {
@@ -24,12 +25,16 @@ export interface Monitor extends Disposable {
 export interface MonitorOptions {
   /** The control loop of this node, whose figures are then included. */
   readonly control?: { stats(): ControlFigures } | undefined
+  /** How many workloads get series of their own. Those with the most calls in the last 15 minutes do. @defaultValue 100 */
+  readonly maxWorkloads?: number | undefined
 }
 
 /** Begins to count what a node does, and gives its pages. `serveApi` of @dwcp/gateway serves them, and so can any HTTP server. */
 export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monitor {
   checkObject('node', node, 'flags', 'workloads')
   checkObject('options', options)
+  const { maxWorkloads = WORKLOADS_LISTED } = options
+  checkInteger('maxWorkloads', maxWorkloads, { min: 0 })
   const tally = new Tally(node.id)
   const healthOf = async (operation: 'status' | 'fleet'): Promise<Health | undefined> => {
     const result = await node.operations.call(operation).catch(() => undefined)
@@ -41,7 +46,13 @@ export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monit
       async '/metrics'() {
         const [status, fleet] = await Promise.all([healthOf('status'), healthOf('fleet')])
         if (status === undefined || fleet === undefined) return closed
-        return { status: 200, type: EXPOSITION_TYPE, body: expose({ node, status, fleet, tally, control: options.control?.stats() }) }
+        const all = node.figures()
+        const workloads = { listed: busiest(all, maxWorkloads), unlisted: Math.max(0, all.length - maxWorkloads) }
+        return {
+          status: 200,
+          type: EXPOSITION_TYPE,
+          body: expose({ node, status, fleet, tally, workloads, control: options.control?.stats() }),
+        }
       },
       '/healthz': async () => ((await healthOf('status')) === undefined ? closed : plain()),
       async '/readyz'() {

@@ -1,4 +1,4 @@
-import type { DwcpNode, Health } from '@dwcp/core'
+import type { DwcpNode, Health, WorkloadFigures } from '@dwcp/core'
 import { listen } from './channels.js'
 import { Histogram } from './histogram.js'
 
@@ -26,6 +26,7 @@ export interface Sample {
   readonly status: Health & { readonly certificateEndsMs?: number }
   readonly fleet: Health
   readonly tally: Tally
+  readonly workloads: { readonly listed: readonly WorkloadFigures[]; readonly unlisted: number }
   readonly control: ControlFigures | undefined
 }
 

@@ -38,6 +38,33 @@ test('counts the requests and migrations of its own node, and not those of anoth
   expect(await linesOf(there)).toEqual(expect.arrayContaining(['dwcp_requests_total{outcome="answered"} 0', 'dwcp_workloads 1']))
 })
 
+test('lists the busiest workloads, and any node gives the figures of one that it does not list', async () => {
+  const [a, b] = await startPair()
+  using monitor = openMonitor(a, { maxWorkloads: 1 })
+  for (const id of ['idle', 'busy']) await a.run(await loadWorkload('kv'), { id })
+  for (const id of ['idle', 'busy', 'busy']) await b.request(id, kv.put('x', Uint8Array.of(1)))
+  await expect(a.request('busy', new Uint8Array(2 << 20))).rejects.toMatchObject({ code: 'ERR_WORKLOAD_LIMIT' })
+  await vi.waitFor(async () => {
+    await a.operations.call('figures', { workload: 'busy' })
+    expect(await linesOf(monitor)).toContainEqual(expect.stringMatching(/^dwcp_workload_memory_bytes\{workload="busy"\} [1-9]/))
+  }, 30_000)
+  const lines = await linesOf(monitor)
+  expect(lines).toEqual(
+    expect.arrayContaining([
+      'dwcp_workload_calls_total{workload="busy"} 3',
+      'dwcp_workload_failures_total{workload="busy"} 1',
+      'dwcp_workload_call_duration_seconds_bucket{workload="busy",le="+Inf"} 3',
+      'dwcp_workload_call_duration_seconds_count{workload="busy"} 3',
+      expect.stringMatching(/^dwcp_workload_cpu_seconds_total\{workload="busy"\} [\d.]*[1-9]/),
+      'dwcp_workloads_unlisted 1',
+    ]),
+  )
+  expect(lines.join('\n')).not.toContain('"idle"')
+  expect(await b.operations.call('figures', { workload: 'idle' })).toMatchObject({ node: 'a', calls: 1, failures: 0 })
+  await expect(b.operations.call('figures', { workload: 'none' })).rejects.toMatchObject({ code: 'ERR_CORE_UNKNOWN_WORKLOAD' })
+  expect(() => openMonitor(a, { maxWorkloads: -1 })).toThrow('maxWorkloads')
+})
+
 test('adds up the open sockets of its own node’s gateways', async () => {
   const node = await start('a')
   using monitor = openMonitor(node)

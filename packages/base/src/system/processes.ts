@@ -16,6 +16,8 @@ export interface ProcessMark extends Disposable {
 
 /** How long a pipe may take to accept a caller. After that its process counts as alive, and busy. */
 const PIPE_WAIT_MS = 1000
+/** The unit of the times in `/proc`. */
+const TICK_MS = 10
 
 let ownStart: Promise<string | undefined> | undefined
 
@@ -59,11 +61,21 @@ export function isRunning(pid: number): boolean {
   }
 }
 
+/** The processor time that a process has used. Undefined if it is gone, or on another system than Linux. */
+export async function processorMsOf(pid: number): Promise<number | undefined> {
+  const fields = await statOf(pid).catch(() => undefined)
+  return fields && (Number(fields[11]) + Number(fields[12])) * TICK_MS
+}
+
+async function statOf(pid: number): Promise<readonly string[]> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8')
+  // The name in parentheses may contain any character, even blanks and parentheses, so the fields are counted from the last one.
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+}
+
 async function startInProc(pid: number): Promise<string> {
   try {
-    const stat = await readFile(`/proc/${pid}/stat`, 'utf8')
-    // The name in parentheses may contain any character, even blanks and parentheses, so the fields are counted from the last one.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    const fields = await statOf(pid)
     if (fields[0] === 'Z' || fields[0] === 'X') return 'gone'
     const boot = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
     return `${boot} ${fields[19]}`

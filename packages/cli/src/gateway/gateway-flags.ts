@@ -20,6 +20,7 @@ export interface GatewayFlags {
   readonly maxSockets?: number
   readonly api?: Address
   readonly apiRate?: number
+  readonly metricsWorkloads?: number
   readonly oidcIssuer?: string
   readonly oidcAudience?: string
   readonly oidcRolesClaim?: string
@@ -32,6 +33,8 @@ export interface GatewayFlags {
 export interface Gateways {
   readonly http?: ProgramGatewayOptions & { readonly workload: string }
   readonly api?: ApiOptions
+  /** How many workloads `/metrics` lists. */
+  readonly metricsWorkloads?: number
 }
 
 /** Each flag means something only beside one of these. */
@@ -46,6 +49,7 @@ const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof Gateway
   socketBuffer: ['socket'],
   maxSockets: ['socket'],
   apiRate: ['api'],
+  metricsWorkloads: ['api'],
   oidcIssuer: ['api'],
   oidcAudience: ['oidcIssuer'],
   oidcRolesClaim: ['oidcIssuer'],
@@ -69,6 +73,7 @@ export function addGatewayFlags(command: Command): Command {
     .parsed('--max-sockets <count>', 'how many sockets --http holds (default: 20000)', wholeNumber(1, 9_999_999))
     .parsed('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', parsePort)
     .parsed('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', wholeNumber(1, 999_999_999))
+    .parsed('--metrics-workloads <count>', 'how many workloads /metrics lists, the busiest first (default: 100)', wholeNumber(0, 100_000))
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
     .option('--oidc-audience <name>', 'the audience that those tokens must have')
     .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
@@ -101,6 +106,7 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
       workload: workload ?? '',
       ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects, sockets }),
     },
+    metricsWorkloads: flags.metricsWorkloads,
     api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
   })
 }

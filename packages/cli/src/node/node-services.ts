@@ -53,7 +53,7 @@ export async function loadServices(
         if (address) tell('federation', 'info', `other clusters reach it at ${writeAddress(address)}`, { event: 'federation', address })
       }
       if (api && gateway && telemetry) {
-        const monitor = telemetry.openMonitor(node, { control })
+        const monitor = telemetry.openMonitor(node, { control, maxWorkloads: options.metricsWorkloads })
         started.push(monitor)
         const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsageError)
         started.push(served)

@@ -43,6 +43,8 @@ const FEATURES = [
   'machine-ports',
   // It reaches hidden nodes through their homes.
   'homes',
+  // It gives the figures of a workload to other nodes.
+  'figures',
 ] as const
 
 /** Something that a node understands from some version on. */

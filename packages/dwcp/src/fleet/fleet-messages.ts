@@ -84,7 +84,7 @@ export type FleetRequest =
 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }
-    | { readonly kind: 'program' }
+    | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly archive?: { readonly since?: string } }
     /** Gives the target of a migration the context of its trace. */

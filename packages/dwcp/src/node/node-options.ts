@@ -31,6 +31,7 @@ import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-repor
 import type { NodeRules } from '../rulebook.js'
 import type { NodeEnv } from '../settings/env-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import type { WorkloadFigures } from '../workloads/figure-types.js'
 import type { FindProblems } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { BackupAccess } from './backup-types.js'
@@ -275,6 +276,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   /** The lines that a program has logged on any node, oldest first. @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `signal.reason` */
   logs(workload: WorkloadId, options?: LogOptions): AsyncIterable<LogLine>
   workloads(): readonly WorkloadStatus[]
+  /** The calls, memory and processor time of each workload that runs here. The operation `figures` asks the owner of any workload. */
+  figures(): readonly WorkloadFigures[]
   /** The ports that this node publishes for machines, wherever they run, and how many of their connections pass through it. */
   doors(): readonly DoorStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */

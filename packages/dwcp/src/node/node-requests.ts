@@ -9,7 +9,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
 export function serveRequests(
-  { clock, counter, group, network, own, rights, warnings }: NodeContext,
+  { clock, closing, counter, group, network, own, rights, warnings }: NodeContext,
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
@@ -20,6 +20,7 @@ export function serveRequests(
     !view.isAlive(owner) && view.holders(workload).some(({ node }) => node !== owner)
   const errors = new ProgramErrors((workload) => table.find(workload), clock)
   own(warnings.add(() => errors.problems()))
+  void counter.meters.run(() => table.names().flatMap((id) => table.find(id) ?? []), closing)
   const client = own(new NodeClient(network, { server: () => server, clock }))
   const server: RequestServer = own(
     openRequestServer({

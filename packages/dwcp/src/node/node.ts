@@ -199,6 +199,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       }
     },
     workloads: () => table.statuses().map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
+    figures: () => table.names().map((name) => context.counter.meters.figures(name, table.find(name) ?? {})),
     doors: parts.fleet.doors,
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)

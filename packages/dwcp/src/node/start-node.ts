@@ -161,7 +161,7 @@ async function openParts(
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
-  const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
+  const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true

@@ -1,4 +1,5 @@
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from './env-operations.js'
+import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
@@ -26,6 +27,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...OBJECT_OPERATIONS,
     ...ENV_OPERATIONS,
     ...LOG_OPERATIONS,
+    ...FIGURE_OPERATIONS,
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
@@ -43,7 +45,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS, ...ENV_PEER_OPERATIONS, ...LOG_PEER_OPERATIONS }).map(
     ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
   ),
-  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS }).map(
+  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
   ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),

@@ -1,6 +1,7 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel'
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase, MigrationReport } from '@dwcp/migration'
+import { Meters } from './meters.js'
 
 /** What a node has done since its start. */
 export interface NodeCounts {
@@ -43,6 +44,12 @@ export interface ArrivalEvent {
   readonly from: NodeId
 }
 
+interface BegunRequest {
+  readonly workload: Pick<HostedWorkload, 'module'>
+  readonly payload: Uint8Array
+  readonly startMs: number
+}
+
 const answers = channel('dwcp:answer')
 const arrivals = channel('dwcp:arrival')
 const migrations = tracingChannel<unknown, MigrationTrace>('dwcp:migration')
@@ -62,21 +69,25 @@ function nowMs(): number {
 /** Counts what a node does, and publishes it for metrics and traces. */
 export class NodeCounter {
   readonly counts = { requests: 0, failedRequests: 0, migrations: 0, failedMigrations: 0 }
+  readonly meters: Meters
   readonly #node: NodeId
 
-  constructor(node: NodeId) {
+  constructor(node: NodeId, clock: Clock) {
     this.#node = node
+    this.meters = new Meters(node, clock)
   }
 
-  /** Returns what {@link NodeCounter.endRequest} takes. The clock is read only if somebody listens. */
-  beginRequest(): number {
-    return answers.hasSubscribers ? nowMs() : 0
+  /** Returns what {@link NodeCounter.endRequest} takes. */
+  beginRequest(workload: BegunRequest['workload'], payload: Uint8Array): BegunRequest {
+    return { workload, payload, startMs: nowMs() }
   }
 
-  endRequest(startMs: number, hasFailed: boolean, hasThrown = false): void {
+  endRequest({ payload, startMs, workload }: BegunRequest, hasFailed: boolean, hasThrown = false, answer?: Uint8Array): void {
+    const durationMs = nowMs() - startMs
+    this.meters.note(workload, { payload, answer, durationMs, hasFailed: hasFailed || hasThrown })
     this.counts.requests++
     if (hasFailed) this.counts.failedRequests++
-    if (startMs > 0) answers.publish({ node: this.#node, durationMs: nowMs() - startMs, hasFailed, hasThrown } satisfies AnswerEvent)
+    if (answers.hasSubscribers) answers.publish({ node: this.#node, durationMs, hasFailed, hasThrown } satisfies AnswerEvent)
   }
 
   async migration(

@@ -116,7 +116,7 @@ export class RequestHandler {
     }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length, tenant, traceparent })
     const { counter, errors } = this.#parts
-    const startMs = counter.beginRequest()
+    const begun = counter.beginRequest(local, payload)
     const waiters = [{ caller, sequence }]
     const onHeld = (): void => {
       this.#held.add(local, client, { sequence: request.sequence, waiters })
@@ -124,13 +124,13 @@ export class RequestHandler {
     }
     try {
       const answer = await handOver(local, request, { onHeld })
-      counter.endRequest(startMs, answer.length > MAX_PAYLOAD_BYTES, errors.note(workload, local, answer))
+      counter.endRequest(begun, answer.length > MAX_PAYLOAD_BYTES, errors.note(workload, local, answer), answer)
       if (answer.length <= MAX_PAYLOAD_BYTES) tell(waiters, workload, { kind: 'answer', payload: answer })
       else tell(waiters, workload, { kind: 'refused', ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return tell(waiters, workload, { kind: 'returned' })
       if (hasStopped(error)) return this.#interrupt(waiters, workload, local)
-      counter.endRequest(startMs, true)
+      counter.endRequest(begun, true)
       tell(waiters, workload, { kind: 'refused', ...refusalFor(error) })
     } finally {
       this.#held.delete(local, client, waiters)
@@ -160,18 +160,18 @@ export class RequestHandler {
     }
     publish({ workload, caller: caller.peer, lengthBytes: payload.length })
     const { counter, errors } = this.#parts
-    const startMs = counter.beginRequest()
+    const begun = counter.beginRequest(local, payload)
     try {
       const answer = await handOver(local, { client: caller.peer.nodeId, sequence, payload })
       const reply = { kind: 'answer', workload, sequence, payload: answer } as const
       const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
-      counter.endRequest(startMs, excessBytes > 0, errors.note(workload, local, answer))
+      counter.endRequest(begun, excessBytes > 0, errors.note(workload, local, answer), answer)
       if (excessBytes <= 0) caller.reply(reply)
       else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
       if (hasStopped(error)) return this.#whereabouts.letWait(caller, workload, sequence)
-      counter.endRequest(startMs, true)
+      counter.endRequest(begun, true)
       refuse(refusalFor(error))
     }
   }

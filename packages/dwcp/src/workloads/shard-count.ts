@@ -48,6 +48,9 @@ export const withCount = (count: number, payload: Uint8Array = new Uint8Array(0)
 export const countIn = (bytes: Uint8Array): number | undefined =>
   bytes[0] === MARK && bytes.length >= HEAD_BYTES ? ((bytes[1] ?? 0) << 8) | (bytes[2] ?? 0) : undefined
 
+/** A request to a class, without the count that its sender may have put before it. */
+export const innerPayload = (payload: Uint8Array): Uint8Array => (countIn(payload) === undefined ? payload : payload.subarray(HEAD_BYTES))
+
 /**
  * Hands the request of a client to a workload. A client that expects another number of shards is told the true one instead, since it
  * would make an object a second time, in the wrong shard.
@@ -56,7 +59,7 @@ export function handOver(workload: Answering, ...[request, options]: Parameters<
   const expected = countIn(request.payload)
   const count = expected === undefined ? undefined : shardCountOf(workload)
   if (count === undefined || expected === count) {
-    const inner = count === undefined ? request : { ...request, payload: request.payload.subarray(HEAD_BYTES) }
+    const inner = count === undefined ? request : { ...request, payload: innerPayload(request.payload) }
     checkClientRequest(workload, inner.payload)
     return workload.request(inner, options)
   }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, LinkedAbort, messageOf, onAbort } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf } from '@dwcp/base'
 import {
   type ArchiveOptions,
   type ArchiveSink,
@@ -160,8 +160,14 @@ export class Machine implements HostedWorkload {
     await startGuest(this.#qemu.qmp)
   }
 
-  async stats(): Promise<{ readonly memoryBytes: number; readonly pid: number; readonly directory: string }> {
-    return { memoryBytes: this.#definition.memory, pid: this.#qemu.pid, directory: this.#files.directory }
+  async stats(): Promise<{
+    readonly memoryBytes: number
+    readonly pid: number
+    readonly directory: string
+    readonly busyMs?: number | undefined
+  }> {
+    const { pid } = this.#qemu
+    return { memoryBytes: this.#definition.memory, pid, busyMs: await processorMsOf(pid), directory: this.#files.directory }
   }
 
   archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
